@@ -58,7 +58,7 @@ function accepts(check: () => unknown): boolean {
 
 describe('pairs of legal names', () => {
   const subscription = (id: string) => ({ channel: gcp.subscriptionChannel(id), marks: KEY_MARKS });
-  const sqsQueue = (name: string) => ({ channel: aws.queueChannel(name), marks: [aws.GROUP_MARK] });
+  const sqsQueue = (name: string) => ({ channel: aws.queueChannel(name), marks: [aws.GROUP_SEPARATOR] });
   const pair = fc.oneof(
     fc
       .tuple(dotted, fc.constantFrom('k', 'h', 'g', 'k.abc'))
@@ -172,7 +172,7 @@ it('a group that was stored under the wrong queue stays there, and gives up its 
 it('an alias captures no channel whose name only begins like it', async () => {
   const broker = await open();
   cleanUps.push(() => broker.close());
-  await create(broker, 'sqs.q', [aws.GROUP_MARK]);
+  await create(broker, 'sqs.q', [aws.GROUP_SEPARATOR]);
   await create(broker, 'x.k', KEY_MARKS);
   await create(broker, 'x.g.queue');
   await broker.change([{ do: 'create-log', channel: channelName('x.g.log') }]);

@@ -159,15 +159,18 @@ export class AwsConnector implements ListeningConnector {
     );
   }
 
-  /** What clients are to find from the first. */
+  /** Creates the declared resources, which must exist before the first request. */
   async #declare(): Promise<void> {
     const { signing, config, placement } = this.#services;
-    // In a cluster, the other nodes are to find the key. A single node creates it for its first publish.
+    // In a cluster, the other nodes need the key to exist. A single node creates it for its first publish.
     if (config.signQueueDeliveries && placement !== undefined) await signing.ready();
     await applyDeclarations(await this.loadResources(), declarationsOf(config).beforeListening);
   }
 
-  /** What goes on without a client. Endpoints that are asked to confirm need the listener. */
+  /**
+   * Starts the background work. It runs after the listener has started, because endpoints confirm subscriptions through
+   * the listener.
+   */
   async #beginWork(): Promise<void> {
     const { moveTasks, webhooks, replays, signing, config } = this.#services;
     moveTasks.start();

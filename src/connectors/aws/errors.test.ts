@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
-import { faultOf } from './errors.js';
+import { toAwsError } from './errors.js';
 import type { Service } from './errors.js';
 import { AwsError } from './wire/error.js';
 
-describe('what a kind of the core says on the wire', () => {
+describe('the AWS error for each kind of core error', () => {
   it.each<[Service, ErrorKind, string, number]>([
     ['sqs', 'not-found', 'AWS.SimpleQueueService.NonExistentQueue', 400],
     ['sqs', 'already-exists', 'QueueAlreadyExists', 400],
@@ -30,21 +30,21 @@ describe('what a kind of the core says on the wire', () => {
     ['sns', 'draining', 'ServiceUnavailable', 503],
     ['sns', 'internal', 'InternalError', 500],
   ])('%s %s: %s, %i', (service, kind, code, status) => {
-    const fault = faultOf(service, new BrokerError(kind, 'why'));
-    expect([fault.kind.code, fault.kind.status]).toEqual([code, status]);
+    const error = toAwsError(service, new BrokerError(kind, 'why'));
+    expect([error.kind.code, error.kind.status]).toEqual([code, status]);
   });
 
-  it('hides what went wrong inside', () => {
-    const fault = faultOf('sqs', new Error('secret path'));
-    expect(fault.kind.code).toBe('InternalFailure');
-    expect(fault.message).not.toContain('secret');
+  it('hides the message of an internal error', () => {
+    const error = toAwsError('sqs', new Error('secret path'));
+    expect(error.kind.code).toBe('InternalFailure');
+    expect(error.message).not.toContain('secret');
   });
 
-  it('passes faults through and says the missing queue in both protocols', () => {
-    const fault = faultOf('sqs', new BrokerError('not-found', 'x'));
-    expect(fault.message).toBe('The specified queue does not exist.');
-    expect(fault.queryMessage).toBe('The specified queue does not exist for this wsdl version.');
-    const own = new AwsError(fault.kind, 'mine');
-    expect(faultOf('sns', own)).toBe(own);
+  it('passes AWS errors through, and reports a missing queue in both protocols', () => {
+    const error = toAwsError('sqs', new BrokerError('not-found', 'x'));
+    expect(error.message).toBe('The specified queue does not exist.');
+    expect(error.queryMessage).toBe('The specified queue does not exist for this wsdl version.');
+    const own = new AwsError(error.kind, 'mine');
+    expect(toAwsError('sns', own)).toBe(own);
   });
 });

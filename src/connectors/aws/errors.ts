@@ -1,21 +1,21 @@
 import { BrokerError } from '../../core/errors.js';
 import type { ErrorKind } from '../../core/errors.js';
 import { AwsError } from './wire/error.js';
-import type { FaultKind } from './wire/error.js';
+import type { AwsErrorKind } from './wire/error.js';
 
-function modelled(type: string, code: string, status = 400): FaultKind {
+function modelled(type: string, code: string, status = 400): AwsErrorKind {
   return { type, code, status, modelled: true };
 }
 
-function common(type: string, code: string, status: number): FaultKind {
+function common(type: string, code: string, status: number): AwsErrorKind {
   return { type, code, status, modelled: false };
 }
 
-function sqs(name: string, status = 400): FaultKind {
+function sqs(name: string, status = 400): AwsErrorKind {
   return modelled(name, `AWS.SimpleQueueService.${name}`, status);
 }
 
-/** Errors both services share: the framework's own. */
+/** The errors of AWS's request framework, which both services share. */
 export const COMMON_ERRORS = {
   accessDenied: common('AccessDeniedException', 'AccessDenied', 403),
   internalFailure: common('InternalFailure', 'InternalFailure', 500),
@@ -86,13 +86,13 @@ export const SNS_ERRORS = {
 
 export type Service = 'sqs' | 'sns' | 'sts';
 
-/** What each service says for a kind of the core. `unavailable` and `draining` are answers every SDK tries again. */
-export const FAULT_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, FaultKind>>>> = {
+/** Each service's error for each kind of core error. `unavailable` and `draining` map to errors that every SDK retries. */
+export const ERROR_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, AwsErrorKind>>>> = {
   sqs: {
     'not-found': SQS_ERRORS.queueDoesNotExist,
     'already-exists': SQS_ERRORS.queueNameExists,
     'invalid-argument': COMMON_ERRORS.invalidParameterValue,
-    // A concurrent change won; the same call may win next time.
+    // A concurrent change won, so the same call may succeed when it is retried.
     precondition: COMMON_ERRORS.serviceUnavailable,
     'lease-lost': SQS_ERRORS.receiptHandleIsInvalid,
     limit: SQS_ERRORS.overLimit,
@@ -115,7 +115,7 @@ export const FAULT_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, 
     draining: COMMON_ERRORS.serviceUnavailable,
     internal: SNS_ERRORS.internalError,
   },
-  // Its one operation asks nothing of the core.
+  // The only STS operation does not call the core.
   sts: {
     'not-found': COMMON_ERRORS.invalidParameterValue,
     'already-exists': COMMON_ERRORS.invalidParameterValue,
@@ -131,11 +131,11 @@ export const FAULT_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, 
   },
 };
 
-/** Whatever was caught, as a fault of the service. What an internal error says stays inside. */
-export function faultOf(service: Service, caught: unknown): AwsError {
+/** Converts a caught value to an error of the service. The message of an internal error is not passed on. */
+export function toAwsError(service: Service, caught: unknown): AwsError {
   if (caught instanceof AwsError) return caught;
   const error = BrokerError.from(caught);
-  const kind = FAULT_OF_KIND[service][error.kind];
+  const kind = ERROR_OF_KIND[service][error.kind];
   if (service === 'sqs' && error.kind === 'not-found') return queueDoesNotExist();
   return new AwsError(
     kind,
@@ -156,12 +156,12 @@ export function invalidParameterValue(message: string): AwsError {
   return new AwsError(COMMON_ERRORS.invalidParameterValue, message);
 }
 
-/** SQS's usual sentence for one wrong value. */
+/** SQS's standard error for an invalid parameter value. */
 export function invalidValue(value: string, parameter: string, reason: string): AwsError {
   return invalidParameterValue(`Value ${value} for parameter ${parameter} is invalid. Reason: ${reason}`);
 }
 
-/** SNS's usual sentence: `Invalid parameter: …`. */
+/** SNS's standard error, `Invalid parameter: …`. */
 export function invalidSnsParameter(what: string): AwsError {
   return new AwsError(SNS_ERRORS.invalidParameter, `Invalid parameter: ${what}`);
 }

@@ -14,7 +14,7 @@ import { pageOf } from './requests/paging.js';
 const config = v.parse(awsConfigSchema, {});
 
 describe('channels', () => {
-  it('follow the grammar', () => {
+  it('are valid channel names', () => {
     expect(queueChannel('orders')).toBe('sqs.orders');
     expect(groupChannel(queueChannel('tasks.fifo'), 'g1')).toBe('sqs.tasks.fifo.g.g1');
     expect(groupChannel(queueChannel('tasks.fifo'), 'order/42')).toBe('sqs.tasks.fifo.g.order%2F42');
@@ -22,7 +22,7 @@ describe('channels', () => {
     expect(groupOfChannel('sqs.tasks.fifo', 'sqs.tasks.fifo')).toBeUndefined();
   });
 
-  it('lead back to ARNs', () => {
+  it('can be converted back to ARNs', () => {
     expect(queueArnOfChannel(config, 'sqs.orders')).toBe('arn:aws:sqs:kubemq:000000000000:orders');
     expect(queueArnOfChannel(config, 'sqs.t.fifo.g.a.fifo')).toBe('arn:aws:sqs:kubemq:000000000000:t.fifo');
     expect(queueArnOfChannel(config, 'sqs.t.g.a')).toBe('arn:aws:sqs:kubemq:000000000000:t');
@@ -56,7 +56,7 @@ describe('pages', () => {
   const page = (token: string | undefined, list = letters): ReturnType<typeof pageOf<string>> =>
     pageOf({ from: () => list, keyOf: (letter) => letter }, { token, max: 2 });
 
-  it('cover everything once, also when the list changes on the way', () => {
+  it('list every item once, even when the list changes between pages', () => {
     const first = page(undefined);
     expect(first?.items).toEqual(['a', 'b']);
     const second = page(first?.nextToken, ['a', 'c', 'd', 'e']);
@@ -65,7 +65,7 @@ describe('pages', () => {
     expect(third).toEqual({ items: ['e'], nextToken: undefined });
   });
 
-  it('refuse tokens that are none', () => {
+  it('reject invalid tokens', () => {
     expect(page('not a token!')).toBeUndefined();
   });
 });

@@ -9,8 +9,8 @@ import type { AwsConfig } from './config.js';
 
 /** Every SQS queue's channel: `sqs.{name}`. */
 export const SQS_PREFIX = 'sqs.';
-/** Marks the sub-channel of a message group: `sqs.{name}.g.{enc(group)}`. */
-export const GROUP_MARK = '.g.';
+/** The group separator in the channel of a message group: `sqs.{name}.g.{enc(group)}`. */
+export const GROUP_SEPARATOR = '.g.';
 export const FIFO_SUFFIX = '.fifo';
 export const SNS_PREFIX = 'sns.';
 /** The internal queue of confirmations to be posted. */
@@ -20,39 +20,39 @@ export function queueChannel(name: string): ChannelName {
   return channelName(SQS_PREFIX + name);
 }
 
-/** The sub-channel of a group under the queue's real channel. */
+/** The channel of a message group under the queue's resolved channel. */
 export function groupChannel(queue: ChannelName, groupId: string): ChannelName {
-  return channelName(queue + GROUP_MARK + percentEncode(groupId));
+  return channelName(queue + GROUP_SEPARATOR + percentEncode(groupId));
 }
 
-/** The group a sub-channel of `queue` stands for; undefined for the queue itself and for other names. */
+/** The message group that a channel under `queue` stands for. Undefined for the queue itself and for other names. */
 export function groupOfChannel(queue: string, channel: string): string | undefined {
-  const mark = queue + GROUP_MARK;
-  if (!channel.startsWith(mark)) return undefined;
+  const prefix = queue + GROUP_SEPARATOR;
+  if (!channel.startsWith(prefix)) return undefined;
   let end = channel.length;
   while (channel[end - 1] === TAKEN_SUFFIX) end--;
-  return percentDecode(channel.slice(mark.length, end));
+  return percentDecode(channel.slice(prefix.length, end));
 }
 
 /**
- * The internal queue of a FIFO topic: its deduplication window and its sequence. Channels under `sns.` are the connector's
- * own; `sns.{topic}` is also the resource of a topic in access rules.
+ * The internal queue that holds a FIFO topic's deduplication window and sequence. Channels under `sns.` are reserved
+ * for the connector. `sns.{topic}` is also a topic's name in access rules.
  */
 export function ledgerChannel(topic: string): ChannelName {
   return channelName(SNS_PREFIX + topic);
 }
 
-/** The log of what was published to a FIFO topic that archives. */
+/** The log that holds a FIFO topic's archive. */
 export function archiveChannel(topic: string): ChannelName {
   return channelName(`${SNS_PREFIX}${topic}.archive`);
 }
 
-/** The internal queue that says how far the replay into a subscription, `{topic}:{id}`, is. */
+/** The internal queue that holds the replay cursor of a subscription, `{topic}:{id}`. */
 export function replayChannel(subscription: string): ChannelName {
   return channelName(SNS_PREFIX + subscription.replace(':', '.r.'));
 }
 
-/** The internal queue of what is to be posted to the endpoint of a subscription, `{topic}:{id}`. */
+/** The internal queue of messages to be posted to the endpoint of a subscription, `{topic}:{id}`. */
 export function deliveryChannel(subscription: string): ChannelName {
   return channelName(SNS_PREFIX + subscription.replace(':', '.s.'));
 }
@@ -72,18 +72,21 @@ export function topicArn(config: AwsConfig, name: string): string {
   return lastTopic.arn;
 }
 
-/** Each copy of a message names its topic: the very same string is quick to compare. */
+/** Caches the last ARN. Every copy of a message names its topic, and identical strings compare fastest. */
 let lastTopic: { readonly config: AwsConfig; readonly name: string; readonly arn: string } | undefined;
 
-/** ARN of the queue whose channel this is (a group's sub-channel counts as it); undefined for other protocols' channels. */
+/**
+ * The ARN of the queue that a channel, or a message group's channel, belongs to. Undefined for other protocols'
+ * channels.
+ */
 export function queueArnOfChannel(config: AwsConfig, channel: string): string | undefined {
   if (!channel.startsWith(SQS_PREFIX)) return undefined;
   const name = channel.slice(SQS_PREFIX.length);
-  const mark = name.indexOf(GROUP_MARK);
-  return queueArn(config, mark < 0 ? name : name.slice(0, mark));
+  const separatorAt = name.indexOf(GROUP_SEPARATOR);
+  return queueArn(config, separatorAt < 0 ? name : name.slice(0, separatorAt));
 }
 
-/** The queue name of an SQS ARN; undefined when it is none. Region and account are not compared. */
+/** The queue name in an SQS ARN, or undefined if the ARN is invalid. The region and account are not checked. */
 export function queueNameOfArn(arn: string): string | undefined {
   const parts = arn.split(':');
   const name = parts[5];
@@ -91,7 +94,7 @@ export function queueNameOfArn(arn: string): string | undefined {
   return name === undefined || name === '' ? undefined : name;
 }
 
-/** The key of the queue that an SQS ARN names; undefined when it is none. */
+/** The key of the queue that an SQS ARN names, or undefined if the ARN is invalid. */
 export function queueKeyOfArn(config: AwsConfig, arn: string): string | undefined {
   return queueNameOfArn(arn) === undefined ? undefined : keyOfArn(config, arn);
 }
@@ -124,8 +127,8 @@ export function isSameAttribute(name: string, current: string | undefined, given
 }
 
 /**
- * The queue a URL, `{account}/{name}`, a bare name or a request path stands for: the last part of the path. Host and
- * account are not looked at, so saved URLs outlive a move. '' when there is none.
+ * The queue name in a URL, `{account}/{name}`, a bare name or a request path: the last path segment, or '' if there is
+ * none. The host and account are ignored, so saved URLs stay valid when the broker moves.
  */
 export function queueNameOfUrl(url: string): string {
   const query = url.indexOf('?');

@@ -31,19 +31,19 @@ export interface AwsCounters {
   fanOutDropped: number;
   /** Copies that went to a subscription's dead-letter queue instead. */
   fanOutDeadLettered: number;
-  /** Messages that a subscription's filter kept from it. */
+  /** Copies that a subscription's filter rejected. */
   fanOutFiltered: number;
-  /** Messages by topic, since the history last took them. */
+  /** Published messages by topic, since the metrics history last read them. */
   readonly published: Map<string, number>;
 }
 
-/** What every operation works with. */
+/** The services that every operation uses. */
 export interface AwsServices {
-  /** The client's, for its messages and queues; the connector's own for topics. */
+  /** The client's authorized broker for messages and queues, or the connector's own broker for topics. */
   readonly broker: Broker;
   /** Absent: the test API is off. */
   readonly faults?: Faults | undefined;
-  /** Undefined: this node has all channels. */
+  /** Undefined on a single node, which has all channels. */
   readonly placement: Placement | undefined;
   readonly events: MessageEvents;
   readonly clients: Clients;
@@ -60,49 +60,49 @@ export interface AwsServices {
   readonly webhooks: Webhooks;
   /** Undefined: the configuration has neither functions nor triggers. */
   readonly triggers: Triggers | undefined;
-  /** What links begin with where no client says by which host it reached us: the advertised URL, else localhost. */
+  /** The base URL of links when no request shows which host the client used: the advertised URL, or else localhost. */
   readonly origin: () => string;
   readonly moveTasks: MoveTasks;
   readonly attempts: ReceiveAttempts;
   readonly counters: AwsCounters;
 }
 
-/** One request, protocol taken off. */
+/** One request, independent of its wire protocol. */
 export interface Call {
   readonly services: AwsServices;
-  /** Who asks, as the access rules see it; undefined when there are none. */
+  /** The caller's identity in the access rules. Undefined when there are no rules. */
   readonly client: Client | undefined;
   readonly input: Input;
   /** Every string in the input is ASCII without a quote, backslash or control character. Absent: not known. */
   readonly hasPlainStrings?: boolean | undefined;
-  /** Access key the request names; `anonymous` when it names none. */
+  /** The request's access key, or `anonymous` if it has none. */
   readonly senderId: string;
-  /** The request is signed; where signatures are checked, the signature holds. */
+  /** Whether the request is signed. If signatures are checked, the signature is also valid. */
   readonly signed: boolean;
-  /** Scheme, host and port as the client sees them, no slash at the end. */
+  /** The scheme, host and port that the client used, without a trailing slash. */
   readonly origin: string;
-  /** Path of the request: may be a queue's. */
+  /** The request's path, which may name a queue. */
   readonly path: string;
-  /** Value of a header field, its name in lower case. */
+  /** Returns a header's value. `name` must be in lower case. */
   header(name: string): string | undefined;
-  /** Runs `work` with a signal that fires when the client leaves or the connector drains. */
+  /** Runs `work` with a signal that fires when the client disconnects or the connector drains. */
   whileConnected<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }
 
-/** One operation of a service: what it takes, what it gives, what it does. */
+/** One operation of a service: its input shape, its output shape and its handler. */
 export interface Operation<R = unknown> {
   readonly name: string;
   readonly input: StructureShape;
-  /** Absent: gives nothing (no result element in XML, `{}` in JSON). */
+  /** Undefined if the operation returns nothing: no result element in XML, and `{}` in JSON. */
   readonly output: StructureShape | undefined;
-  /** Whether a request may come without a signature where others need one. Absent: no. */
+  /** Whether a request may be unsigned although signatures are required. Default: false. */
   readonly allowsUnsigned?: (input: Input) => boolean;
   readonly run: (call: Call) => R | Promise<R>;
-  /** A faster way to the JSON than JSON.stringify, for the hottest. */
+  /** A serializer that is faster than JSON.stringify, for the most frequent operations. */
   readonly toJson?: (result: R) => string | Pieces;
 }
 
-/** An operation that reads the registry and changes it with a compare-and-set. It runs again when another request came in between. */
+/** An operation that reads the registry and changes it with a compare-and-set. It runs again after a concurrent change. */
 export function retriedOperation<R>(definition: Operation<R>): Operation {
   return operation({
     ...definition,

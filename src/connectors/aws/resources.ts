@@ -58,7 +58,7 @@ const SUBSCRIPTION_LINKS: LinkIndexes = {
   ),
 };
 
-/** What only a running connector knows. */
+/** The details that are known only while the connector runs. */
 interface Running {
   /** The start of queue URLs. */
   readonly origin: string;

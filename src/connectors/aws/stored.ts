@@ -8,6 +8,6 @@ import { sqsNeutralView } from './sqs/messages/message-tags.js';
 export const stored: StoredData<{ readonly connectors: { readonly aws: AwsConfig } }> = {
   translators: { aws: sqsNeutralView },
   resources: ({ registry }, { connectors }) => awsResources(registry, connectors.aws),
-  // The controller's leader works off the internal queues of SNS.
+  // The controller's leader consumes the internal queues of SNS.
   placement: () => (_kind, channel) => (channel.startsWith(SNS_PREFIX) ? ON_CONTROLLER : undefined),
 };

@@ -11,8 +11,8 @@ function headers(of: Readonly<Record<string, string>>, encrypted = false): Calle
   return { header: (name) => of[name], encrypted };
 }
 
-describe('URLs in answers', () => {
-  it('begin with what the client used', () => {
+describe('URLs in responses', () => {
+  it('use the scheme, host and port that the client used', () => {
     expect(originOf(place, headers({ host: 'broker:14566' }))).toBe('http://broker:14566');
     expect(originOf(place, headers({ host: 'broker' }, true))).toBe('https://broker');
     expect(originOf(place, headers({ host: 'queue.example', 'x-forwarded-proto': 'HTTPS' }))).toBe(
@@ -21,20 +21,20 @@ describe('URLs in answers', () => {
     expect(originOf(place, headers({ host: 'h', 'x-forwarded-proto': 'https://evil' }))).toBe('http://h');
   });
 
-  it('begin with this machine when nobody said more', () => {
+  it('use localhost when the request names no host', () => {
     expect(originOf(place)).toBe('http://localhost:4566');
     expect(originOf({ ...place, secure: true })).toBe('https://localhost:4566');
     expect(originOf(place, headers({}))).toBe('http://localhost:4566');
   });
 
-  it('begin with what is advertised before all', () => {
+  it('prefer the advertised address', () => {
     const advertised = v.parse(awsConfigSchema, { advertisedUrl: 'https://sqs.example:8443/' });
     expect(originOf({ ...place, config: advertised }, headers({ host: 'h' }))).toBe(
       'https://sqs.example:8443',
     );
   });
 
-  it('name account and queue', () => {
+  it('contain the account and the queue name', () => {
     expect(queueUrl('http://h:1', config, 'q.fifo')).toBe('http://h:1/000000000000/q.fifo');
   });
 });

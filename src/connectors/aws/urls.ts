@@ -5,25 +5,25 @@ import { queueNameOfUrl } from './names.js';
 import { isDefaultRegion, keyOf, namespaceOf } from './namespaces/namespaces.js';
 import { NO_REGION } from './namespaces/schema.js';
 
-/** Where the connector is, as far as it knows itself. */
+/** The connector's own configuration and listening address. */
 export interface OwnPlace {
   readonly config: AwsConfig;
   readonly port: number;
-  /** Every connection is encrypted. */
+  /** Whether every connection uses TLS. */
   readonly secure: boolean;
 }
 
-/** The request that is answered, as far as it shows where its client sees us. */
+/** The parts of a request that show which address its client used. */
 export interface Caller {
-  /** A header by its name in lower case. */
+  /** Returns a header's value. `name` must be in lower case. */
   readonly header: (name: string) => string | undefined;
-  /** It came over TLS. */
+  /** Whether the request came over TLS. */
   readonly encrypted: boolean;
 }
 
 /**
- * Scheme, host and port that URLs in answers begin with: the advertised ones, else those the client used, so that the
- * URL works where the client is.
+ * The scheme, host and port of URLs in responses: the advertised ones, or else those that the client used, so that the
+ * client can reach the URL.
  */
 export function originOf({ config, port, secure }: OwnPlace, caller?: Caller): string {
   if (config.advertisedUrl !== '') return config.advertisedUrl.replace(/\/+$/, '');

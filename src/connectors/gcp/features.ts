@@ -89,7 +89,7 @@ export class Features {
     return {
       schemas: this.#schemas.count,
       push_subscriptions: this.#push.count,
-      push_requests_open: this.#push.underWay,
+      push_requests_open: this.#push.inFlight,
       push_acknowledged_total: acknowledged,
       push_refused_total: refused,
       push_failed_total: failed,

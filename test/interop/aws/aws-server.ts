@@ -26,12 +26,12 @@ import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/clus
 import { startServer } from '../../support/broker/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
 
-/** The AWS connector over a broker, and Amazon's own clients of it. */
+/** The AWS connector on a broker, with Amazon's SDK clients for it. */
 export interface AwsServer {
   readonly broker: Broker & Pick<OpenBroker, 'drain'>;
   /** Absent in a cluster. */
   readonly journal?: MemoryJournal;
-  /** In a cluster: the one that clients come to, with the counters of all nodes. */
+  /** In a cluster, this is the connector that clients connect to, with the counters of all nodes. */
   readonly connector: Pick<Connector, 'status' | 'drain'>;
   readonly port: number;
   readonly url: string;
@@ -45,19 +45,19 @@ interface AwsServerOptions {
   readonly clock?: Clock;
   readonly config?: Partial<AwsConfig>;
   readonly log?: Log;
-  /** In memory also when the tests are to run against a cluster. */
+  /** Uses a single broker in memory, even when the tests run against a cluster. */
   readonly alone?: boolean;
 }
 
 type Served = Pick<AwsServer, 'broker' | 'journal' | 'connector' | 'port' | 'stop'>;
 
-/** Give Amazon's clients a copy: they write into it. */
+/** Pass Amazon's clients a copy, because they modify it. */
 export const CREDENTIALS = Object.freeze({ accessKeyId: 'AKIDEXAMPLE', secretAccessKey: 'secret' });
 
-/** Alone over a broker in memory; with `npm run test:cluster` on a node that owns nothing. */
+/** Starts the connector on a broker in memory or, with `npm run test:cluster`, on a node that leads no partition. */
 export async function startAwsServer(options: AwsServerOptions = {}): Promise<AwsServer> {
   const served = await (clusterUrl === undefined || options.alone === true
-    ? startAlone(options)
+    ? startSingleNode(options)
     : startInCluster(options));
   const url = `http://127.0.0.1:${served.port}`;
   const client = { endpoint: url, region: 'us-east-1', credentials: { ...CREDENTIALS }, maxAttempts: 1 };
@@ -76,7 +76,7 @@ export async function startAwsServer(options: AwsServerOptions = {}): Promise<Aw
   };
 }
 
-async function startAlone(options: AwsServerOptions): Promise<Served> {
+async function startSingleNode(options: AwsServerOptions): Promise<Served> {
   const clock = options.clock ?? new SystemClock();
   const journal = new MemoryJournal();
   const broker = await openBroker({ journal, clock, log: silentLog });
@@ -135,7 +135,7 @@ async function startInCluster({ clock, log, config }: AwsServerOptions): Promise
   };
 }
 
-/** Moves time in steps that are short against every deadline of the broker, letting its calls run in between. */
+/** Advances the clock in steps that are shorter than any of the broker's deadlines, and lets its calls run in between. */
 export async function pass(clock: ManualClock, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= 100) {
     clock.advance(Math.min(100, left));
@@ -143,7 +143,7 @@ export async function pass(clock: ManualClock, ms: number): Promise<void> {
   }
 }
 
-/** Waits for a call that waits for time, letting that go by. */
+/** Advances the clock until a call that waits for it has finished. */
 export async function whileTimePasses<T>(clock: ManualClock, call: Promise<T>): Promise<T> {
   const state = { answered: false };
   const seen = call.finally(() => (state.answered = true));
@@ -154,7 +154,7 @@ export async function whileTimePasses<T>(clock: ManualClock, call: Promise<T>): 
   return seen;
 }
 
-/** What a call was refused with: code of both protocols and status. */
+/** The error of a call that must fail: its code in both protocols, and its status. */
 export async function refusal(
   call: Promise<unknown>,
 ): Promise<{ code: string; status: number; message: string }> {
@@ -176,7 +176,7 @@ export class Queues {
     this.#server = server;
   }
 
-  /** Makes a queue and gives its URL; FIFO names get their ending. */
+  /** Creates a queue and returns its URL. A FIFO queue's name gets its suffix. */
   async create(attributes: Record<string, string> = {}, name = `q${++this.#names}`): Promise<string> {
     const QueueName = attributes['FifoQueue'] === 'true' ? `${name}.fifo` : name;
     const command = new CreateQueueCommand({ QueueName, Attributes: attributes });

@@ -5,7 +5,7 @@ import { startAwsServer, type AwsServer } from './aws-server.js';
 import { listIn, RawSqs, type Fields } from './raw-client.js';
 import { queueArn, Topics } from './sns-rig.js';
 
-/** Of batches, the checksums are computed together: each must be that of its own body, whatever its neighbours are. */
+/** A batch's checksums are computed together. Each must match its own body, whatever the other entries hold. */
 let server: AwsServer;
 let sqs: RawSqs;
 
@@ -23,7 +23,7 @@ const CHARACTERS = ['a', ' ', '+', '%', '&', '=', '"', '\\', '\t', '\n', '/', '{
 const md5 = (text: string): string => createHash('md5').update(text, 'utf8').digest('hex');
 const pick = <T>(list: readonly T[]): T => list[ids.below(list.length)] as T;
 
-/** Text of about so many characters: plain, of any characters, or plain with one that is not. */
+/** Random text: plain ASCII, any characters, or plain ASCII with one other character. */
 function anyText(): string {
   const size = pick(SIZES);
   const kind = ids.below(3);
@@ -32,7 +32,7 @@ function anyText(): string {
   return 'y'.repeat(size - 1) + pick(CHARACTERS);
 }
 
-/** A body of which SQS takes nothing. */
+/** Whether SQS rejects the body. */
 const isRefused = (body: string): boolean => body === '' || body.includes('\u0000');
 
 function anyBatch(): readonly { readonly id: string; readonly body: string }[] {
@@ -55,7 +55,7 @@ async function received(queue: string): Promise<readonly Fields[]> {
 const sorted = (texts: readonly unknown[]): readonly string[] => texts.map(String).sort();
 
 describe(`checksums in batches (seed ${String(SEED)})`, () => {
-  it('of SendMessageBatch are each body’s, bad entries among them', async () => {
+  it('of SendMessageBatch match each body, even among invalid entries', async () => {
     for (let run = 0; run < 60; run++) {
       const queue = await sqs.make();
       const batch = anyBatch();
@@ -91,7 +91,7 @@ describe(`checksums in batches (seed ${String(SEED)})`, () => {
     }
   });
 
-  it('of what SNS delivers are each copy’s, raw or in its document', async () => {
+  it('of SNS deliveries match each copy, raw or in its envelope', async () => {
     const topics = new Topics(server);
     const [raw, wrapped, other] = [await sqs.make(), await sqs.make(), await sqs.make()];
     const topic = await topics.create();

@@ -211,8 +211,11 @@ const GROUPS: readonly Bug[] = [
       await sqs.receive(queue);
       await pass(clock, 1_500);
       expect(await sqs.receive(queue)).toEqual([]);
-      const [letter] = await sqs.receive(dead, { MessageSystemAttributeNames: ['All'], WaitTimeSeconds: 20 });
-      expect(letter?.['Attributes']).toMatchObject({
+      const [deadLetter] = await sqs.receive(dead, {
+        MessageSystemAttributeNames: ['All'],
+        WaitTimeSeconds: 20,
+      });
+      expect(deadLetter?.['Attributes']).toMatchObject({
         MessageGroupId: 'g',
         MessageDeduplicationId: 'd',
         DeadLetterQueueSourceArn: ARN + queue,

@@ -5,7 +5,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
 import { queueArn, Topics } from './sns-rig.js';
 
-/** What people ran into on stand-ins for AWS, by the report: the right behaviour. */
+/** Bugs that users reported against AWS emulators. Each test checks the correct behaviour. */
 
 let clock: ManualClock;
 let server: AwsServer;
@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-/** A topic and a queue on it. */
+/** Creates a topic and a queue that is subscribed to it. */
 async function pair(
   attributes: Record<string, string>,
   fifo = false,
@@ -36,7 +36,7 @@ async function pair(
 
 describe('SQS', () => {
   it.each(['localstack/localstack#8724', 'localstack/localstack#6762'])(
-    '%s: sending to a group in flight makes nothing of it visible',
+    '%s: sending to a group that is in flight makes none of its messages visible',
     async () => {
       const fifo = { FifoQueue: 'true', ContentBasedDeduplication: 'true', VisibilityTimeout: '60' };
       const url = await queues.create(fifo, `g${++names}`);
@@ -50,7 +50,7 @@ describe('SQS', () => {
     },
   );
 
-  it('localstack/localstack#10107: deleting the first of a group lets the next one come', async () => {
+  it('localstack/localstack#10107: deleting the first message of a group releases the next one', async () => {
     const url = await queues.create({ FifoQueue: 'true', ContentBasedDeduplication: 'true' }, `g${++names}`);
     for (const body of ['one', 'two']) {
       await queues.send(url, body, { MessageGroupId: 'foo' });
@@ -75,7 +75,7 @@ describe('SQS', () => {
 });
 
 describe('SNS', () => {
-  it('localstack/localstack#10088: every message of a FIFO topic comes, not only the first', async () => {
+  it('localstack/localstack#10088: every message of a FIFO topic is delivered, not only the first', async () => {
     const { topic, url } = await pair({ RawMessageDelivery: 'true' }, true);
     for (const body of ['1', '2', '3']) {
       await topics.publish(topic, body, { MessageGroupId: 'g', MessageDeduplicationId: body });
@@ -83,7 +83,7 @@ describe('SNS', () => {
     expect(bodies(await queues.receive(url))).toEqual(['1', '2', '3']);
   });
 
-  it('localstack/localstack#3594: raw, a message of structure json is its text alone', async () => {
+  it("localstack/localstack#3594: raw delivery of a message with MessageStructure json has only the protocol's text", async () => {
     const { topic, url } = await pair({ RawMessageDelivery: 'true' });
     const message = JSON.stringify({ default: JSON.stringify({ hello: 'world' }) });
     await topics.publish(topic, message, { MessageStructure: 'json' });
@@ -127,7 +127,7 @@ describe('SNS', () => {
   });
 
   it.each(['true', 'false'])(
-    'localstack/localstack#4594, #131: attributes come beside the message when raw is %s set later',
+    'localstack/localstack#4594, #131: raw delivery has message attributes when raw is %s set later',
     async (raw) => {
       const { topic, url, arn } = await pair({});
       await topics.set(arn, 'RawMessageDelivery', raw);

@@ -35,7 +35,7 @@ async function newQueue(): Promise<{ url: string; arn: string }> {
   return { url: await queues.create({}, name), arn: queueArn(name) };
 }
 
-/** One request of the Query protocol, as it stands on the wire. */
+/** Sends one raw request of the Query protocol. */
 async function query(fields: Record<string, string>): Promise<{ status: number; text: string }> {
   const answer = await fetch(server.url, { method: 'POST', body: new URLSearchParams(fields) });
   return { status: answer.status, text: await answer.text() };
@@ -45,7 +45,7 @@ const bodiesOf = async (url: string) => (await queues.receive(url)).map(({ Body 
 const text = (StringValue: string) => ({ DataType: 'String', StringValue });
 
 describe('subscriptions', () => {
-  it('floci-io/floci#469: attributes of Subscribe are kept and hold', async () => {
+  it('floci-io/floci#469: the attributes of Subscribe are stored and take effect', async () => {
     const TopicArn = await topics.create();
     const { url, arn } = await newQueue();
     const { text: xml } = await query({
@@ -69,7 +69,7 @@ describe('subscriptions', () => {
     expect(await bodiesOf(url)).toEqual(['yes']);
   });
 
-  it('localstack/localstack#4379: what must not exist is looked at beside what must', async () => {
+  it('localstack/localstack#4379: exists false is checked together with the other conditions', async () => {
     const topic = await topics.create();
     const { url, arn } = await newQueue();
     const FilterPolicy = '{"source":["a"],"priority":[{"exists":false}]}';
@@ -100,7 +100,7 @@ describe('subscriptions', () => {
     expect((await topics.attributesOf(subscription))['RawMessageDelivery']).toBe('true');
   });
 
-  it('localstack/localstack#10009: an empty policy takes the filter back', async () => {
+  it('localstack/localstack#10009: an empty policy removes the filter', async () => {
     const topic = await topics.create();
     const { url, arn } = await newQueue();
     const subscription = await topics.subscribe(topic, arn, { RawMessageDelivery: 'true' });
@@ -113,7 +113,7 @@ describe('subscriptions', () => {
     expect(await bodiesOf(url)).toEqual(['passed', 'passed']);
   });
 
-  it('cloudposse/terraform-aws-sns-topic#48, localstack/localstack#6639: dead letters take no count and keep types', async () => {
+  it('cloudposse/terraform-aws-sns-topic#48, localstack/localstack#6639: a RedrivePolicy needs no count, and dead letters keep attribute types', async () => {
     const topic = await topics.create();
     const { url, arn } = await newQueue();
     const subscription = await topics.subscribe(topic, queueArn('not-there'), { RawMessageDelivery: 'true' });
@@ -127,8 +127,8 @@ describe('subscriptions', () => {
       n: { DataType: 'Number.int', StringValue: '7' },
     };
     await topics.publish(topic, 'x', { MessageAttributes });
-    const [letter] = await queues.receive(url, { MessageAttributeNames: ['All'] });
-    expect(letter?.MessageAttributes).toMatchObject({
+    const [deadLetter] = await queues.receive(url, { MessageAttributeNames: ['All'] });
+    expect(deadLetter?.MessageAttributes).toMatchObject({
       b: { DataType: 'Binary', BinaryValue: new Uint8Array([1, 2]) },
       n: { DataType: 'Number.int', StringValue: '7' },
     });
@@ -167,7 +167,7 @@ describe('the start of a service bus', () => {
 });
 
 describe('the handshake', () => {
-  it('localstack/localstack#8118, #6234, #2381, floci-io/floci#1081: the link as posted confirms, whatever the endpoint answered', async () => {
+  it('localstack/localstack#8118, #6234, #2381, floci-io/floci#1081: the posted link confirms the subscription, whatever the endpoint answered', async () => {
     const hook = await Hook.start();
     hooks.push(hook);
     hook.answer = () => 404;
@@ -186,7 +186,7 @@ describe('the handshake', () => {
     expect(JSON.parse((await hook.post(2)).body)).toMatchObject({ Message: 'arrives' });
   });
 
-  it('localstack/localstack#5846, #12179: the end is told, and signed with SubscribeURL and Token', async () => {
+  it('localstack/localstack#5846, #12179: an UnsubscribeConfirmation is posted, and its signature covers SubscribeURL and Token', async () => {
     const hook = await Hook.start();
     hooks.push(hook);
     const topic = await topics.create({ SignatureVersion: '2' });

@@ -9,7 +9,7 @@ import { refusal, startAwsServer } from './aws-server.js';
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
 
-/** A file of the configuration; gives its path. */
+/** Writes a configuration file and returns its path. */
 function file(text: string): string {
   const path = join(folder.path, 'polymq.yaml');
   writeFileSync(path, text);
@@ -31,27 +31,30 @@ it.each<[string, () => Partial<ConfigInput>, string]>([
     'first=/+',
   ],
   ['the configuration file', () => ({ file: file(FILE) }), 'first=/+,x'],
-])('several pairs of %s come in, each with its own secret alone', async (_where, given, firstSecret) => {
-  const { config } = await readConfig({ environment: {}, flags: new Map(), all: false, ...given() });
-  const { credentials } = config.connectors.aws;
-  const server = await startAwsServer({ config: { credentials } });
-  const as = (accessKeyId: string, secretAccessKey: string): SQSClient =>
-    new SQSClient({
-      endpoint: server.url,
-      region: 'us-east-1',
-      credentials: { accessKeyId, secretAccessKey },
-      maxAttempts: 1,
-    });
-  const list = new ListQueuesCommand({});
-  try {
-    for (const client of [as('AKIDONE', firstSecret), as('AKIDTWO', 'second')]) {
-      expect((await client.send(list)).$metadata.httpStatusCode).toBe(200);
-      client.destroy();
+])(
+  'several credentials from %s are accepted, each only with its own secret',
+  async (_where, given, firstSecret) => {
+    const { config } = await readConfig({ environment: {}, flags: new Map(), all: false, ...given() });
+    const { credentials } = config.connectors.aws;
+    const server = await startAwsServer({ config: { credentials } });
+    const as = (accessKeyId: string, secretAccessKey: string): SQSClient =>
+      new SQSClient({
+        endpoint: server.url,
+        region: 'us-east-1',
+        credentials: { accessKeyId, secretAccessKey },
+        maxAttempts: 1,
+      });
+    const list = new ListQueuesCommand({});
+    try {
+      for (const client of [as('AKIDONE', firstSecret), as('AKIDTWO', 'second')]) {
+        expect((await client.send(list)).$metadata.httpStatusCode).toBe(200);
+        client.destroy();
+      }
+      const swapped = as('AKIDONE', 'second');
+      expect(await refusal(swapped.send(list))).toMatchObject({ code: 'SignatureDoesNotMatch', status: 403 });
+      swapped.destroy();
+    } finally {
+      await server.stop();
     }
-    const swapped = as('AKIDONE', 'second');
-    expect(await refusal(swapped.send(list))).toMatchObject({ code: 'SignatureDoesNotMatch', status: 403 });
-    swapped.destroy();
-  } finally {
-    await server.stop();
-  }
-});
+  },
+);

@@ -34,7 +34,7 @@ async function hide(index: number, VisibilityTimeout: number): Promise<void> {
 
 const letters = async () => bodies(await queues.receive('dead.fifo', { WaitTimeSeconds: 20 }));
 
-it('a group keeps its order when its messages are given back in reverse', async () => {
+it('a group keeps its order when its messages are requeued in reverse', async () => {
   for (const index of [2, 1, 0]) await hide(index, 0);
   expect(await letters()).toEqual(['1', '2', '3']);
 });
@@ -45,7 +45,7 @@ it('a group keeps its order when its first message expires last', async () => {
   expect(await letters()).toEqual(['1', '2', '3']);
 });
 
-it('one that waited for the rest of its batch is not delivered again once that is deleted', async () => {
+it('a message that waited for the rest of its batch is not delivered again once the rest is deleted', async () => {
   await hide(1, 0);
   for (const index of [0, 2]) await queues.delete('q.fifo', held[index]!);
   await queues.send('q.fifo', '4', { MessageGroupId: 'g' });

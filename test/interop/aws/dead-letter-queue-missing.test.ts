@@ -10,7 +10,7 @@ it.each([
   ['', {}, {}],
   ['.fifo', { FifoQueue: 'true', ContentBasedDeduplication: 'true' }, { MessageGroupId: 'g' }],
 ])(
-  'a deleted dead-letter queue dead%s has its dead letters once it is created again',
+  'a deleted dead-letter queue dead%s gets its dead letters once it is created again',
   async (suffix, type, group) => {
     const clock = new ManualClock();
     server = await startAwsServer({ clock });

@@ -33,7 +33,7 @@ afterEach(() => server.stop());
 const groups = (messages: readonly Message[]): readonly (string | undefined)[] =>
   messages.map(({ Attributes }) => Attributes?.['MessageGroupId']);
 
-/** `count` messages of a group, in tens. */
+/** Sends `count` messages of a group, in batches of ten. */
 async function sendMany(url: string, MessageGroupId: string, count: number): Promise<void> {
   for (let first = 0; first < count; first += 10) {
     const Entries = Array.from({ length: 10 }, (_, i) => ({
@@ -52,13 +52,13 @@ async function count(url: string, name: string): Promise<string | undefined> {
 }
 
 describe('a message group on a standard queue', () => {
-  it('is given back; it neither orders nor deduplicates', async () => {
+  it('is returned to receivers, but neither orders nor deduplicates', async () => {
     const url = await queues.create({ VisibilityTimeout: '30' });
     const sent = await queues.send(url, 'same', { MessageGroupId: 'tenant/1!~' });
     expect(sent.SequenceNumber).toBeUndefined();
     for (let i = 0; i < 3; i++) await queues.send(url, 'same', { MessageGroupId: 'tenant/1!~' });
     await queues.send(url, 'other');
-    // Receives that overlap: all of one group are out at once.
+    // All messages of one group can be in flight at once.
     const first = await queues.receive(url, { MaxNumberOfMessages: 2 });
     const second = await queues.receive(url);
     const all = [...first, ...second];
@@ -66,7 +66,7 @@ describe('a message group on a standard queue', () => {
     expect(groups(all).toSorted()).toEqual([...Array<string>(4).fill('tenant/1!~'), undefined]);
     expect(all.every(({ Attributes }) => Attributes?.['SequenceNumber'] === undefined)).toBe(true);
     expect(await count(url, 'NotVisible')).toBe('5');
-    // Whoever gives one back gets it again, while others of its group are out.
+    // A requeued message is delivered again while others of its group are in flight.
     const [one] = first;
     const visible = { QueueUrl: url, ReceiptHandle: one?.ReceiptHandle, VisibilityTimeout: 0 };
     await server.sqs.send(new ChangeMessageVisibilityCommand(visible));
@@ -87,7 +87,7 @@ describe('a message group on a standard queue', () => {
     expect((await refusal(queues.send(url, 'x', both))).message).toContain('not valid for this queue type');
   });
 
-  it('comes behind the others while it has more than a tenth, and thirty, of what is in flight', async () => {
+  it("is served last while it has at least 30 messages in flight and more than 10 % of the queue's", async () => {
     const url = await queues.create();
     await sendMany(url, 'noisy', 100);
     for (let i = 0; i < 4; i++) expect(await queues.receive(url)).toHaveLength(10);
@@ -95,7 +95,7 @@ describe('a message group on a standard queue', () => {
     await queues.send(url, 'alone');
     const next = [...(await queues.receive(url)), ...(await queues.receive(url, { MaxNumberOfMessages: 1 }))];
     expect(groups(next).toSorted()).toEqual([...Array<string>(10).fill('quiet'), undefined]);
-    // Nothing else is there: the noisy one is served like any.
+    // With no other messages waiting, the noisy group is served normally.
     expect(new Set(groups(await queues.receive(url)))).toEqual(new Set(['noisy']));
   });
 
@@ -108,9 +108,9 @@ describe('a message group on a standard queue', () => {
     expect(await queues.receive(url)).toHaveLength(2);
     await pass(clock, 2_000);
     expect(await queues.receive(url)).toEqual([]);
-    const letters = await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 });
-    expect(groups(letters).toSorted()).toEqual(['t1', undefined]);
-    for (const { Attributes } of letters) {
+    const deadLetters = await queues.receive(dead, { VisibilityTimeout: 0, WaitTimeSeconds: 20 });
+    expect(groups(deadLetters).toSorted()).toEqual(['t1', undefined]);
+    for (const { Attributes } of deadLetters) {
       expect(Attributes?.['DeadLetterQueueSourceArn']).toBe(queueArn('source'));
     }
     const SourceArn = queueArn('dead');
@@ -165,7 +165,7 @@ describe('a message group on a standard queue', () => {
     expect(await queues.receive(url)).toEqual([]);
   });
 
-  it('is of no effect where the queue is an alias of another protocol', async () => {
+  it("has no effect when the queue is an alias of another protocol's queue", async () => {
     const channel = 'amqp.default.jobs' as ChannelName;
     await server.broker.change([
       { do: 'create-queue', channel, settings: {} },

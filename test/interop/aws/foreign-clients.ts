@@ -7,7 +7,7 @@ import { CREDENTIALS } from './aws-server.js';
 
 const run = promisify(execFile);
 export const boto = pythonWith('boto3');
-/** One from before SQS had its JSON protocol, as Debian 12 has it. */
+/** A boto3 from before SQS had its JSON protocol, such as Debian 12's. */
 export const queryBoto = pythonWith(
   "boto3, botocore.session as s; assert s.Session().get_service_model('sqs').protocol == 'query'",
 );
@@ -23,7 +23,7 @@ const environment = {
   AWS_EC2_METADATA_DISABLED: 'true',
 };
 
-/** What each step of a scenario came to, by its name. */
+/** The result of each step of a scenario, by the step's name. */
 export type Transcript = Record<string, unknown>;
 
 /** Runs a scenario beside this file with boto3 against the server at `url`. */
@@ -49,7 +49,7 @@ export async function scenarioWithMoto(script: string): Promise<Transcript> {
   }
 }
 
-/** One command of the AWS CLI; gives what it printed. */
+/** Runs one command of the AWS CLI and returns its output. */
 export async function awsCli(url: string, ...args: readonly string[]): Promise<Record<string, unknown>> {
   const { stdout } = await run(cli ?? '', ['--endpoint-url', url, ...args], { env: environment });
   return stdout === '' ? {} : (JSON.parse(stdout) as Record<string, unknown>);

@@ -29,7 +29,7 @@ async function take(channel: string) {
 }
 
 describe('messages of other protocols', () => {
-  it('come with their text, tags and the id of the broker', async () => {
+  it("arrive with their text, their tags and the broker's id", async () => {
     const url = await queues.create({}, 'orders');
     await native('sqs.orders', 'hällo', { id: 'native-7', tags: new Map([['color', 'red']]) });
     const [message] = await queues.receive(url, { MessageAttributeNames: ['All'] });
@@ -43,7 +43,7 @@ describe('messages of other protocols', () => {
     await server.sqs.send(new DeleteMessageCommand({ QueueUrl: url, ReceiptHandle: message?.ReceiptHandle }));
   });
 
-  it('come as base64 when they are no text', async () => {
+  it('arrive as base64 when they are not text', async () => {
     const url = await queues.create({}, 'bytes');
     await native('sqs.bytes', new Uint8Array([0, 255]));
     const [message] = await queues.receive(url, { MessageAttributeNames: ['All'] });
@@ -53,7 +53,7 @@ describe('messages of other protocols', () => {
     });
   });
 
-  it('have the group of their sub-channel', async () => {
+  it('have the group id of their message group', async () => {
     const url = await queues.create({ FifoQueue: 'true' }, 'tasks');
     await native('sqs.tasks.fifo.g.order%2F42', 'x');
     const [message] = await queues.receive(url);
@@ -62,7 +62,7 @@ describe('messages of other protocols', () => {
 });
 
 describe('messages of SQS and SNS to other protocols', () => {
-  it('come with the tags of the mapping and the body as it was', async () => {
+  it('arrive with their fields as tags and their body unchanged', async () => {
     const url = await queues.create({}, 'out');
     const sent = await queues.send(url, 'hällo', {
       MessageAttributes: {
@@ -82,7 +82,7 @@ describe('messages of SQS and SNS to other protocols', () => {
     });
   });
 
-  it('say topic and subject when they were delivered raw', async () => {
+  it('have the topic and subject as tags after a raw delivery', async () => {
     await queues.create({}, 'raw');
     const { TopicArn } = await server.sns.send(new CreateTopicCommand({ Name: 'news' }));
     const subscription = {
@@ -100,7 +100,7 @@ describe('messages of SQS and SNS to other protocols', () => {
 });
 
 describe('an alias', () => {
-  it('makes an SQS queue and a channel of another protocol one', async () => {
+  it("makes an SQS queue and another protocol's channel the same queue", async () => {
     const shared = channelName('amqp.default.shared');
     await server.broker.change([
       { do: 'create-queue', channel: shared, settings: { maxPriority: 5 } },
@@ -126,7 +126,7 @@ describe('an alias', () => {
   });
 });
 
-it('an alias gives dead letters away for as long as its RedrivePolicy says so', async () => {
+it('an alias dead-letters messages only while it has a RedrivePolicy', async () => {
   const shared = channelName('amqp.default.redriven');
   await server.broker.change([
     { do: 'create-queue', channel: shared, settings: {} },
@@ -147,8 +147,8 @@ it('an alias gives dead letters away for as long as its RedrivePolicy says so', 
   expect(bodies(await queues.receive(QueueUrl))).toEqual(['kept']);
 });
 
-describe('the end of service', () => {
-  it('ends waiting receives with nothing and loses nothing', async () => {
+describe('shutdown', () => {
+  it('ends long polls with an empty result, and loses no message', async () => {
     const other = await startAwsServer();
     const own = new Queues(other);
     const url = await own.create();
@@ -162,7 +162,7 @@ describe('the end of service', () => {
     expect(other.connector.status().connections).toBe(0);
   });
 
-  it('answers what SDKs try again while the broker refuses', async () => {
+  it('returns errors that SDKs retry while the broker refuses calls', async () => {
     const other = await startAwsServer();
     const own = new Queues(other);
     const url = await own.create();

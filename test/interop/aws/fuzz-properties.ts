@@ -15,7 +15,7 @@ import {
 } from './fuzz-requests.js';
 import { checkJson, checkXml, FORM_HEADERS, jsonHeaders, type FuzzTarget } from './fuzz-target.js';
 
-/** An endpoint that lets everybody in, and one that checks signatures. */
+/** One endpoint that accepts every request, and one that checks signatures. */
 export interface FuzzTargets {
   readonly open: FuzzTarget;
   readonly closed: FuzzTarget;
@@ -23,11 +23,11 @@ export interface FuzzTargets {
 
 export interface FuzzProperty {
   readonly name: string;
-  /** Tries that many requests. Throws with the first, made as small as can be, that it does not hold for. */
+  /** Sends that many requests. Throws with the first counterexample, shrunk as far as possible. */
   readonly check: (targets: FuzzTargets, runs: fc.Parameters<unknown>) => Promise<void>;
 }
 
-/** What holds for any request. */
+/** The properties that must hold for any request. */
 export const FUZZ_PROPERTIES: readonly FuzzProperty[] = [
   {
     name: 'of SQS in JSON are answered in JSON, and never by a failure',
@@ -102,7 +102,7 @@ function signatureProperty(service: 'sqs' | 'sns'): FuzzProperty {
   };
 }
 
-/** The same signature in the query, where it was not made for. */
+/** Moves a header's signature into the query, where it is not valid. */
 function presigned(headers: Readonly<Record<string, string>>): string {
   const given = headers['authorization'] ?? '';
   const part = (name: string): string => new RegExp(`${name}=([^,]*)`).exec(given)?.[1] ?? '';

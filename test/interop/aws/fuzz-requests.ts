@@ -3,9 +3,9 @@ import fc from 'fast-check';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
 import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
 
-/** Requests made at random: names, values of every kind, and bytes that were damaged on the way. */
+/** Generators of random requests: names, values of every type, and corrupted bytes. */
 
-/** All but those that would leave nothing to ask for. */
+/** All operations except those that would delete the resources under test. */
 export const sqsOperation = fc.constantFrom(
   ...[...SQS_OPERATIONS.keys()].filter((name) => name !== 'DeleteQueue'),
 );
@@ -59,7 +59,7 @@ const value: fc.Arbitrary<unknown> = fc.letrec((tie) => ({
   ),
 })).any;
 
-/** Never waits: a poll that does would be right, and slow. */
+/** The input never asks for a long poll, which would be correct but slow. */
 export const sqsInput = fc
   .record(
     {
@@ -184,14 +184,14 @@ export const snsInput = fc.record(
   { requiredKeys: [] },
 );
 
-/** What is done to bytes on their way. */
+/** A corruption of a request's bytes. */
 export interface Damage {
   readonly at: number;
   readonly byte: number;
   readonly kind: string;
 }
 
-/** Bytes with some of them changed, cut or doubled. */
+/** Changes, cuts or duplicates some bytes. */
 export const damage: fc.Arbitrary<Damage> = fc.record({
   at: fc.nat(),
   byte: fc.nat(255),
@@ -221,8 +221,8 @@ export function formOf(fields: Readonly<Record<string, unknown>>): URLSearchPara
 }
 
 /**
- * Header form of a SigV4 signature of a POST over host and time alone: right, until it is damaged. `more`: further lines to sign, in
- * AWS's form, of a header that comes behind those by name.
+ * Builds a valid SigV4 Authorization header for a POST, over the host and the time. `more` has further canonical header
+ * lines to sign, whose names sort after those two.
  */
 export function signed(
   body: Buffer,
@@ -253,7 +253,7 @@ export function signed(
   };
 }
 
-/** The text with one thing done to it that a header can still carry. */
+/** Corrupts a header's value in one way that HTTP still allows. */
 export function damagedHeader(header: string, how: Damage): string {
   const at = how.at % header.length;
   if (how.kind === 'none') return header;

@@ -1,4 +1,4 @@
-// `npm run fuzz:aws -- --requests 1000000 --seed 7`: requests made at random, in portions, to brokers in processes of their own.
+// `npm run fuzz:aws -- --requests 1000000 --seed 7` sends random requests, in rounds, to brokers in separate processes.
 import { parseArgs } from 'node:util';
 import { residentMiB } from '../../../bench/harness/cpu.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -23,9 +23,9 @@ const [total, seed, portion] = [values.requests, values.seed, values.portion].ma
   number,
   number,
 ];
-/** Portions until caches are full and compiled code stays as it is. */
+/** The rounds until the caches are full and the compiled code is stable. */
 const WARM_PORTIONS = 5;
-/** What memory may grow by behind those: a hundred bytes a request would be more. */
+/** The allowed memory growth after the warm-up. A leak of 100 bytes per request would exceed it. */
 const GROWTH_MIB_MAX = 80;
 
 const folders = [temporaryFolder(), temporaryFolder()];
@@ -55,7 +55,7 @@ void closed.exited.then(() => (isAlive.closed = false));
 for (let number = 0; made < total && isAlive.open && isAlive.closed; number++) {
   const numRuns = Math.ceil(Math.min(portion, total - made) / FUZZ_PROPERTIES.length);
   try {
-    await targets.open.makeAnew();
+    await targets.open.createResources();
     for (const { name, check } of FUZZ_PROPERTIES) {
       try {
         await check(targets, { numRuns, seed: seed + number });

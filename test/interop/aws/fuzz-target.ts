@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
 import { formOf } from './fuzz-requests.js';
 
-/** What requests made at random are sent to, in this process or another, and what its answers must be. */
+/** The target of random requests, in this process or another, and the checks on its responses. */
 
 /** Long enough for a wait that the request may ask for. */
 const ANSWER_MS_MAX = 30_000;
-/** A beat that comes so much later than it should was kept back by the machine. */
+/** A heartbeat that is much later than its interval shows that the machine was suspended. */
 const BEAT_MS = 100;
 const SLEEP_MS_MIN = 4_000;
 
@@ -20,7 +20,7 @@ export interface Answer {
 
 type Headers = Readonly<Record<string, string>>;
 
-/** A client that tells a server that is silent from a machine that stood still. */
+/** A client that distinguishes a silent server from a suspended machine. */
 export class FuzzTarget {
   readonly url: string;
   readonly #beat: NodeJS.Timeout;
@@ -49,7 +49,7 @@ export class FuzzTarget {
         const response = await fetch(this.url + path, { method: 'POST', headers, body: bytes, signal });
         return { status: response.status, text: await response.text() };
       } catch (error) {
-        // A machine that slept lets clients and servers give up at once: that says nothing, and is asked again.
+        // After a suspension, clients and servers time out at once. That proves nothing, so the request is repeated.
         if (!(await this.#sleptSince(begun))) throw error;
       }
     }
@@ -67,8 +67,8 @@ export class FuzzTarget {
     return this.form(formOf({ Version: '2010-03-31', ...fields }).toString());
   }
 
-  /** The queues and topics that requests are about. */
-  async makeAnew(): Promise<void> {
+  /** Creates the queues and topics that the requests name. */
+  async createResources(): Promise<void> {
     const fifo = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
     await this.json('CreateQueue', { QueueName: 'q' });
     await this.json('CreateQueue', { QueueName: 'f.fifo', Attributes: fifo });
@@ -81,7 +81,7 @@ export class FuzzTarget {
     assert.equal(made.status, 200, made.text);
   }
 
-  /** Removes every queue and topic, whoever made it. */
+  /** Deletes every queue and topic. */
   async cleanUp(): Promise<void> {
     for (;;) {
       const { text } = await this.json('ListQueues', {});
@@ -93,7 +93,7 @@ export class FuzzTarget {
       const arns = [...(await this.sns({ Action: 'ListTopics' })).text.matchAll(/<TopicArn>([^<]*)</g)];
       if (arns.length === 0) break;
       for (const [, TopicArn] of arns) {
-        // What archives its messages cannot be deleted.
+        // A topic with an archive cannot be deleted.
         await this.sns({
           Action: 'SetTopicAttributes',
           TopicArn,
@@ -105,7 +105,7 @@ export class FuzzTarget {
     }
   }
 
-  /** Whether this process stood still shortly before or after a moment. */
+  /** Whether this process was suspended shortly before or after the given time. */
   async #sleptSince(begun: number): Promise<boolean> {
     await new Promise((resolve) => setTimeout(resolve, 2 * BEAT_MS));
     return this.#lastSleepEnded > begun - ANSWER_MS_MAX;
@@ -116,7 +116,7 @@ export function jsonHeaders(operation: string): Record<string, string> {
   return { 'content-type': 'application/x-amz-json-1.0', 'x-amz-target': `AmazonSQS.${operation}` };
 }
 
-/** Never a failure of the server; a structure, or an error of the protocol. */
+/** The response must be a JSON object or a protocol error, and never a server error. */
 export function checkJson({ status, text }: Answer): void {
   assert.ok(status < 500, `${status}: ${text}`);
   const body = (text === '' ? {} : JSON.parse(text)) as Record<string, unknown>;
@@ -125,7 +125,7 @@ export function checkJson({ status, text }: Answer): void {
   assert.equal(typeof body['message'], 'string', text);
 }
 
-/** Never a failure of the server; one document, or an error of the protocol. */
+/** The response must be one XML document or a protocol error, and never a server error. */
 export function checkXml({ status, text }: Answer): void {
   assert.ok(status < 500, `${status}: ${text}`);
   assert.equal(Object.keys(parser.parse(text) as object).length, 1, text);

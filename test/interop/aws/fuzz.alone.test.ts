@@ -13,7 +13,7 @@ import { scaled, seedOr } from '../../support/harness/switches.js';
  */
 const RUNS = scaled(200);
 const SEED = seedOr(20261201);
-/** More than caches that are full take, less than a million requests that leave a hundred bytes each. */
+/** This is more than full caches take, and less than a million requests that each leak 100 bytes. */
 const HEAP_GROWTH_BYTES_MAX = 48 * 1024 * 1024;
 
 let servers: readonly [AwsServer, AwsServer];
@@ -23,7 +23,7 @@ let heapBefore = 0;
 
 beforeAll(async () => {
   console.log(`POLYMQ_TEST_SEED=${SEED}`);
-  // Nobody is called: the one network that is allowed is set aside for documentation.
+  // No host is called, because the only allowed network is reserved for documentation.
   const config = { webhookAllow: '198.51.100.0/24' };
   servers = [
     await startAwsServer({ config }),
@@ -31,10 +31,10 @@ beforeAll(async () => {
   ];
   open = new FuzzTarget(servers[0].url);
   closed = new FuzzTarget(servers[1].url);
-  await open.makeAnew();
+  await open.createResources();
   await open.cleanUp();
   heapBefore = heapUsed();
-  await open.makeAnew();
+  await open.createResources();
 });
 afterAll(async () => {
   open.close();
@@ -50,13 +50,13 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-describe('requests made at random', () => {
+describe('random requests', () => {
   it.each(FUZZ_PROPERTIES)('$name', { timeout: 0 }, ({ check }) =>
     check({ open, closed }, { numRuns: RUNS, seed: SEED }),
   );
 
   it('leave the server as it was', { timeout: 0 }, async () => {
-    await open.makeAnew();
+    await open.createResources();
     const { text } = await open.json('SendMessage', { QueueUrl: 'q', MessageBody: 'still here' });
     expect(text).toContain('MessageId');
     await open.cleanUp();

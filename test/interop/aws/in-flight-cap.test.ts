@@ -6,7 +6,7 @@ import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.js'
 let server: AwsServer;
 let queues: Queues;
 beforeEach(async () => {
-  // Time stands still: a poll that ends was served.
+  // The clock stands still, so a poll can end only by getting a message.
   server = await startAwsServer({ clock: new ManualClock(), config: { inFlightMax: 2 } });
   queues = new Queues(server);
   await queues.create({}, 'q');

@@ -60,8 +60,8 @@ beforeEach(async () => {
 });
 afterEach(() => server.stop());
 
-/** For a test that holds the journal, or counts on steps that take no time. */
-async function alone(): Promise<MemoryJournal> {
+/** Switches to a single broker in memory, for a test that holds the journal or needs steps that take no time. */
+async function useSingleNode(): Promise<MemoryJournal> {
   await server.stop();
   server = await startAwsServer({ clock, alone: true });
   sqs = server.sqs;
@@ -82,8 +82,8 @@ async function ended(SourceArn = `${ARN}dead`): Promise<ListMessageMoveTasksResu
 }
 
 describe('message move tasks', () => {
-  it('take along dead letters that the disk did not have yet', async () => {
-    const journal = await alone();
+  it('include dead letters that are not durable yet', async () => {
+    const journal = await useSingleNode();
     const { broker } = server;
     await deadLetters(sqs, []);
     await sqs.send(new SendMessageCommand({ QueueUrl: 'work', MessageBody: 'late' }));
@@ -98,7 +98,7 @@ describe('message move tasks', () => {
     expect(await ended()).toMatchObject({ Status: 'COMPLETED', ApproximateNumberOfMessagesMoved: 1 });
   });
 
-  it('bring messages back to where they were dead-lettered from', async () => {
+  it('return messages to their source queues', async () => {
     const bodies = Array.from({ length: 25 }, (_, i) => `m${i}`);
     await deadLetters(sqs, bodies);
     expect(await countOf(sqs, 'dead')).toBe(25);
@@ -140,8 +140,8 @@ describe('message move tasks', () => {
     ]);
   });
 
-  it('keep to their rate, run alone on their queue, and can be cancelled', async () => {
-    await alone();
+  it('keep to their rate, run one at a time on a queue, and can be cancelled', async () => {
+    await useSingleNode();
     await deadLetters(sqs, ['1', '2', '3', '4', '5', '6']);
     const { TaskHandle } = await start({ MaxNumberOfMessagesPerSecond: 2 });
     expect(await refusal(start())).toMatchObject({
@@ -169,7 +169,7 @@ describe('message move tasks', () => {
     });
   });
 
-  it('list newest first, ten at most, and go with their queue', async () => {
+  it('are listed newest first, at most ten, and are deleted with their queue', async () => {
     await deadLetters(sqs, []);
     for (let i = 0; i < 12; i++) {
       await start();
@@ -184,7 +184,7 @@ describe('message move tasks', () => {
     expect(await tasksOf(sqs)).toEqual([]);
   });
 
-  it('fail when their destination goes, or a message has no source; nothing is lost', async () => {
+  it('fail without losing messages when their destination is deleted or a message has no source', async () => {
     await deadLetters(sqs, ['1', '2', '3']);
     await sqs.send(new CreateQueueCommand({ QueueName: 'gone' }));
     await start({ DestinationArn: `${ARN}gone`, MaxNumberOfMessagesPerSecond: 1 });
@@ -205,7 +205,7 @@ describe('message move tasks', () => {
     expect([await countOf(sqs, 'dead'), await countOf(sqs, 'work')]).toEqual([1, 3]);
   });
 
-  it('are refused with the texts of AWS', async () => {
+  it("are refused with AWS's error messages", async () => {
     await deadLetters(sqs, []);
     expect(await refusal(start({ SourceArn: `${ARN}none` }))).toMatchObject({
       code: 'ResourceNotFoundException',
@@ -231,7 +231,7 @@ describe('message move tasks', () => {
     }
   });
 
-  it('speak Query, too', async () => {
+  it('work over the Query protocol', async () => {
     await deadLetters(sqs, ['1']);
     await start();
     await ended();
@@ -243,7 +243,7 @@ describe('message move tasks', () => {
 });
 
 describe('after a restart', () => {
-  /** Starts a task on three letters, adds two more to their queue, and restarts. */
+  /** Starts a task on three dead letters, adds two more to their queue, and restarts. */
   async function restarted(MaxNumberOfMessagesPerSecond: number) {
     const folder = temporaryFolder();
     const open = async () => {
@@ -271,7 +271,7 @@ describe('after a restart', () => {
     return { client, TaskHandle };
   }
 
-  it('a running task goes on', async () => {
+  it('a running task resumes', async () => {
     const { client, TaskHandle } = await restarted(1);
     expect(await tasksOf(client)).toMatchObject([{ Status: 'RUNNING', TaskHandle }]);
     const { ApproximateNumberOfMessagesMoved = -1 } = await client.send(
@@ -280,7 +280,7 @@ describe('after a restart', () => {
     expect(await countOf(client, 'dead')).toBe(5 - ApproximateNumberOfMessagesMoved);
   });
 
-  it('it moves no more than there were when it began', async () => {
+  it('a task moves no more messages than the queue held when it began', async () => {
     const { client } = await restarted(2);
     await expect.poll(() => tasksOf(client), { timeout: 60_000 }).toMatchObject([{ Status: 'COMPLETED' }]);
     expect(await tasksOf(client)).toMatchObject([{ ApproximateNumberOfMessagesMoved: 3 }]);

@@ -87,7 +87,7 @@ describe('permissions of a queue', () => {
     expect(await refusal(add(input))).toMatchObject({ status });
   });
 
-  it('need somebody to permit', async () => {
+  it('need at least one account', async () => {
     expect(await refusal(add({ AWSAccountIds: [] }))).toMatchObject({
       status: 400,
       message: 'Value [] for parameter PrincipalId is invalid. Reason: Unable to verify.',
@@ -95,7 +95,7 @@ describe('permissions of a queue', () => {
     expect(await refusal(add({ AWSAccountIds: undefined }))).toMatchObject({ code: 'MissingParameter' });
   });
 
-  it('are bounded to twenty', async () => {
+  it('are limited to twenty', async () => {
     for (let i = 0; i < 20; i++) await add({ Label: `l${i}` });
     expect(await refusal(add({ Label: 'more' }))).toMatchObject({ code: 'OverLimit', status: 403 });
   });

@@ -5,42 +5,42 @@ import { Agent, request } from 'node:http';
  * is all they share with nobody: node raises its soft limit of those to the hard one by itself.
  */
 
-/** What the process is told. */
+/** A command to the client process. */
 export type PollingOrder =
   | { readonly kind: 'begin'; readonly url: string; readonly queue: string }
   /** These clients poll, and poll again whenever a poll ends without a message. */
   | { readonly kind: 'poll'; readonly from: number; readonly to: number; readonly waitSeconds: number }
-  /** Polls that end without a message are the last; answered with `rested` when all have ended. */
-  | { readonly kind: 'rest' };
+  /** Stops repeating empty polls. The process reports `stopped` when all polls have ended. */
+  | { readonly kind: 'stop' };
 
-/** What it tells. */
+/** A report from the client process. */
 export type PollingReport =
-  /** A client got messages, and polls no more. `polls` counts those that it made since it was last told to. */
+  /** A client got messages, and polls no more. `polls` counts its polls since the last command. */
   | {
       readonly kind: 'got';
       readonly client: number;
       readonly bodies: readonly string[];
       readonly polls: number;
     }
-  | { readonly kind: 'rested'; readonly empty: number }
+  | { readonly kind: 'stopped'; readonly empty: number }
   | { readonly kind: 'failed'; readonly error: string };
 
-/** Connections that are opened at once: a listener's backlog is no queue for thousands. */
+/** The limit on connections being opened at once, because a listener's backlog cannot hold thousands. */
 const OPENING_MAX = 100;
 
 const agent = new Agent({ keepAlive: true, maxSockets: Infinity, maxFreeSockets: Infinity });
 const opening: (() => void)[] = [];
 let openings = 0;
 let target = { url: '', queue: '' };
-let resting = false;
-let underWay = 0;
+let isStopping = false;
+let inFlight = 0;
 let empty = 0;
 
 function report(message: PollingReport): void {
   process.send?.(message);
 }
 
-/** Runs `open` when few enough connections are being opened; it calls back when its own is there. */
+/** Runs `connect` once few enough connections are being opened. It calls `opened` when its connection is established. */
 function open(connect: (opened: () => void) => void): void {
   if (openings >= OPENING_MAX) {
     opening.push(() => {
@@ -96,25 +96,25 @@ function ended(
 ): void {
   if (bodies.length > 0) report({ kind: 'got', client, bodies, polls });
   else empty++;
-  if (bodies.length === 0 && !resting) poll(client, waitSeconds, polls + 1);
-  else underWay--;
-  rested();
+  if (bodies.length === 0 && !isStopping) poll(client, waitSeconds, polls + 1);
+  else inFlight--;
+  reportIfStopped();
 }
 
-function rested(): void {
-  if (resting && underWay === 0) report({ kind: 'rested', empty });
+function reportIfStopped(): void {
+  if (isStopping && inFlight === 0) report({ kind: 'stopped', empty });
 }
 
 process.on('message', (order: PollingOrder) => {
   if (order.kind === 'begin') target = order;
-  if (order.kind === 'rest') {
-    resting = true;
-    rested();
+  if (order.kind === 'stop') {
+    isStopping = true;
+    reportIfStopped();
   }
   if (order.kind !== 'poll') return;
-  resting = false;
+  isStopping = false;
   for (let client = order.from; client < order.to; client++) {
-    underWay++;
+    inFlight++;
     poll(client, order.waitSeconds, 1);
   }
 });

@@ -199,7 +199,7 @@ it('dead letters and the tasks that move them', async () => {
   expect(Object.keys(cancelled ?? {})).toEqual(['ApproximateNumberOfMessagesMoved']);
 });
 
-it('are all 23', () => {
+it('covers all 23 operations', () => {
   expect([...asked].toSorted()).toEqual([...SQS_OPERATIONS.keys()].toSorted());
   expect(asked.size).toBe(23);
 });

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startAwsServer, type AwsServer } from './aws-server.js';
 import { ACCOUNT, ARN } from './raw-client.js';
 
-/** As API Gateway's integrations and small clients ask: Query, with an answer in JSON. */
+/** Query requests that accept JSON, as API Gateway's integrations and small clients send them. */
 let server: AwsServer;
 
 beforeAll(async () => {
@@ -99,7 +99,7 @@ describe('a Query request that accepts JSON', () => {
     });
   });
 
-  it('is refused in JSON, without an action as ever in XML', async () => {
+  it('gets its errors in JSON, or in XML if it names no action', async () => {
     const path = `/${ACCOUNT}/q`;
     expect(await ask({ Action: 'ListQueues' }, { path })).toEqual({
       status: 400,
@@ -116,7 +116,7 @@ describe('a Query request that accepts JSON', () => {
     expect(await ask({}, { path })).toMatchObject({ status: 404, type: 'text/xml' });
   });
 
-  it('may name others beside JSON; who names none gets XML', async () => {
+  it('may accept other types too, and gets XML if it does not name JSON', async () => {
     const list = { Action: 'ListQueues' };
     const axios = await ask(list, { accept: 'application/json, text/plain, */*' });
     expect(axios.type).toBe('application/json');

@@ -84,7 +84,7 @@ describe('SQS over the Query protocol', () => {
     });
   });
 
-  it('says errors with the codes and the text of that protocol', async () => {
+  it("reports errors with the Query protocol's codes and messages", async () => {
     const missing = await post('/', { Action: 'GetQueueUrl', QueueName: 'nope' });
     expect(missing.status).toBe(400);
     expect(missing.xml['ErrorResponse']?.['Error']).toEqual({
@@ -100,7 +100,7 @@ describe('SQS over the Query protocol', () => {
     });
   });
 
-  it('knows what is no action', async () => {
+  it('rejects an unknown action', async () => {
     await createQueue('plain');
     const none = await get('/000000000000/plain');
     expect([none.status, none.text]).toEqual([404, '<UnknownOperationException/>']);
@@ -111,7 +111,7 @@ describe('SQS over the Query protocol', () => {
     }
   });
 
-  it('has no result element when there is nothing to give', async () => {
+  it('has no result element for an operation without output', async () => {
     const url = await createQueue('void');
     const purged = await post('/', { Action: 'PurgeQueue', QueueUrl: url });
     expect(Object.keys(purged.xml['PurgeQueueResponse'] ?? {})).toEqual(['ResponseMetadata']);
@@ -165,7 +165,7 @@ describe('hostile requests', () => {
     expect(await query.text()).toContain('<ErrorResponse');
   });
 
-  it('malformed forms and floods of parameters', async () => {
+  it('malformed forms and too many parameters', async () => {
     const form = (body: string): Promise<Response> =>
       fetch(server.url, {
         method: 'POST',

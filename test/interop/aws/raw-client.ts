@@ -12,7 +12,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 const parser = new XMLParser({ parseTagValue: false, trimValues: false, ignoreDeclaration: true });
 
-/** SQS without any SDK: what is written is what is sent. */
+/** An SQS client without an SDK, which sends exactly what it is given. */
 export class RawSqs {
   readonly #url: string;
   #names = 0;
@@ -25,7 +25,7 @@ export class RawSqs {
     return `bug${++this.#names}`;
   }
 
-  /** Makes a queue of a new name and gives it. */
+  /** Creates a queue with a new name, and returns it. */
   async make(Attributes: Fields = {}): Promise<string> {
     const QueueName = `${this.newName()}${Attributes['FifoQueue'] === 'true' ? '.fifo' : ''}`;
     const { status, text } = await this.json('CreateQueue', { QueueName, Attributes });
@@ -80,7 +80,7 @@ export class RawSqs {
   }
 }
 
-/** What a part of an answer is, when it is a list of structures; an absent one is empty. */
+/** Reads a list of structures from a response. An absent list is an empty one. */
 export function listIn(answer: RawAnswer, name: string): readonly Fields[] {
   return (answer.body[name] ?? []) as readonly Fields[];
 }
@@ -100,7 +100,7 @@ export function codeOf(answer: RawAnswer): string {
   return header ?? String((answer.body['Error'] as Fields | undefined)?.['Code']);
 }
 
-/** A report about some server of this API, and what is right. */
+/** A bug reported against another implementation of this API, and the correct behaviour. */
 export interface Bug {
   readonly reports: string;
   readonly behaviour: string;

@@ -17,14 +17,14 @@ beforeEach(async () => {
 });
 afterEach(() => server.stop());
 
-it('a raw message with characters that SQS does not carry comes as base64', async () => {
+it('a raw message with characters that SQS does not allow arrives as base64', async () => {
   await server.sns.send(new PublishCommand({ TopicArn, Message: 'a\u0001b' }));
   expect(await queues.receive('q', { MessageAttributeNames: ['All'] })).toMatchObject([
     { Body: btoa('a\u0001b'), MessageAttributes: { 'polymq.encoding': { StringValue: 'base64' } } },
   ]);
 });
 
-it('attributes of a raw message count against the size that its queue takes', async () => {
+it("the attributes of a raw message count towards its queue's size limit", async () => {
   for (const chars of [3000, 900]) {
     const MessageAttributes = { a: { DataType: 'String', StringValue: 'x'.repeat(chars) } };
     await server.sns.send(new PublishCommand({ TopicArn, Message: String(chars), MessageAttributes }));

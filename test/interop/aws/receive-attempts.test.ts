@@ -31,7 +31,7 @@ async function filled(): Promise<string> {
 }
 
 describe('a receive of a FIFO queue with an attempt id', () => {
-  it('gives the same messages and handles again and hides them anew', async () => {
+  it('returns the same messages and handles again, and renews their visibility timeout', async () => {
     const url = await filled();
     const first = await queues.receive(url, again);
     expect(bodies(first)).toEqual(['1', '2']);
@@ -58,7 +58,7 @@ describe('a receive of a FIFO queue with an attempt id', () => {
     expect(bodies(await queues.receive(url, again))).toEqual(what === 'delete' ? ['2'] : ['1', '2']);
   });
 
-  it('is a new one when the messages are visible again, and of another queue', async () => {
+  it('is a new receive once the messages are visible again, or on another queue', async () => {
     const url = await filled();
     const [first] = await queues.receive(url, again);
     await pass(clock, 11_000);
@@ -70,7 +70,7 @@ describe('a receive of a FIFO queue with an attempt id', () => {
 });
 
 describe('messages in flight', () => {
-  it('are bounded: a short poll of a standard queue is told, others find nothing', async () => {
+  it('are limited: a short poll of a standard queue fails with OverLimit, and other receives are empty', async () => {
     const url = await queues.create();
     for (const body of ['1', '2', '3', '4']) await queues.send(url, body);
     await queues.receive(url, { MaxNumberOfMessages: 3 });

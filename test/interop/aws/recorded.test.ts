@@ -19,8 +19,8 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-describe('a handle of a receive that hid nothing', () => {
-  it('is an expired one: it changes nothing of a later delivery (terminate_visibility_timeout_after_receive)', async () => {
+describe('a receipt handle from a receive with a visibility timeout of 0', () => {
+  it('has expired, and does not affect a later delivery (terminate_visibility_timeout_after_receive)', async () => {
     const queue = await sqs.make();
     await sqs.send(queue, 'x');
     const ReceiptHandle = handleOf(await sqs.receive(queue, { VisibilityTimeout: 0 }));
@@ -29,7 +29,7 @@ describe('a handle of a receive that hid nothing', () => {
     expect((await sqs.json('ChangeMessageVisibility', change)).status).toBe(200);
   });
 
-  it('deletes from a standard queue, and from a FIFO queue nothing', async () => {
+  it('deletes from a standard queue, but not from a FIFO queue', async () => {
     for (const [attributes, ids, left] of [
       [{}, {}, []],
       [FIFO, { MessageGroupId: 'g' }, ['x']],
@@ -43,7 +43,7 @@ describe('a handle of a receive that hid nothing', () => {
     }
   });
 
-  it('is kept as long as any other from the twelve hours', async () => {
+  it('has the same twelve-hour limit as any other', async () => {
     const queue = await sqs.make();
     await sqs.send(queue, 'x');
     const ReceiptHandle = handleOf(await sqs.receive(queue, { VisibilityTimeout: 0 }));
@@ -87,7 +87,7 @@ describe('a message to send', () => {
     expect(Object.keys(message['MessageAttributes'] as object)).toEqual(['attr.1øßä']);
   });
 
-  it('of a batch that is too long has a text of its own (send_batch_message_size)', async () => {
+  it('in a batch that is too long has its own error message (send_batch_message_size)', async () => {
     const queue = await sqs.make({ MaximumMessageSize: '1024' });
     const Entries = [{ Id: 'a', MessageBody: 'x'.repeat(1_025) }];
     const answer = await sqs.json('SendMessageBatch', { QueueUrl: queue, Entries });
@@ -103,7 +103,7 @@ describe('a message to send', () => {
   });
 });
 
-it('a key that is taken back leaves a queue without encryption (set_queue_attributes_default_values)', async () => {
+it('removing the KMS key leaves a queue without encryption (set_queue_attributes_default_values)', async () => {
   const QueueUrl = await sqs.make();
   const set = (Attributes: Fields) => sqs.json('SetQueueAttributes', { QueueUrl, Attributes });
   await set({ KmsMasterKeyId: 'testKeyId', KmsDataKeyReusePeriodSeconds: '6000' });
@@ -117,7 +117,7 @@ it('a key that is taken back leaves a queue without encryption (set_queue_attrib
 });
 
 describe('XML', () => {
-  it('closes what is empty where it opens it (get_send_and_receive_messages)', async () => {
+  it('writes empty elements as self-closing tags (get_send_and_receive_messages)', async () => {
     const queue = await sqs.make();
     const { text } = await sqs.query({ Action: 'ReceiveMessage', QueueUrl: queue, Version: '2012-11-05' });
     expect(text).toContain('<ReceiveMessageResult/>');
@@ -135,7 +135,7 @@ describe('XML', () => {
   });
 });
 
-it('a message whose last delivery hid it for no time is in the dead-letter queue when that is answered', async () => {
+it('a message whose last delivery had a visibility timeout of 0 is dead-lettered before the response', async () => {
   const dead = await sqs.make();
   const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: ARN + dead, maxReceiveCount: 1 });
   const queue = await sqs.make({ RedrivePolicy });
@@ -148,7 +148,7 @@ it('a message whose last delivery hid it for no time is in the dead-letter queue
   expect(bodiesOf(await sqs.receive(dead))).toEqual(['b']);
 });
 
-it('an older handle deletes what nobody holds, whoever received it since (filter_policy)', async () => {
+it('an older handle deletes a message that is not in flight, even if it was received since (filter_policy)', async () => {
   const queue = await sqs.make();
   await sqs.send(queue, 'x');
   const ReceiptHandle = handleOf(await sqs.receive(queue, { VisibilityTimeout: 0 }));
@@ -175,7 +175,7 @@ describe('SNS', () => {
   const attribute = (text: string, name: string): unknown =>
     new RegExp(`<key>${name}</key><value>([^<]*)</value>`).exec(text)?.[1];
 
-  it('says the same of all names that are none (create_topic_name_constraints)', async () => {
+  it('gives the same error for all invalid names (create_topic_name_constraints)', async () => {
     const fifo = { 'Attributes.entry.1.key': 'FifoTopic', 'Attributes.entry.1.value': 'true' };
     for (const given of [{ Name: 'x', ...fifo }, { Name: 'x.fifo' }, { Name: 'a b' }, { Name: '' }]) {
       expect(await messageOf(sns('CreateTopic', given))).toBe('Invalid parameter: Topic Name');
@@ -188,7 +188,7 @@ describe('SNS', () => {
     );
   });
 
-  it('subscribes again with what is so by itself (subscribe_idempotency)', async () => {
+  it('accepts a repeated Subscribe with attributes at their defaults (subscribe_idempotency)', async () => {
     const given = { TopicArn: await topic(), Protocol: 'sqs', Endpoint: `${ARN}any` };
     const again = { 'Attributes.entry.1.key': 'FilterPolicyScope' };
     const { body } = await sns('Subscribe', given);
@@ -202,7 +202,7 @@ describe('SNS', () => {
     expect(await messageOf(sns('Subscribe', other))).toContain('already exists with different attributes');
   });
 
-  it('looks at the structure of a batch first (publish_batch_exceptions)', async () => {
+  it('checks the structure of a batch first (publish_batch_exceptions)', async () => {
     const entry = 'PublishBatchRequestEntries.member.1';
     const given = {
       TopicArn: await topic({ FifoTopic: 'true' }),
@@ -215,7 +215,7 @@ describe('SNS', () => {
     );
   });
 
-  it('shows a delivery policy with what was not said, and no scope of throughput that was not', async () => {
+  it('returns a delivery policy with its defaults, and no FifoThroughputScope unless it was set', async () => {
     const TopicArn = await topic({ FifoTopic: 'true' });
     const http = { defaultRequestPolicy: { headerContentType: 'application/json' } };
     const AttributeValue = JSON.stringify({ http });
@@ -227,7 +227,7 @@ describe('SNS', () => {
     expect(attribute(text, 'ContentBasedDeduplication')).toBe('false');
   });
 
-  it('tells a token that is no number from one that it does not know (confirm_subscription_wrong_token)', async () => {
+  it('distinguishes a malformed token from an unknown one (confirm_subscription_wrong_token)', async () => {
     const TopicArn = await topic();
     expect(await messageOf(sns('ConfirmSubscription', { TopicArn, Token: 'randomtoken' }))).toBe(
       'Invalid token',
@@ -237,7 +237,7 @@ describe('SNS', () => {
     );
   });
 
-  it('leaves the groups of a FIFO topic behind on the way to a standard queue (fifo_topic_to_regular_sqs)', async () => {
+  it('drops the group id of a FIFO topic when it delivers to a standard queue (fifo_topic_to_regular_sqs)', async () => {
     const queue = await sqs.make();
     const TopicArn = await topic({ FifoTopic: 'true' });
     await sns('Subscribe', { TopicArn, Protocol: 'sqs', Endpoint: ARN + queue });

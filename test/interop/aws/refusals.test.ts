@@ -24,7 +24,7 @@ interface Refusal {
   readonly code: string;
   readonly status: number;
   readonly operation: string;
-  /** Sees to it that the request is refused, and gives it. */
+  /** Prepares the conditions under which the request fails, and returns the request. */
   readonly input: (queue: string) => Fields | Promise<Fields>;
 }
 
@@ -167,7 +167,7 @@ it.each(REFUSALS)('$operation refused as $code', async ({ type, code, status, op
   expect(json.headers.get('content-type')).toBe('application/x-amz-json-1.0');
   const query = await sqs.query(formOf(operation, await input(await sqs.make())));
   expect([query.status, codeOf(query), typeOf(query)]).toEqual([status, code, 'Sender']);
-  // One text in both, but for what the Query protocol adds to that of a missing queue.
+  // Both protocols have the same message, except that the Query protocol adds to that of a missing queue.
   const said = (query.body['Error'] as Fields)['Message'];
   const names = (text: unknown): string => String(text).replace(/bug\d+|Value \S+/g, '…');
   expect(names(said)).toContain(names(json.body['message']).replace(/\.$/, ''));
@@ -176,7 +176,7 @@ it.each(REFUSALS)('$operation refused as $code', async ({ type, code, status, op
 });
 
 it.each(['SendMessageBatch', 'DeleteMessageBatch', 'ChangeMessageVisibilityBatch'])(
-  '%s of nothing is an empty batch',
+  '%s without entries is an empty batch',
   async (operation) => {
     const answer = await sqs.json(operation, { QueueUrl: await sqs.make(), Entries: [] });
     expect([answer.status, answer.body['__type'], codeOf(answer)]).toEqual([
@@ -189,7 +189,7 @@ it.each(['SendMessageBatch', 'DeleteMessageBatch', 'ChangeMessageVisibilityBatch
   },
 );
 
-it('an operation that is none is unknown in JSON, and no valid action in Query', async () => {
+it('an unknown operation is reported as unknown in JSON, and as an invalid action in Query', async () => {
   const json = await sqs.json('FooBar', {});
   expect([json.status, json.body['__type']]).toEqual([404, `${OF_THE_FRAMEWORK}UnknownOperationException`]);
   const query = await sqs.query({ Action: 'FooBar', Version: '2012-11-05' });

@@ -72,7 +72,7 @@ describe('after a restart', () => {
     await stop();
 
     const { sqs, sns } = await start();
-    // Still in flight, so its group waits; its handle deletes it, and the next one comes.
+    // The message is still in flight, so its group waits. Its handle deletes it, which releases the next one.
     expect((await sqs.send(receive)).Messages).toBeUndefined();
     expect(await sqs.send(message('again', '1'))).toMatchObject({
       MessageId: first.MessageId,
@@ -107,9 +107,9 @@ describe('after a restart', () => {
     const give = { QueueUrl: 'work', MaxNumberOfMessages: 10, VisibilityTimeout: 0 };
     expect((await before.sqs.send(new ReceiveMessageCommand(give))).Messages).toHaveLength(2);
     const look = new ReceiveMessageCommand({ QueueUrl: 'dead', VisibilityTimeout: 60, WaitTimeSeconds: 10 });
-    const letters = [...((await before.sqs.send(look)).Messages ?? [])];
-    letters.push(...((await before.sqs.send(look)).Messages ?? []));
-    const ReceiptHandle = letters.find(({ Body }) => Body === 'deleted')?.ReceiptHandle;
+    const deadLetters = [...((await before.sqs.send(look)).Messages ?? [])];
+    deadLetters.push(...((await before.sqs.send(look)).Messages ?? []));
+    const ReceiptHandle = deadLetters.find(({ Body }) => Body === 'deleted')?.ReceiptHandle;
     await before.sqs.send(new DeleteMessageCommand({ QueueUrl: 'dead', ReceiptHandle }));
     await stop();
 

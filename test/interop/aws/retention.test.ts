@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-it('messages are kept as long as their queue says, from their sending; one in flight until that ends', async () => {
+it('messages expire after the retention period from their send, or when their lease ends if they are in flight', async () => {
   const url = await queues.create({ MessageRetentionPeriod: '60', VisibilityTimeout: '40' });
   const counts = async (): Promise<readonly (string | undefined)[]> => {
     const ask = new GetQueueAttributesCommand({ QueueUrl: url, AttributeNames: ['All'] });
@@ -35,7 +35,7 @@ it('messages are kept as long as their queue says, from their sending; one in fl
 });
 
 it.each([{}, { FifoQueue: 'true', ContentBasedDeduplication: 'true' }])(
-  'dead letters are kept as long as their own queue says, from when they came there: %j',
+  "dead letters expire after their own queue's retention period, from their arrival there: %j",
   async (type) => {
     const name = `kept-${Object.keys(type).length}`;
     const dead = await queues.create({ ...type, MessageRetentionPeriod: '60' }, `${name}-dead`);

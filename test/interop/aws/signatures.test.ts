@@ -33,7 +33,7 @@ function clientOf(accessKeyId: string, secretAccessKey: string, systemClockOffse
 }
 
 describe('static credentials', () => {
-  it('let the right ones in, in both protocols, at queue and endpoint, and are the sender', async () => {
+  it("are accepted in both protocols, at the queue's URL and at the endpoint, and become the sender id", async () => {
     const queues = new Queues(server);
     const url = await queues.create();
     await queues.send(url, 'héllo ☃ ~!*()');
@@ -44,7 +44,7 @@ describe('static credentials', () => {
     expect(topic.TopicArn).toMatch(/:topic$/);
   });
 
-  it('refuse a wrong secret, a stranger and a wrong clock with the classes SDKs know', async () => {
+  it('refuse a wrong secret, an unknown access key and a skewed clock with the errors that SDKs know', async () => {
     const call = (client: SQSClient) => refusal(client.send(new ListQueuesCommand({})));
     expect(await call(clientOf(CREDENTIALS.accessKeyId, 'wrong'))).toMatchObject({
       code: 'SignatureDoesNotMatch',
@@ -85,7 +85,7 @@ describe('static credentials', () => {
     expect((await send(`${path}x`)).status).toBe(403);
   });
 
-  it('may stand in the URL (presigned), for SQS at a queue and for SNS', async () => {
+  it('may be in a presigned URL, for an SQS queue and for SNS', async () => {
     const { accessKeyId, secretAccessKey } = CREDENTIALS;
     const { pathname } = new URL(await new Queues(server).create({}, 'presigned'));
     const presigned = (service: string, pathname: string, parameters: Record<string, string>): string => {
@@ -127,7 +127,7 @@ describe('static credentials', () => {
     expect(await (await fetch(list)).text()).toContain('<ListTopicsResponse');
   });
 
-  it('cover all fields of a name, with nothing but commas between their values', async () => {
+  it('cover repeated headers, with their values joined by commas', async () => {
     const body = Buffer.from('Action=ListQueues&Version=2012-11-05');
     const { secretAccessKey: secret } = CREDENTIALS;
     const host = `127.0.0.1:${server.port}`;
@@ -191,7 +191,7 @@ describe('static credentials', () => {
 });
 
 describe('GetCallerIdentity of STS', () => {
-  it('says account and caller on the same port', async () => {
+  it('returns the account and the caller on the same port', async () => {
     const anybody = await startAwsServer();
     try {
       const response = await fetch(anybody.url, {

@@ -60,7 +60,7 @@ async function publish(topic: string, ...texts: readonly string[]): Promise<void
   }
 }
 
-/** Lets days go by, in which idle connections end. */
+/** Advances the clock by days, during which idle connections close. */
 async function days(count: number): Promise<void> {
   clock.advance(count * DAY_MS);
   while (server.connector.status().connections > 0) await new Promise((resolve) => setImmediate(resolve));
@@ -74,7 +74,7 @@ async function replayed(arn: string, status = 'Completed'): Promise<void> {
   }
 }
 
-/** Everything a queue has, its first message first. */
+/** Receives all messages of a queue, in order. */
 async function drained(url: string): Promise<readonly Message[]> {
   const all: Message[] = [];
   for (;;) {
@@ -86,7 +86,7 @@ async function drained(url: string): Promise<readonly Message[]> {
 }
 
 describe('the archive of a FIFO topic', () => {
-  it('begins with its policy, moves on with its period and goes with it', async () => {
+  it('starts with its policy, keeps its retention period, and is deleted with the policy', async () => {
     const begin = clock.now();
     const topic = await topics.create(ARCHIVE);
     expect(await topicAttributes(topic)).toMatchObject({
@@ -126,7 +126,7 @@ describe('the archive of a FIFO topic', () => {
     expect(message).toContain(`Invalid parameter: Attributes Reason: ArchivePolicy: ${text}`);
   });
 
-  it('is for FIFO topics only, and the same topic is created again', async () => {
+  it('is for FIFO topics only, and allows a repeated CreateTopic', async () => {
     const { FifoTopic, ...others } = ARCHIVE;
     expect(FifoTopic).toBe('true');
     expect((await refusal(topics.create(others))).message).toContain('can only be set on FIFO topics');
@@ -137,7 +137,7 @@ describe('the archive of a FIFO topic', () => {
 });
 
 describe('a replay', () => {
-  it('brings a new subscription what was published from its starting point on, and then what is new', async () => {
+  it('delivers what was published since its starting point, and then new messages', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'a', 'b');
     clock.advance(1000);
@@ -153,7 +153,7 @@ describe('a replay', () => {
     });
   });
 
-  it('brings again what the queue had already, with its ids, its time and a mark', async () => {
+  it('delivers messages again that the queue already had, with their ids, their time and Replayed', async () => {
     const topic = await topics.create(ARCHIVE);
     const { url, arn } = await subscribed(topic, { RawMessageDelivery: 'false' });
     await publish(topic, 'a');
@@ -167,7 +167,7 @@ describe('a replay', () => {
       MessageGroupId: 'g',
       MessageDeduplicationId: first?.Attributes?.MessageDeduplicationId,
     });
-    // Set again, it begins anew; raw, an attribute is the mark.
+    // Setting the policy again restarts the replay. A raw delivery has `Replayed` as an attribute.
     await topics.set(arn, 'RawMessageDelivery', 'true');
     await topics.set(arn, 'ReplayPolicy', from(new Date(0).toISOString()));
     await replayed(arn);
@@ -176,7 +176,7 @@ describe('a replay', () => {
     ]);
   });
 
-  it('with an ending point brings nothing behind it, also nothing new, until the policy is taken back', async () => {
+  it('with an ending point delivers no later or new messages until the policy is removed', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'a', 'b');
     const end = now();
@@ -192,7 +192,7 @@ describe('a replay', () => {
     expect(bodies(await drained(url))).toEqual(['e']);
   });
 
-  it('waits for an ending point that is to come', async () => {
+  it('waits for an ending point in the future', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'a');
     const end = new Date(clock.now() + 10_000).toISOString();
@@ -205,7 +205,7 @@ describe('a replay', () => {
     expect(bodies(await drained(url))).toEqual(['a', 'b']);
   });
 
-  it('goes through the filter of its subscription, to standard queues too, and to dead letters where one is gone', async () => {
+  it('applies the filter, reaches standard queues, and dead-letters when the queue is missing', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, '{"n":1}', '{"n":2}', '{"n":1,"x":0}');
     const dead = await queues.create({ FifoQueue: 'true' }, 'dead');
@@ -234,7 +234,7 @@ describe('a replay', () => {
     expect(await drained(url)).toEqual([]);
   });
 
-  it('leaves out what the period let go, and duplicates were never archived', async () => {
+  it('omits expired messages and duplicates', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'old');
     await days(3);
@@ -256,7 +256,7 @@ describe('a replay', () => {
     expect(bodies(await drained(url))).toEqual(texts);
   });
 
-  it('fails when the archive goes, and its subscription gets what is new', async () => {
+  it('fails when the archive is deleted, and its subscription gets new messages', async () => {
     const topic = await topics.create(ARCHIVE);
     await publish(topic, 'a');
     const end = new Date(clock.now() + DAY_MS).toISOString();
@@ -284,7 +284,7 @@ describe('a replay', () => {
       '{"PointType":"Timestamp","StartingPoint":"1970-01-01T00:00:00Z","EndingPoint":"1970-01-01T00:00:00Z"}',
       'EndingPoint must be later than StartingPoint.',
     ],
-  ])('is refused the policy %s', async (ReplayPolicy, text) => {
+  ])('rejects the policy %s', async (ReplayPolicy, text) => {
     const topic = await topics.create(ARCHIVE, `refused${++names}`);
     const { code, message } = await refusal(topics.subscribe(topic, queueArn('x.fifo'), { ReplayPolicy }));
     expect(code).toBe('InvalidParameterException');
@@ -292,13 +292,13 @@ describe('a replay', () => {
     expect(message).toContain(text);
   });
 
-  it('needs an archive, and there are a hundred at once', async () => {
+  it('needs an archive, and at most 100 run at once', async () => {
     const plain = await topics.create({ FifoTopic: 'true' });
     const begin = { ReplayPolicy: from(new Date(0).toISOString()) };
     expect((await refusal(topics.subscribe(plain, queueArn('x.fifo'), begin))).message).toContain(
       'the topic has no ArchivePolicy.',
     );
-    // One topic alone may not have more subscriptions than that.
+    // One FIFO topic cannot have more subscriptions than that.
     const topic = await topics.create(ARCHIVE);
     const other = await topics.create(ARCHIVE);
     const ReplayPolicy = from(new Date(0).toISOString(), new Date(clock.now() + DAY_MS).toISOString());

@@ -44,7 +44,7 @@ const DeliveryPolicy = JSON.stringify({
 });
 
 describe('killed in the middle of replays', () => {
-  it('goes on where each was, and brings every message once', async () => {
+  it('resumes each replay at its position, and delivers every message once', async () => {
     const before = await start();
     const fifo = { FifoQueue: 'true' };
     await before.sqs.send(new CreateQueueCommand({ QueueName: 'r.fifo', Attributes: fifo }));
@@ -80,8 +80,8 @@ describe('killed in the middle of replays', () => {
   });
 });
 
-describe('killed with deliveries to come', () => {
-  it('posts every notification after the restart, signed with the same key, and keeps FIFO duplicates', async () => {
+describe('killed with pending deliveries', () => {
+  it('posts every notification after the restart with the same signing key, and remembers FIFO deduplication ids', async () => {
     const before = await start();
     hook = await Hook.start();
     const topic = await before.topics.create();
@@ -92,7 +92,7 @@ describe('killed with deliveries to come', () => {
     await before.topics.subscribe(fifo, queueArn('f.fifo'), { RawMessageDelivery: 'true' });
     const ids = { MessageGroupId: 'g', MessageDeduplicationId: 'd' };
     const original = await before.topics.publish(fifo, 'once', ids);
-    // The endpoint fails: what it was asked once is asked again, and the rest was never asked.
+    // The endpoint fails, so some deliveries wait for a retry and the rest have had no attempt.
     hook.answer = () => 503;
     const published: (string | undefined)[] = [];
     for (let i = 0; i < 20; i++) {
@@ -120,7 +120,7 @@ describe('killed with deliveries to come', () => {
     });
     const receive = new ReceiveMessageCommand({ QueueUrl: 'f.fifo', MaxNumberOfMessages: 10 });
     expect((await after.sqs.send(receive)).Messages?.map(({ Body }) => Body)).toEqual(['once']);
-    // Graceful this time, with a delivery under way that nobody answers.
+    // This stop is graceful, with a request in flight that gets no response.
     hook.answer = () => new Promise(() => undefined);
     const count = hook.posts.length;
     await after.topics.publish(topic, 'last');

@@ -52,7 +52,7 @@ describe('a publish', () => {
     for (const queue of [url, dead]) expect(bodies(await queues.receive(queue))).toEqual(['x']);
   });
 
-  it('of more than ten attributes comes in its document, and raw goes to the dead-letter queue', async () => {
+  it('with more than ten attributes is delivered in an envelope, and dead-lettered for raw delivery', async () => {
     const topic = await topics.create();
     const document = await queues.create({}, 'many');
     const raw = await queues.create({}, 'many-raw');
@@ -69,7 +69,7 @@ describe('a publish', () => {
     expect(bodies(await queues.receive(dead))).toEqual(['eleven']);
   });
 
-  it('counts its attributes to its size, alone and in a batch', async () => {
+  it('counts its attributes towards its size, singly and in a batch', async () => {
     const topic = await topics.create();
     const MessageAttributes = { k: text('v'.repeat(100)) };
     const bytes = 262_144 - 'k'.length - 'String'.length - 100;
@@ -92,7 +92,7 @@ describe('a publish', () => {
 });
 
 describe('a confirmation', () => {
-  it('is asked for again as the delivery policy says, and counted as pending', async () => {
+  it('is retried by the delivery policy, and its subscription counts as pending', async () => {
     const hook = await newHook();
     hook.answer = (_, nth) => (nth < 3 ? 503 : 200);
     const topic = await topics.create();
@@ -116,13 +116,13 @@ describe('a confirmation', () => {
   });
 });
 
-it('a topic is not made with one key of a tag twice', async () => {
+it('CreateTopic rejects a repeated tag key', async () => {
   const Tags = ['1', '2'].map((Value) => ({ Key: 'k', Value }));
   const answer = await refusal(server.sns.send(new CreateTopicCommand({ Name: 'twice', Tags })));
   expect(answer).toMatchObject({ code: 'InvalidParameterException', status: 400 });
 });
 
-it('GetCallerIdentity checks a signature for STS, and says whose it is', async () => {
+it('GetCallerIdentity checks a signature for STS, and returns its caller', async () => {
   const strict = await startAwsServer({ config: { credentials: [{ ...CREDENTIALS }] } });
   try {
     const body = Buffer.from('Action=GetCallerIdentity&Version=2011-06-15');

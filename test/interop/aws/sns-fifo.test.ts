@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-/** A FIFO topic with a FIFO queue on it. */
+/** Creates a FIFO topic and a FIFO queue that is subscribed to it. */
 async function pair(
   attributes: Record<string, string> = {},
   subscription: Record<string, string> = { RawMessageDelivery: 'true' },
@@ -55,13 +55,13 @@ describe('a FIFO topic', () => {
     expect(new Set(numbers).size).toBe(5);
   });
 
-  it('passes a duplicate over for five minutes, with the answer of the first', async () => {
+  it('drops a duplicate for five minutes, and returns the result of the first publish', async () => {
     const { topic, url } = await pair();
     const ids = { MessageGroupId: 'g', MessageDeduplicationId: 'same' };
     const first = await topics.publish(topic, 'one', ids);
     const again = await topics.publish(topic, 'two', { ...ids, MessageGroupId: 'other' });
     expect([again.MessageId, again.SequenceNumber]).toEqual([first.MessageId, first.SequenceNumber]);
-    // A queue that comes later gets no duplicate of what it never saw.
+    // A queue that subscribes later does not get the duplicate either.
     const late = await queues.create({ FifoQueue: 'true' }, 'late');
     await topics.subscribe(topic, queueArn('late.fifo'), { RawMessageDelivery: 'true' });
     await topics.publish(topic, 'three', ids);
@@ -74,7 +74,7 @@ describe('a FIFO topic', () => {
     expect(bodies(await queues.receive(late))).toEqual(['four']);
   });
 
-  it('deduplicates by content when it says so, and hands the hash on', async () => {
+  it('deduplicates by content when configured to, and passes the hash on', async () => {
     const { topic, url } = await pair({ ContentBasedDeduplication: 'true' });
     const one = await topics.publish(topic, 'Test', { MessageGroupId: 'g' });
     const two = await topics.publish(topic, 'Test', { MessageGroupId: 'g' });
@@ -89,7 +89,7 @@ describe('a FIFO topic', () => {
     });
   });
 
-  it('deduplicates within a group when its throughput scope is one', async () => {
+  it('deduplicates within a group when FifoThroughputScope is MessageGroup', async () => {
     const { topic, url } = await pair({ FifoThroughputScope: 'MessageGroup' });
     const ids = { MessageDeduplicationId: 'same' };
     const a = await topics.publish(topic, 'x', { ...ids, MessageGroupId: 'a' });
@@ -100,7 +100,7 @@ describe('a FIFO topic', () => {
     expect(await queues.receive(url)).toHaveLength(1);
   });
 
-  it('takes batches: duplicates inside one, too', async () => {
+  it('accepts batches, and detects duplicates within one', async () => {
     const { topic, url } = await pair();
     const entry = (Id: string, dedup: string, group?: string) => ({
       Id,
@@ -126,7 +126,7 @@ describe('a FIFO topic', () => {
     });
   });
 
-  it('envelopes with its sequence number and without a signature; standard queues get it, too', async () => {
+  it('puts a sequence number and no signature in the envelope, and also delivers to standard queues', async () => {
     const { topic, url } = await pair({}, {});
     const standard = await queues.create({}, 'standard');
     await topics.subscribe(topic, queueArn('standard'));
@@ -149,7 +149,7 @@ describe('a FIFO topic', () => {
     expect(copy?.Attributes?.MessageDeduplicationId).toBeUndefined();
   });
 
-  it('is refused what it cannot do', async () => {
+  it('rejects requests that FIFO topics do not support', async () => {
     const { topic } = await pair();
     expect((await refusal(topics.publish(topic, 'x'))).message).toBe(
       'Invalid parameter: The MessageGroupId parameter is required for FIFO topics',
@@ -170,15 +170,15 @@ describe('a FIFO topic', () => {
     );
   });
 
-  it('sends what a queue cannot take to the FIFO dead-letter queue, group and all', async () => {
+  it('sends a copy that its queue rejects to the FIFO dead-letter queue, with its group id', async () => {
     const name = `fifo${++names}`;
     const dead = await queues.create({ FifoQueue: 'true' }, 'dead');
     const topic = await topics.create({ FifoTopic: 'true' }, name);
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn('dead.fifo') });
     await topics.subscribe(topic, queueArn('gone.fifo'), { RedrivePolicy, RawMessageDelivery: 'true' });
     await topics.publish(topic, 'x', { MessageGroupId: 'g', MessageDeduplicationId: 'd' });
-    const [letter] = await queues.receive(dead);
-    expect(letter).toMatchObject({
+    const [deadLetter] = await queues.receive(dead);
+    expect(deadLetter).toMatchObject({
       Body: 'x',
       Attributes: { MessageGroupId: 'g', MessageDeduplicationId: 'd' },
     });

@@ -15,7 +15,7 @@ afterEach(async () => {
   for (const end of ends.splice(0).toReversed()) await end();
 });
 
-/** An endpoint over TLS; each post's document goes to `took`. */
+/** Starts an HTTPS endpoint, which passes each posted document to `took`. */
 async function secureHook(
   authority: TestAuthority,
   took: (document: Record<string, string>) => void,

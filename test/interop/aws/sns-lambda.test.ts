@@ -97,8 +97,8 @@ describe('an SNS subscription with the protocol lambda', () => {
     );
     await advanceUntil(async () => (await counter('webhook_dead_lettered')) === 1, 500);
     expect(handler.calls).toHaveLength(2);
-    const [letter] = await aws.queues.receive('dead');
-    expect(JSON.parse(letter?.Body ?? '')).toMatchObject({ Message: 'hello' });
+    const [deadLetter] = await aws.queues.receive('dead');
+    expect(JSON.parse(deadLetter?.Body ?? '')).toMatchObject({ Message: 'hello' });
     expect(journeys.lines(MessageId)).toContain(
       'delivered sns.events: endpoint answered 200 (function error: Unhandled), attempt 2 of 2',
     );

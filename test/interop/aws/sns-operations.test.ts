@@ -197,7 +197,7 @@ describe('topics', () => {
     expect((await refusal(put('x'))).code).toBe('InvalidParameterException');
   });
 
-  it('are refused beyond a thousand FIFO topics; one that goes makes room', async () => {
+  it('are limited to 1,000 FIFO topics, and deleting one makes room', async () => {
     const own = await startAwsServer();
     try {
       const create = (i: number): Promise<Response> => {
@@ -223,7 +223,7 @@ describe('topics', () => {
 });
 
 describe('subscriptions', () => {
-  it('read back what was subscribed with, and it holds from the next publish on', async () => {
+  it('return their attributes, which apply from the next publish on', async () => {
     const topic = await topics.create();
     const url = await queues.create({}, 'filtered');
     const FilterPolicy = '{"source":["a"],"priority":[{"exists":false}]}';
@@ -264,7 +264,7 @@ describe('subscriptions', () => {
     expect(await queues.receive(url)).toHaveLength(1);
   });
 
-  it('send to their dead-letter queue what has no queue, raw with its attributes', async () => {
+  it('dead-letter a copy whose queue is missing, with its attributes if it is raw', async () => {
     const topic = await topics.create();
     const dead = await queues.create({}, 'sns-dead');
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn('sns-dead') });
@@ -273,8 +273,8 @@ describe('subscriptions', () => {
     await topics.publish(topic, 'x', {
       MessageAttributes: { b: { DataType: 'Binary', BinaryValue: Buffer.from([1]) } },
     });
-    const [letter] = await queues.receive(dead, { MessageAttributeNames: ['All'] });
-    expect(letter).toMatchObject({ Body: 'x', MessageAttributes: { b: { DataType: 'Binary' } } });
+    const [deadLetter] = await queues.receive(dead, { MessageAttributeNames: ['All'] });
+    expect(deadLetter).toMatchObject({ Body: 'x', MessageAttributes: { b: { DataType: 'Binary' } } });
     const wrong: [string, string][] = [
       [
         '{"deadLetterTargetArn":"x","maxReceiveCount":1}',
@@ -292,7 +292,7 @@ describe('subscriptions', () => {
     expect(server.connector.status().counters['fan_out_dropped']).toBe(dropped + 1);
   });
 
-  it('are listed a hundred a page', async () => {
+  it('are listed 100 per page', async () => {
     const topic = await topics.create({}, 'paged');
     await Promise.all(Array.from({ length: 5 }, (_, i) => topics.subscribe(topic, queueArn(`p${i}`))));
     for (let i = 5; i < 105; i++) await topics.subscribe(topic, queueArn(`p${i}`));
@@ -337,7 +337,7 @@ describe('mobile push, SMS and e-mail', () => {
     await sns.send(new DeleteEndpointCommand({ EndpointArn: endpoint }));
   });
 
-  it('are refused clearly where they would make or need something', async () => {
+  it('are refused with a clear error when they would create or need a resource', async () => {
     const { sns } = server;
     const none = (message: string) => ({ code: 'NotFoundException', status: 404, message });
     const noApplication = none('PlatformApplication does not exist');
@@ -356,19 +356,19 @@ describe('mobile push, SMS and e-mail', () => {
       sns.send(new ListEndpointsByPlatformApplicationCommand({ PlatformApplicationArn })),
       sns.send(new CreatePlatformEndpointCommand({ PlatformApplicationArn, Token: 't' })),
     ];
-    for (const fault of await Promise.all(ofApplication.map(refusal)))
-      expect(fault).toMatchObject(noApplication);
+    for (const error of await Promise.all(ofApplication.map(refusal)))
+      expect(error).toMatchObject(noApplication);
     const ofEndpoint = [
       sns.send(new GetEndpointAttributesCommand({ EndpointArn })),
       sns.send(new SetEndpointAttributesCommand({ EndpointArn, Attributes })),
     ];
-    for (const fault of await Promise.all(ofEndpoint.map(refusal))) expect(fault).toMatchObject(noEndpoint);
+    for (const error of await Promise.all(ofEndpoint.map(refusal))) expect(error).toMatchObject(noEndpoint);
     const sandboxed = [
       sns.send(new DeleteSMSSandboxPhoneNumberCommand({ PhoneNumber })),
       sns.send(new VerifySMSSandboxPhoneNumberCommand({ PhoneNumber, OneTimePassword: '12345' })),
     ];
-    for (const fault of await Promise.all(sandboxed.map(refusal)))
-      expect(fault.code).toBe('ResourceNotFoundException');
+    for (const error of await Promise.all(sandboxed.map(refusal)))
+      expect(error.code).toBe('ResourceNotFoundException');
     const refused = [
       sns.send(new SetSMSAttributesCommand({ attributes: { MonthlySpendLimit: '5' } })),
       sns.send(new CreateSMSSandboxPhoneNumberCommand({ PhoneNumber })),
@@ -376,8 +376,8 @@ describe('mobile push, SMS and e-mail', () => {
       sns.send(new PublishCommand({ TargetArn: endpoint, Message: 'x' })),
       sns.send(new CheckIfPhoneNumberIsOptedOutCommand({ phoneNumber: 'x' })),
     ];
-    for (const fault of await Promise.all(refused.map(refusal)))
-      expect(fault.code).toBe('InvalidParameterException');
+    for (const error of await Promise.all(refused.map(refusal)))
+      expect(error.code).toBe('InvalidParameterException');
   });
 
   it.each([
@@ -386,7 +386,7 @@ describe('mobile push, SMS and e-mail', () => {
     ['sms', '+15550100'],
     ['application', endpoint],
     ['firehose', 'arn:aws:firehose:kubemq:000000000000:deliverystream/s'],
-  ])('are refused as the protocol of a subscription, which is not made: %s', async (Protocol, Endpoint) => {
+  ])('are refused as the protocol of a subscription: %s', async (Protocol, Endpoint) => {
     const TopicArn = await topics.create();
     const ask = (arn: string) => server.sns.send(new SubscribeCommand({ TopicArn: arn, Protocol, Endpoint }));
     expect(await refusal(ask(TopicArn))).toMatchObject(
@@ -402,7 +402,7 @@ describe('mobile push, SMS and e-mail', () => {
     });
   });
 
-  it('leave no operation of SNS out', () => {
+  it('complete the list of SNS operations', () => {
     expect(SNS_OPERATIONS.size).toBe(42);
   });
 });

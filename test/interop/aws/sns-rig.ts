@@ -24,14 +24,14 @@ export class Topics {
     this.#server = server;
   }
 
-  /** Makes a topic and gives its ARN; FIFO names get their ending. */
+  /** Creates a topic and returns its ARN. A FIFO topic's name gets its suffix. */
   async create(attributes: Record<string, string> = {}, name = `topic${++this.#names}`): Promise<string> {
     const Name = attributes['FifoTopic'] === 'true' ? `${name}.fifo` : name;
     const answer = await this.#server.sns.send(new CreateTopicCommand({ Name, Attributes: attributes }));
     return answer.TopicArn ?? '';
   }
 
-  /** Subscribes and gives the subscription's ARN, also while it is pending. */
+  /** Subscribes and returns the subscription's ARN, even while it is pending. */
   async subscribe(
     TopicArn: string,
     Endpoint: string,
@@ -74,10 +74,10 @@ export interface Post {
   readonly at: number;
 }
 
-/** An HTTP server that subscriptions deliver to: it keeps what comes and answers as told. */
+/** An HTTP server that subscriptions deliver to. It records the requests, and responds as the test tells it to. */
 export class Hook {
   readonly posts: Post[] = [];
-  /** Status, and headers, of the answer to a post; a promise is waited for. */
+  /** Returns the status and headers of the response to a post. It may return a promise. */
   answer: (post: Post, nth: number) => number | [number, Record<string, string>] | Promise<number> = () =>
     200;
   readonly #server: Server;

@@ -62,7 +62,7 @@ async function receive(url: string): Promise<readonly Message[]> {
 }
 
 describe('topics', () => {
-  it('are made once, listed and deleted with their subscriptions', async () => {
+  it('are created once, listed, and deleted with their subscriptions', async () => {
     const topic = await createTopic('news', { DisplayName: 'News' });
     expect(topic).toBe(`arn:aws:sns:${ACCOUNT}:news`);
     expect(await createTopic('news')).toBe(topic);
@@ -83,7 +83,7 @@ describe('topics', () => {
     expect(await refusal(publish(topic, 'x'))).toMatchObject({ code: 'NotFoundException', status: 404 });
   });
 
-  it('list a hundred a page', async () => {
+  it('are listed 100 per page', async () => {
     for (let i = 0; i < 105; i++) await createTopic(`page-${String(i).padStart(3, '0')}`);
     const found = new Set<string | undefined>();
     let token: string | undefined;
@@ -138,7 +138,7 @@ describe('subscriptions', () => {
     expect(none.Subscriptions).toEqual([]);
   });
 
-  it('made at the same moment all come into being', async () => {
+  it('are all created when they are requested concurrently', async () => {
     const topic = await createTopic();
     const queues = await Promise.all(Array.from({ length: 5 }, createQueue));
     const arns = await Promise.all(queues.map(({ arn }) => subscribe(topic, arn)));
@@ -251,7 +251,7 @@ describe('publishing', () => {
     expect(server.connector.status().counters['fan_out_dropped']).toBe(1);
   });
 
-  it('passes without a subscriber, and by the link of a notification no more', async () => {
+  it('succeeds without subscribers, and stops delivering after the unsubscribe link is opened', async () => {
     const topic = await createTopic();
     expect((await publish(topic, 'x')).MessageId).toBeDefined();
     const queue = await createQueue();
@@ -264,7 +264,7 @@ describe('publishing', () => {
     expect(await receive(queue.url)).toEqual([]);
   });
 
-  it('hands trace header and group on to the queue', async () => {
+  it('passes the trace header and the group id on to the queue', async () => {
     const topic = await createTopic();
     const queue = await createQueue();
     await subscribe(topic, queue.arn);
@@ -282,7 +282,7 @@ describe('publishing', () => {
     expect(message?.Attributes).toMatchObject({ AWSTraceHeader: trace, MessageGroupId: 'g' });
   });
 
-  it('takes the text meant for queues of a structured message', async () => {
+  it('delivers the sqs text of a structured message', async () => {
     const topic = await createTopic();
     const queue = await createQueue();
     await subscribe(topic, queue.arn, { RawMessageDelivery: 'true' });
@@ -296,7 +296,7 @@ describe('publishing', () => {
     );
   });
 
-  it('goes in batches', async () => {
+  it('works in batches', async () => {
     const topic = await createTopic();
     const queue = await createQueue();
     await subscribe(topic, queue.arn, { RawMessageDelivery: 'true' });

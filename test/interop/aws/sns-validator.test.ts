@@ -21,7 +21,8 @@ let sns: SNSClient;
 let sqs: SQSClient;
 let topics: Topics;
 
-// Amazon's validator fetches the certificate over https only, and from hosts of a pattern: both are the operator's to give.
+// Amazon's validator fetches the certificate only over HTTPS, and only from hosts that match a pattern. The operator
+// provides both.
 beforeAll(async () => {
   const authority = await TestAuthority.create();
   const own = await authority.server();
@@ -59,7 +60,7 @@ function validated(message: Record<string, unknown>): Promise<string> {
   });
 }
 
-/** Status of a GET that trusts what the validator trusts. */
+/** The status of a GET that trusts the same certificates as the validator. */
 function statusOf(url: string): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     get(url, (answer) => {

@@ -18,7 +18,7 @@ const hooks: Hook[] = [];
 
 beforeAll(async () => {
   clock = new ManualClock(Date.now());
-  // Every signature is checked: what passes unsigned is meant to.
+  // Signatures are required, so an unsigned request succeeds only where that is intended.
   server = await startAwsServer({ clock, config: { credentials: [CREDENTIALS] } });
   topics = new Topics(server);
   queues = new Queues(server);
@@ -34,7 +34,7 @@ async function newHook(): Promise<Hook> {
   return hook;
 }
 
-/** A confirmed subscription; the posts of a hook then begin with the confirmation. */
+/** Creates a confirmed subscription. The hook's first post is then the confirmation. */
 async function subscribed(
   attributes: Record<string, string> = {},
   topicAttributes: Record<string, string> = {},
@@ -48,7 +48,7 @@ async function subscribed(
 
 const document = (post: Post) => JSON.parse(post.body) as Record<string, string>;
 
-/** Lets time go by until the broker has done what it waits for. */
+/** Advances the clock until the poll returns a value. */
 async function until<T>(look: () => Promise<T | undefined> | T | undefined, stepMs = 0): Promise<T> {
   for (let i = 0; i < 2_000; i++) {
     const found = await look();
@@ -61,7 +61,7 @@ async function until<T>(look: () => Promise<T | undefined> | T | undefined, step
 
 const counter = (name: string): number => server.connector.status().counters[name] ?? 0;
 
-/** Verifies a document as AWS documents it, with nothing of ours: keys in byte order, each with its value. */
+/** Verifies a document's signature as AWS documents it, without any of Polymq's code. */
 async function verifies(message: Record<string, string>): Promise<boolean> {
   const keys =
     message['Type'] === 'Notification'
@@ -82,7 +82,7 @@ async function verifies(message: Record<string, string>): Promise<boolean> {
 }
 
 describe('the handshake', () => {
-  it('asks the endpoint, delivers nothing before, and everything after the unsigned SubscribeURL', async () => {
+  it('asks the endpoint to confirm, and delivers only after the unsigned SubscribeURL is opened', async () => {
     const hook = await newHook();
     const topic = await topics.create();
     const input = { TopicArn: topic, Protocol: 'http', Endpoint: `${hook.url}/in?x=1` };
@@ -120,7 +120,7 @@ describe('the handshake', () => {
     expect((await server.sns.send(list)).Subscriptions?.[0]?.SubscriptionArn).toBe('PendingConfirmation');
     await topics.publish(topic, 'before');
 
-    // Asking again asks the endpoint again, with the same token.
+    // Repeating Subscribe sends the confirmation request again, with the same token.
     await server.sns.send(new SubscribeCommand(input));
     expect(document(await hook.post(2))['Token']).toBe(asked['Token']);
     const confirmed = await fetch(asked['SubscribeURL'] ?? '');
@@ -150,7 +150,7 @@ describe('the handshake', () => {
     });
   });
 
-  it('refuses tokens that are not right', async () => {
+  it('refuses invalid tokens', async () => {
     const hook = await newHook();
     const topic = await topics.create();
     await topics.subscribe(topic, hook.url);
@@ -192,7 +192,7 @@ describe('a notification', () => {
     expect(await verifies({ ...message, Message: 'forged' })).toBe(false);
   });
 
-  it('comes raw, with its attributes as headers', async () => {
+  it('is delivered raw, with its attributes as headers', async () => {
     const DeliveryPolicy = JSON.stringify({ requestPolicy: { headerContentType: 'application/json' } });
     const { hook, topic } = await subscribed({ RawMessageDelivery: 'true', DeliveryPolicy });
     await topics.publish(topic, '{"a":"ü"}', {
@@ -224,7 +224,7 @@ describe('a notification', () => {
     expect(Endpoint).toBe(hook.url.replace('http://', 'http://user:****@'));
   });
 
-  it('takes the text of its protocol, and passes the filter', async () => {
+  it('has the text for its protocol, and is filtered', async () => {
     const { hook, topic, subscription } = await subscribed({ RawMessageDelivery: 'true' });
     await topics.set(subscription, 'FilterPolicy', '{"k":["yes"]}');
     const k = (StringValue: string) => ({ MessageAttributes: { k: { DataType: 'String', StringValue } } });
@@ -236,7 +236,7 @@ describe('a notification', () => {
 });
 
 describe('deliveries that fail', () => {
-  it('are tried again as the policy says, with the same id, until they are taken', async () => {
+  it('are retried by the policy, with the same id, until they are accepted', async () => {
     const { hook, topic } = await subscribed();
     const times: number[] = [];
     hook.answer = (_, nth) => {
@@ -246,7 +246,7 @@ describe('deliveries that fail', () => {
     const { MessageId } = await topics.publish(topic, 'x');
     await until(() => (hook.posts.length === 5 ? true : undefined), 500);
     const waits = times.slice(1).map((at, i) => at - (times[i] ?? 0));
-    // Three retries 20 s apart, and up to a tenth more; a step of the clock may come on top.
+    // There are three retries, 20 s apart plus up to 10 % of jitter and one step of the clock.
     for (const wait of waits) expect(wait).toBeGreaterThanOrEqual(20_000);
     for (const wait of waits) expect(wait).toBeLessThan(23_500);
     const ids = hook.posts.slice(1).map(({ headers }) => headers['x-amz-sns-message-id']);
@@ -265,11 +265,11 @@ describe('deliveries that fail', () => {
     hook.answer = () => 500;
     await topics.publish(topic, 'enveloped');
     await hook.post(4);
-    const [letter] = await until(async () => {
+    const [deadLetter] = await until(async () => {
       const found = await queues.receive(url);
       return found.length > 0 ? found : undefined;
     }, 10);
-    expect(JSON.parse(letter?.Body ?? '')).toMatchObject({ Type: 'Notification', Message: 'enveloped' });
+    expect(JSON.parse(deadLetter?.Body ?? '')).toMatchObject({ Type: 'Notification', Message: 'enveloped' });
     await topics.set(subscription, 'RawMessageDelivery', 'true');
     // A client error is not tried again.
     hook.answer = () => 404;
@@ -290,7 +290,7 @@ describe('deliveries that fail', () => {
     expect(hook.posts).toHaveLength(5);
   });
 
-  it('are throttled to as many a second as the policy allows', async () => {
+  it("are throttled to the policy's rate", async () => {
     const DeliveryPolicy = JSON.stringify({ throttlePolicy: { maxReceivesPerSecond: 2 } });
     const { hook, topic } = await subscribed({ DeliveryPolicy });
     for (let i = 0; i < 5; i++) await topics.publish(topic, `m${i}`);
@@ -303,7 +303,7 @@ describe('deliveries that fail', () => {
     await until(() => (hook.posts.length === 6 ? true : undefined), 100);
   });
 
-  it('end when nobody answers in time', async () => {
+  it('time out when the endpoint does not respond', async () => {
     const { hook, topic } = await subscribed();
     let release = (): void => undefined;
     hook.answer = () => new Promise((resolve) => (release = () => resolve(200)));
@@ -332,8 +332,8 @@ describe('deliveries that fail', () => {
   });
 });
 
-describe('the end of a subscription', () => {
-  it('by the unsigned link is told to the endpoint, which can bring it back', async () => {
+describe('unsubscribing', () => {
+  it('by the unsigned link notifies the endpoint, which can restore the subscription', async () => {
     const { hook, topic, subscription } = await subscribed({ RawMessageDelivery: 'false' });
     await topics.publish(topic, 'x');
     const { UnsubscribeURL = '' } = document(await hook.post(2));
@@ -354,7 +354,7 @@ describe('the end of a subscription', () => {
     expect(document(await hook.post(4))['Message']).toBe('back');
   });
 
-  it('needs a signature when its subscriber said so', async () => {
+  it('needs a signature with AuthenticateOnUnsubscribe', async () => {
     const hook = await newHook();
     const topic = await topics.create();
     const subscription = await topics.subscribe(topic, hook.url);
@@ -373,7 +373,7 @@ describe('the end of a subscription', () => {
     expect((await refusal(topics.attributesOf(subscription))).code).toBe('NotFoundException');
   });
 
-  it('does not open other operations to the unsigned', async () => {
+  it('does not allow other operations without a signature', async () => {
     expect((await fetch(`${server.url}/?Action=ListTopics&Version=2010-03-31`)).status).toBe(403);
     const forged = await fetch(`${server.url}/?Action=Unsubscribe&SubscriptionArn=arn:aws:sns:a:b:c:d`, {
       headers: {

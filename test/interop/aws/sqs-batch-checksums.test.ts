@@ -3,7 +3,7 @@ import { SendMessageBatchCommand } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
 import { Queues, startAwsServer } from './aws-server.js';
 
-it('entries behind one that fails have the checksums of their own bodies', async () => {
+it('entries after a failed one have the checksums of their own bodies', async () => {
   const server = await startAwsServer();
   onTestFinished(() => server.stop());
   const QueueUrl = await new Queues(server).create({});

@@ -4,7 +4,7 @@ import { Producer } from 'sqs-producer';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Queues, startAwsServer, type AwsServer } from './aws-server.js';
 
-/** The library most Node.js workers are written with, and its other half. */
+/** Tests sqs-consumer, which most Node.js workers use, and its companion sqs-producer. */
 
 let server: AwsServer;
 let queues: Queues;
@@ -79,7 +79,7 @@ describe('sqs-producer and sqs-consumer', () => {
     expect(await countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
   });
 
-  it('handle whole batches, and get back what a handler failed with', async () => {
+  it('handle whole batches, and redeliver the messages that a handler failed on', async () => {
     const url = await queues.create();
     const producer = Producer.create({ queueUrl: url, sqs: server.sqs });
     await producer.send(['a', 'b', 'c']);
@@ -150,7 +150,7 @@ describe('sqs-producer and sqs-consumer', () => {
       waitTimeSeconds: 20,
       handleMessage: (message) => Promise.resolve(message),
     });
-    // It says so when it gives up its poll.
+    // The consumer emits an error when it aborts its poll.
     consumer.on('error', () => undefined);
     consumer.start();
     await until(() => (server.connector.status().counters['waiting_receives'] ?? 0) > 0);

@@ -51,7 +51,7 @@ describe('dead letters', () => {
     expect(sources.queueUrls).toEqual([url]);
   });
 
-  it('need a queue of the same type that lets them in', async () => {
+  it('need a queue of the same type that allows their source', async () => {
     await create({ FifoQueue: 'true' }, 'dead2');
     await create({ RedriveAllowPolicy: '{"redrivePermission":"denyAll"}' }, 'dead3');
     const policy = (name: string) => ({
@@ -70,7 +70,7 @@ describe('FIFO', () => {
   const group = (MessageGroupId: string, more: object = {}) => ({ MessageGroupId, ...more });
 
   it.each([0, 20])(
-    'shortens the delay of what waits when it is lowered to %i s: nothing is passed',
+    'shortens the delay of waiting messages when DelaySeconds is lowered to %i s, and keeps their order',
     async (seconds) => {
       const url = await create({ ...fifo, DelaySeconds: '900' });
       await send(url, 'first', group('g'));
@@ -106,7 +106,7 @@ describe('FIFO', () => {
     expect(again).toContain('b1');
   });
 
-  it('numbers messages the same for sender and receiver, rising', async () => {
+  it('gives sender and receiver the same increasing sequence numbers', async () => {
     const url = await create(fifo);
     const sent: (string | undefined)[] = [];
     for (let i = 0; i < 12; i++) sent.push((await send(url, `m${i}`, group('g'))).SequenceNumber);
@@ -133,7 +133,7 @@ describe('FIFO', () => {
     expect(bodies(await receive(url))).toEqual(Array.from({ length: 10 }, (_, i) => `m${i}`));
   });
 
-  it('holds a whole group back behind its first message that is extended', async () => {
+  it("holds a whole group back while its first message's visibility is extended", async () => {
     const url = await create({ ...fifo, VisibilityTimeout: '2' });
     for (const body of ['1', '2', '3']) await send(url, body, group('g'));
     const [first] = await receive(url);
@@ -153,7 +153,7 @@ describe('FIFO', () => {
     expect(bodies(await receive(url))).toEqual(['early']);
   });
 
-  it('swallows duplicates for five minutes and answers as the first time', async () => {
+  it('drops duplicates for five minutes, and returns the result of the first send', async () => {
     const url = await create({ FifoQueue: 'true' });
     const dedup = group('g', { MessageDeduplicationId: 'x' });
     const first = await send(url, 'one', dedup);
@@ -190,7 +190,7 @@ describe('FIFO', () => {
     expect(await refusal(server.sqs.send(batch))).toMatchObject({ code: 'InvalidParameterValue' });
   });
 
-  it('takes a batch whole or, when one of it has no id, not at all', async () => {
+  it('accepts a whole batch, or rejects all of it when one entry has no id', async () => {
     const url = await create({ FifoQueue: 'true' });
     const Entries = [
       { Id: 'a', MessageBody: 'x', MessageGroupId: 'g', MessageDeduplicationId: 'd' },

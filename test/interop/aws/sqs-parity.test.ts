@@ -86,7 +86,7 @@ describe('visibility', () => {
 });
 
 describe('a batch to send', () => {
-  it('is too long by all that is in it, also by what would be refused alone', async () => {
+  it('is too long by the size of all its entries, including invalid ones', async () => {
     const url = await queues.create({ MaximumMessageSize: '1024' });
     const entries = [
       { Id: '1', MessageBody: 'x'.repeat(1_048_576) },
@@ -99,7 +99,7 @@ describe('a batch to send', () => {
     });
   });
 
-  it('may be longer than a message of its queue, and fails entry by entry there', async () => {
+  it("may exceed its queue's message size, which is checked for each entry", async () => {
     const url = await queues.create({ MaximumMessageSize: '2048' });
     const entries = [
       { Id: '1', MessageBody: 'x'.repeat(2_048) },
@@ -111,7 +111,7 @@ describe('a batch to send', () => {
     expect(answer.Failed).toMatchObject([{ Id: '3', Code: 'InvalidParameterValue', SenderFault: true }]);
   });
 
-  it('of nothing says what is missing', async () => {
+  it('without entries reports what is missing', async () => {
     const url = await queues.create();
     const send = server.sqs.send(new SendMessageBatchCommand({ QueueUrl: url, Entries: [] }));
     expect((await refusal(send)).message).toBe(
@@ -157,7 +157,7 @@ describe('encryption with a key', () => {
 });
 
 describe('a purge', () => {
-  it('forgets what was deduplicated', async () => {
+  it('forgets the deduplication ids', async () => {
     const url = await queues.create({ FifoQueue: 'true' });
     const ids = { MessageGroupId: 'g', MessageDeduplicationId: 'd' };
     await queues.send(url, 'one', ids);

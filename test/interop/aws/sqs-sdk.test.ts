@@ -36,7 +36,7 @@ const receive: Queues['receive'] = (...of) => queues.receive(...of);
 const send: Queues['send'] = (...of) => queues.send(...of);
 
 describe('queues', () => {
-  it('are made once, listed, found and deleted', async () => {
+  it('are created once, listed, found and deleted', async () => {
     const url = await create({ VisibilityTimeout: '43200', DelaySeconds: '900' }, 'life');
     expect(url).toBe(`${server.url}/000000000000/life`);
     expect(await create({ VisibilityTimeout: '43200' }, 'life')).toBe(url);
@@ -69,7 +69,7 @@ describe('queues', () => {
     expect(rest.NextToken).toBeUndefined();
   });
 
-  it('say and change their attributes', async () => {
+  it('return and change their attributes', async () => {
     const url = await create();
     const get = async (...AttributeNames: string[]) =>
       (
@@ -124,7 +124,7 @@ describe('queues', () => {
     });
   });
 
-  it('made by other APIs are not there', async () => {
+  it('created by other APIs are not visible', async () => {
     await server.broker.change([{ do: 'create-queue', channel: channelName('sqs.native') }]);
     const url = `${server.url}/000000000000/native`;
     expect(await refusal(send(url, 'x'))).toMatchObject({ code: 'QueueDoesNotExist' });
@@ -247,7 +247,7 @@ describe('messages', () => {
     expect(await receive(url)).toEqual([]);
   });
 
-  it('go and come in batches, bad entries failing alone', async () => {
+  it('are sent and deleted in batches, where an invalid entry fails alone', async () => {
     const url = await create();
     const entries = Array.from({ length: 10 }, (_, i) => ({
       Id: `m${i}`,
@@ -273,7 +273,7 @@ describe('messages', () => {
     expect(await receive(url)).toEqual([]);
   });
 
-  it('refuse wrong batches whole', async () => {
+  it('are all rejected when their batch is invalid', async () => {
     const url = await create();
     const batch = (Entries: { Id: string; MessageBody: string }[]) =>
       refusal(server.sqs.send(new SendMessageBatchCommand({ QueueUrl: url, Entries })));
@@ -305,7 +305,7 @@ describe('messages', () => {
 });
 
 describe('visibility', () => {
-  it('times out after the queue, the receive or the change says so', async () => {
+  it('ends after the timeout of the queue, the receive or the latest change', async () => {
     const url = await create({ VisibilityTimeout: '2' });
     await send(url, 'x');
     expect(await receive(url)).toHaveLength(1);
@@ -331,7 +331,7 @@ describe('visibility', () => {
     expect(await refusal(change(43_201))).toMatchObject({ code: 'InvalidParameterValue' });
   });
 
-  it('of zero leaves a received message visible and counts', async () => {
+  it('of zero leaves a received message visible, and counts the receive', async () => {
     const url = await create();
     await send(url, 'x');
     for (const count of ['1', '2', '3']) {
@@ -340,7 +340,7 @@ describe('visibility', () => {
     }
   });
 
-  it('handles know their message, their queue and their end', async () => {
+  it('handles are tied to their message, their queue and their lease', async () => {
     const url = await create();
     const other = await create();
     await send(url, 'x');
@@ -369,7 +369,7 @@ describe('visibility', () => {
     expect(await receive(url)).toEqual([]);
   });
 
-  it('changes in batches, bad entries failing alone', async () => {
+  it('changes in batches, where an invalid entry fails alone', async () => {
     const url = await create();
     await send(url, 'x');
     const [message] = await receive(url);
@@ -388,7 +388,7 @@ describe('visibility', () => {
   });
 });
 
-describe('waiting', () => {
+describe('a long poll', () => {
   it('ends when a message comes', async () => {
     const url = await create();
     const waiting = receive(url, { WaitTimeSeconds: 20 });
@@ -397,7 +397,7 @@ describe('waiting', () => {
     expect(bodies(await waiting)).toEqual(['x']);
   });
 
-  it('ends with nothing at its time, which the queue may set', async () => {
+  it('ends empty after its wait time, which the queue may set', async () => {
     const url = await create({ ReceiveMessageWaitTimeSeconds: '5' });
     const waiting = receive(url);
     await expect.poll(() => server.connector.status().counters['waiting_receives']).toBe(1);
@@ -415,7 +415,7 @@ describe('waiting', () => {
     expect(bodies(await waiting)).toEqual(['x']);
   });
 
-  it('of a client that left swallows nothing', async () => {
+  it('of a client that disconnected takes no message', async () => {
     const url = await create();
     const leave = new AbortController();
     const command = new ReceiveMessageCommand({ QueueUrl: url, WaitTimeSeconds: 20 });

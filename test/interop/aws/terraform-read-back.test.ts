@@ -35,7 +35,7 @@ afterAll(() => server.stop());
 
 type Attributes = Readonly<Record<string, string>>;
 
-/** What is wanted and not read back, JSON compared by its meaning. */
+/** The attributes that Terraform would plan to change. JSON values are compared by meaning. */
 function planned(wanted: Attributes, read: Attributes | undefined): Record<string, unknown> {
   const meaning = (text: string | undefined): unknown => {
     try {
@@ -70,7 +70,7 @@ async function createQueue(name: string, of: Attributes, tags: Attributes = {}):
   return made.QueueUrl ?? '';
 }
 
-/** All that the resource `aws_sqs_queue` sends when nothing was said but the name. */
+/** The attributes that the resource `aws_sqs_queue` sends when only its name is configured. */
 const QUEUE_DEFAULTS = {
   DelaySeconds: '0',
   MaximumMessageSize: '262144',
@@ -211,28 +211,31 @@ describe('aws_sns_topic', () => {
         FifoThroughputScope: 'MessageGroup',
       },
     ],
-  ])('%s reads back, is created again, and gives everything up', async (_, Name, born, later) => {
-    const Tags = [{ Key: 'env', Value: 'test' }];
-    const create = new CreateTopicCommand({ Name, Attributes: born, Tags });
-    const TopicArn = (await server.sns.send(create)).TopicArn ?? '';
-    for (const [AttributeName, AttributeValue] of Object.entries(later)) {
-      await server.sns.send(new SetTopicAttributesCommand({ TopicArn, AttributeName, AttributeValue }));
-    }
-    expect(planned({ ...born, ...later }, await readTopic(TopicArn))).toEqual({});
-    const list = new ListTagsForResourceCommand({ ResourceArn: TopicArn });
-    expect((await server.sns.send(list)).Tags).toEqual(Tags);
-    expect((await server.sns.send(create)).TopicArn).toBe(TopicArn);
-    const Policy = policyFor(TopicArn, 'sns:Publish');
-    const set = { TopicArn, AttributeName: 'Policy', AttributeValue: Policy };
-    await server.sns.send(new SetTopicAttributesCommand(set));
-    expect(planned({ Policy }, await readTopic(TopicArn))).toEqual({});
-    await server.sns.send(new DeleteTopicCommand({ TopicArn }));
-    expect(await refusal(readTopic(TopicArn))).toMatchObject({ code: 'NotFoundException', status: 404 });
-  });
+  ])(
+    '%s reads back, is created again, and can have every attribute removed',
+    async (_, Name, born, later) => {
+      const Tags = [{ Key: 'env', Value: 'test' }];
+      const create = new CreateTopicCommand({ Name, Attributes: born, Tags });
+      const TopicArn = (await server.sns.send(create)).TopicArn ?? '';
+      for (const [AttributeName, AttributeValue] of Object.entries(later)) {
+        await server.sns.send(new SetTopicAttributesCommand({ TopicArn, AttributeName, AttributeValue }));
+      }
+      expect(planned({ ...born, ...later }, await readTopic(TopicArn))).toEqual({});
+      const list = new ListTagsForResourceCommand({ ResourceArn: TopicArn });
+      expect((await server.sns.send(list)).Tags).toEqual(Tags);
+      expect((await server.sns.send(create)).TopicArn).toBe(TopicArn);
+      const Policy = policyFor(TopicArn, 'sns:Publish');
+      const set = { TopicArn, AttributeName: 'Policy', AttributeValue: Policy };
+      await server.sns.send(new SetTopicAttributesCommand(set));
+      expect(planned({ Policy }, await readTopic(TopicArn))).toEqual({});
+      await server.sns.send(new DeleteTopicCommand({ TopicArn }));
+      expect(await refusal(readTopic(TopicArn))).toMatchObject({ code: 'NotFoundException', status: 404 });
+    },
+  );
 });
 
 describe('aws_sns_topic_subscription', () => {
-  it('reads back what it subscribed with, changes, clears and goes', async () => {
+  it('reads back its attributes, and can be changed, cleared and deleted', async () => {
     const TopicArn = (await server.sns.send(new CreateTopicCommand({ Name: 'subscribed' }))).TopicArn ?? '';
     const wanted: Attributes = {
       RawMessageDelivery: 'true',

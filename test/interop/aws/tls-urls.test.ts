@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { TestAuthority } from '../../support/harness/certificates.js';
 import { startServer } from '../../support/broker/server.js';
 
-it('queue URLs have the scheme of the connection they were asked over, where both are served', async () => {
+it("queue URLs have the scheme of the request's connection when both HTTP and HTTPS are served", async () => {
   const authority = await TestAuthority.create();
   const { certificate, key } = await authority.server();
   const running = await startServer({

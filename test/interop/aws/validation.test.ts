@@ -65,7 +65,7 @@ describe('a message attribute', () => {
 describe('the trace header', () => {
   const trace = (AWSTraceHeader: Fields) => ({ MessageSystemAttributes: { AWSTraceHeader } });
 
-  it('is the only system attribute a sender may set, and a text', async () => {
+  it('is the only system attribute that a sender may set, and must be a String', async () => {
     const queue = await sqs.make();
     const others = { MessageSystemAttributes: { SenderId: text('x') } };
     expect(await codeOfSend(queue, others)).toBe(INVALID_PARAMETER);
@@ -91,7 +91,7 @@ describe('the trace header', () => {
 });
 
 describe('the delay of a message', () => {
-  it("takes the place of the queue's; on a FIFO queue it can be none, which is the queue's", async () => {
+  it("overrides the queue's delay, and on a FIFO queue can only be 0, which means the queue's delay", async () => {
     const standard = await sqs.make({ DelaySeconds: '5' });
     await sqs.send(standard, 'delayed');
     await sqs.send(standard, 'at once', { DelaySeconds: 0 });
@@ -109,7 +109,7 @@ describe('the delay of a message', () => {
 
 describe('an id of a FIFO queue', () => {
   it.each(['MessageGroupId', 'MessageDeduplicationId'])(
-    '%s is 1 to 128 letters, digits and signs',
+    '%s is 1 to 128 letters, digits and punctuation marks',
     async (name) => {
       const queue = await sqs.make({ FifoQueue: 'true' });
       const ids = { MessageGroupId: 'g', MessageDeduplicationId: 'd' };
@@ -121,7 +121,7 @@ describe('an id of a FIFO queue', () => {
     },
   );
 
-  it('ReceiveRequestAttemptId likewise', async () => {
+  it('ReceiveRequestAttemptId has the same rules', async () => {
     const QueueUrl = await sqs.make(FIFO);
     for (const ReceiveRequestAttemptId of ['a b', 'x'.repeat(129)]) {
       const answer = await sqs.json('ReceiveMessage', { QueueUrl, ReceiveRequestAttemptId });
@@ -138,7 +138,7 @@ describe('attributes of a queue', () => {
   const set = (QueueUrl: string, Attributes: Fields) =>
     sqs.json('SetQueueAttributes', { QueueUrl, Attributes });
 
-  it('count as they are now when the queue is made again', async () => {
+  it('are compared with their current values when CreateQueue is repeated', async () => {
     const QueueName = sqs.newName();
     const create = (VisibilityTimeout: string) =>
       sqs.json('CreateQueue', { QueueName, Attributes: { VisibilityTimeout } });
@@ -158,7 +158,7 @@ describe('attributes of a queue', () => {
     expect(await read(queue)).toMatchObject({ CreatedTimestamp: begun, LastModifiedTimestamp: now });
   });
 
-  it('are refused in the words of AWS where they are for queues of the other type', async () => {
+  it("are refused with AWS's messages when they belong to the other queue type", async () => {
     const standard = await sqs.make();
     for (const [Attributes, code, message] of [
       [{ FifoQueue: 'true' }, 'InvalidAttributeName', 'Unknown Attribute FifoQueue.'],
@@ -192,7 +192,7 @@ describe('attributes of a queue', () => {
     });
   });
 
-  it('let dead letters in from whom they say', async () => {
+  it('allow dead letters from the sources in RedriveAllowPolicy', async () => {
     const [listed, stranger, dead] = [await sqs.make(), await sqs.make(), await sqs.make()];
     const allow = (policy: Fields) => set(dead, { RedriveAllowPolicy: JSON.stringify(policy) });
     const redrive = (queue: string, maxReceiveCount: number) =>
@@ -240,7 +240,7 @@ describe('lists', () => {
     expect((await list({})).body['queueUrls']).toHaveLength(2);
   });
 
-  it('of move tasks have one unless more are asked for, at most ten', async () => {
+  it('of move tasks have one entry by default, and at most ten', async () => {
     const dead = await sqs.make();
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: ARN + dead, maxReceiveCount: 1 });
     await sqs.make({ RedrivePolicy });

@@ -13,15 +13,15 @@ import { RawSqs } from './raw-client.js';
 /** A multiple of a hundred. Each takes a file descriptor in the broker and one in the client. */
 const POLLS = 100 * scaled(5);
 const byHand = SCALE > 1;
-/** How long a poll waits at most: by hand as long as SQS lets it. */
+/** A poll's wait time. In a manual run it is SQS's maximum. */
 const WAIT_SECONDS = byHand ? 20 : 2;
 /** Long enough that a timer or a loop of each poll would show, and none ends meanwhile. */
 const IDLE_MS = byHand ? 10_000 : 500;
-/** Long enough for each to end and be made again. */
+/** Long enough for every poll to end and be repeated. */
 const AGAIN_MS = byHand ? 30_000 : WAIT_SECONDS * 1000;
-/** The line that polls form, in groups: who of one is before whom is the network's choice. */
+/** The polls start in this many groups. The network decides the order within a group. */
 const GROUPS = 100;
-/** A second. */
+/** The limit on messages sent per second. */
 const SENT_MAX = 1_000;
 const TIMEOUT_MS = byHand ? 600_000 : 120_000;
 
@@ -77,7 +77,7 @@ describe('many long polls of clients in another process', () => {
   const waiting = (count: number): Promise<void> =>
     until(async () => (await counter('waiting_receives')) === count);
 
-  /** What the broker takes for a while. */
+  /** Measures the broker's CPU time over a period. */
   async function processorTime(what: string, ms: number): Promise<void> {
     const requests = await counter('requests');
     const [seconds, begin] = [processSeconds(broker.pid), performance.now()];
@@ -91,7 +91,7 @@ describe('many long polls of clients in another process', () => {
     );
   }
 
-  /** All clients poll, each group when those before it wait: now the order of waiting is known. */
+  /** Starts each group's polls once those of the previous group are waiting, so that their order is known. */
   async function lineUp(): Promise<void> {
     for (let group = 1; group <= GROUPS; group++) {
       const [from, to] = [((group - 1) * POLLS) / GROUPS, (group * POLLS) / GROUPS];
@@ -128,14 +128,14 @@ describe('many long polls of clients in another process', () => {
       await processorTime('polls that only wait', IDLE_MS);
       await processorTime('polls, each once ended and made again', AGAIN_MS);
 
-      const rested = new Promise<number>((resolve) => {
+      const stopped = new Promise<number>((resolve) => {
         clients.on('message', (report: PollingReport) => {
-          if (report.kind === 'rested') resolve(report.empty);
+          if (report.kind === 'stopped') resolve(report.empty);
         });
       });
       await until(async () => (await counter('requests')) > 2 * POLLS);
-      tell({ kind: 'rest' });
-      expect(await rested).toBeGreaterThanOrEqual(2 * POLLS);
+      tell({ kind: 'stop' });
+      expect(await stopped).toBeGreaterThanOrEqual(2 * POLLS);
       expect(await counter('waiting_receives')).toBe(0);
 
       await lineUp();
@@ -144,14 +144,15 @@ describe('many long polls of clients in another process', () => {
       await until(() => got.length >= POLLS);
       const share = ((processSeconds(broker.pid) - seconds) * 100_000) / (performance.now() - begin);
 
-      // Nothing lost, nothing twice, one each.
+      // Each client gets exactly one message.
       expect(got.every(({ bodies }) => bodies.length === 1)).toBe(true);
       expect(new Set(got.map(({ client }) => client)).size).toBe(POLLS);
       const byMessage = got.toSorted((a, b) => Number(a.bodies[0]) - Number(b.bodies[0]));
       expect(byMessage.map(({ bodies }) => Number(bodies[0]))).toEqual(
         Array.from({ length: POLLS }, (_, i) => i),
       );
-      // The next message to who waits longest. Whose poll ended before it was his turn stands at the end of the line since.
+      // Each message goes to the poll that has waited longest. A client whose poll timed out has moved to the end of
+      // the line.
       const first = byMessage.filter(({ polls }) => polls === 1);
       const groups = first.map(({ client }) => Math.floor((client * GROUPS) / POLLS));
       expect(groups).toEqual(groups.toSorted((a, b) => a - b));
@@ -198,7 +199,7 @@ describe('long polls', () => {
     await waiting(0);
   });
 
-  it('are answered in the order they came', async () => {
+  it('are answered in order of arrival', async () => {
     const queue = await sqs.make();
     const polls: Promise<readonly unknown[]>[] = [];
     for (let i = 0; i < 5; i++) {

@@ -3,7 +3,7 @@ import { silentLog, type Log } from '../../../src/base/log.js';
 import { refusal, startAwsServer, type AwsServer } from './aws-server.js';
 import { Hook, Topics } from './sns-rig.js';
 
-/** Whom subscribers may have the broker call: CONNECTORS_AWS_WEBHOOK_ALLOW. */
+/** Tests CONNECTORS_AWS_WEBHOOK_ALLOW, the hosts that subscriptions may make the broker call. */
 const stops: (() => Promise<void>)[] = [];
 
 afterEach(async () => {
@@ -31,7 +31,7 @@ async function start(webhookAllow?: string): Promise<{ server: AwsServer; hook: 
 
 const droppedOf = (server: AwsServer): number => server.connector.status().counters['webhook_dropped'] ?? 0;
 
-it('is by default everybody, loopback and private networks too, and the start says so', async () => {
+it('allows public, private and loopback addresses by default, and warns at the start', async () => {
   const { server, hook, warned } = await start();
   expect(warned).toEqual(['CONNECTORS_AWS_WEBHOOK_ALLOW']);
   const topics = new Topics(server);
@@ -39,7 +39,7 @@ it('is by default everybody, loopback and private networks too, and the start sa
   expect((await hook.post(1)).headers['x-amz-sns-message-type']).toBe('SubscriptionConfirmation');
 });
 
-it('refuses an address that is not listed, and says nothing of the rest at the start', async () => {
+it('refuses an address that is not listed, and logs no warning at the start', async () => {
   const { server, hook, warned } = await start('public,10.1.0.0/16');
   const topics = new Topics(server);
   const topic = await topics.create();
@@ -64,7 +64,7 @@ it('calls an address in a listed network', async () => {
   expect((await hook.post(1)).path).toBe('/in');
 });
 
-it('looks at where a name leads, each time it is called', async () => {
+it('checks the address that a host name resolves to, at each request', async () => {
   const { server, hook } = await start('public');
   const topics = new Topics(server);
   const before = droppedOf(server);

@@ -21,7 +21,7 @@ interface Change {
   readonly expires?: string;
 }
 
-/** A request signed by hand. */
+/** Signs a request without an SDK. */
 function signed(change: Change = {}): SignedRequest {
   const { accessKey = 'AK', secret = SECRET, service = 'sqs', region = 'r', at = NOW, expires } = change;
   const time = new Date(at).toISOString().replace(/[-:]|\.000/g, '');
@@ -100,7 +100,7 @@ describe('authentication', () => {
     expect(codeOf(signed(change))).toBe(code);
   });
 
-  it('refuses what is not signed, or by half', () => {
+  it('refuses an unsigned or partly signed request', () => {
     const bare = { ...signed(), joined: () => undefined };
     expect(codeOf(bare)).toBe('MissingAuthenticationToken 403');
     const half = {
@@ -110,7 +110,7 @@ describe('authentication', () => {
     expect(codeOf(half)).toBe('IncompleteSignature 400');
   });
 
-  it('keeps a bounded number of signing keys, and none of a stranger', () => {
+  it('caches a bounded number of signing keys, and none for an unknown access key', () => {
     const by = authentication();
     for (let i = 0; i < 1_200; i++) expect(codeOf(signed({ region: `r${i}` }), by)).toBe('passed');
     expect(by.keptKeys).toBe(1_000);
@@ -121,7 +121,7 @@ describe('authentication', () => {
     expect(other.keptKeys).toBe(0);
   });
 
-  it('asks nothing of anybody when there are no credentials', () => {
+  it('requires no signature when no credentials are configured', () => {
     expect(new Authentication([], new ManualClock(NOW)).required).toBe(false);
   });
 });

@@ -9,9 +9,9 @@ import type { SigningKey } from '../wire/signing-key.js';
 
 /** How far a request's clock may be from ours. */
 const CLOCK_SKEW_MS = 15 * 60 * 1000;
-/** Signing keys kept: one for each credential, day, region and service in use. */
+/** The limit on cached signing keys. There is one for each credential, day, region and service in use. */
 const SIGNING_KEYS_MAX = 1_000;
-/** Credential scopes are free text: longer ones are not worth keeping. */
+/** A credential scope is free text, so keys with a longer scope are not cached. */
 const SCOPE_CHARS_MAX = 200;
 
 export interface Credential {
@@ -32,19 +32,19 @@ export class Authentication {
     this.#clock = realTime(clock);
   }
 
-  /** False: there are no credentials to check against, everybody may come in. */
+  /** False when no credentials are configured, so that every request is accepted. */
   get required(): boolean {
     return this.#secrets.size > 0;
   }
 
-  /** Signing keys in memory. */
+  /** The number of cached signing keys. */
   get keptKeys(): number {
     return this.#keys.size;
   }
 
   /**
-   * Passes a request that one of the credentials has signed for the service. Throws AWS's refusals. Without a service, the scope is
-   * left for `checkHead` to check once the body has told the service.
+   * Checks that one of the credentials has signed the request for the service, and throws AWS's errors otherwise.
+   * Without a service, the scope is left for `checkHead` to check once the body has shown the service.
    */
   check(request: SignedRequest, service: Service | undefined): void {
     const { signature, secret } = this.#read(request, service);
@@ -57,7 +57,7 @@ export class Authentication {
     this.#checkTime(signature);
   }
 
-  /** Checks all that needs no body: the form of the signature, its access key, its scope and its time. */
+  /** Runs the checks that need no body: the signature's format, access key, scope and time. */
   checkHead(request: SignedHead, service: Service | undefined): void {
     this.#checkTime(this.#read(request, service).signature);
   }

@@ -31,7 +31,7 @@ export function serviceToRefuse(exchange: Exchange): Service {
 export function checkSignatureHead(
   authentication: Authentication,
   exchange: HttpExchange,
-  refuse: (fault: AwsError) => void,
+  refuse: (error: AwsError) => void,
 ): void {
   const isJson = isJsonRequest(exchange);
   try {

@@ -3,7 +3,7 @@ import type { Access, AccessDenied } from '../../../core/access/resource.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { AwsConfig } from '../config.js';
-import { FAULT_OF_KIND, type Service } from '../errors.js';
+import { ERROR_OF_KIND, type Service } from '../errors.js';
 import type { Input } from '../requests/input.js';
 import type { AwsServices } from '../operation.js';
 import { queueArn, queueKeyOfArn, SQS_PREFIX, topicArn } from '../names.js';
@@ -11,14 +11,17 @@ import { queueKeyOfUrl } from '../urls.js';
 import { keyOf, keyOfArn } from '../namespaces/namespaces.js';
 import { AwsError } from '../wire/error.js';
 
-/** `sight`: any right to it will do. `open`: it names nothing, shows nothing, or filters what it shows. */
+/**
+ * With `sight`, any right to the resource is enough. An `open` operation names no resource, shows nothing, or filters
+ * its results.
+ */
 type Needed = Access | 'sight' | 'open';
 
-/** What each operation needs on its queue or topic. An operation that is not here needs everything: `write`. */
+/** The access that each operation needs to its queue or topic. An operation that is not listed needs `write`. */
 const SQS_NEEDS: Readonly<Record<string, Needed>> = {
   ChangeMessageVisibility: 'read',
   ChangeMessageVisibilityBatch: 'read',
-  // Creating needs `write`, which the broker asks for; finding out that it is there does not.
+  // The broker requires `write` to create the queue. Repeating the call for an existing queue does not need it.
   CreateQueue: 'sight',
   DeleteMessage: 'read',
   DeleteMessageBatch: 'read',
@@ -34,7 +37,7 @@ const SQS_NEEDS: Readonly<Record<string, Needed>> = {
 };
 
 const SNS_NEEDS: Readonly<Record<string, Needed>> = {
-  // The token in it was sent to the endpoint alone.
+  // The token is proof enough, because only the endpoint received it.
   ConfirmSubscription: 'open',
   GetDataProtectionPolicy: 'sight',
   GetSubscriptionAttributes: 'sight',
@@ -45,18 +48,19 @@ const SNS_NEEDS: Readonly<Record<string, Needed>> = {
   ListTopics: 'open',
   SetSubscriptionAttributes: 'read',
   Subscribe: 'read',
-  // Deliveries carry a link that ends the subscription; where a signature is wanted, the operation asks for it.
+  // Notifications carry an unsigned link that ends the subscription. With AuthenticateOnUnsubscribe, the operation
+  // checks access itself.
   Unsubscribe: 'open',
 };
 
-/** The name under which rules are about a topic, which has no channel of its own. */
+/** A topic's name in access rules. A topic has no channel of its own. */
 export function topicResource(name: string): ChannelName {
   return `sns.${name}` as ChannelName;
 }
 
-/** What a call is for. */
+/** The request whose access is checked. */
 export interface Asked {
-  /** The call's own, which say what namespace its names are in. */
+  /** The call's services, which determine the namespace of its names. */
   readonly services: Pick<AwsServices, 'config' | 'queues'>;
   readonly service: Service;
   readonly operation: string;
@@ -64,7 +68,7 @@ export interface Asked {
   readonly path: string;
 }
 
-/** Throws AccessDenied unless the client may do what it asks for. Parameters that are no good are left to the operation. */
+/** Throws AccessDenied unless the client may run the operation. Invalid parameters are left for the operation to reject. */
 export function requireAccess(client: Client, asked: Asked): void {
   if (asked.service === 'sqs') requireSqs(client, asked);
   else if (asked.service === 'sns') requireSns(client, asked);
@@ -157,14 +161,14 @@ function text(input: Input, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** The queue a move task's handle is about (see `sqs/redrive/move-task-handle.ts`). */
+/** The source queue in a move task's handle (see `sqs/redrive/move-task-handle.ts`). */
 function sourceOfTask(config: AwsConfig, handle: string): string | undefined {
   if (handle === '') return undefined;
   const arn = tryParseObject(Buffer.from(handle, 'base64').toString('utf8'))?.['sourceArn'];
   return typeof arn === 'string' ? queueKeyOfArn(config, arn) : undefined;
 }
 
-/** The refusal in IAM's words. */
+/** Builds the error in IAM's wording. */
 export function accessError(
   denied: AccessDenied,
   { service, operation }: Pick<Asked, 'service' | 'operation'>,
@@ -174,11 +178,11 @@ export function accessError(
   const resource = channel.startsWith(SQS_PREFIX)
     ? queueArn(config, channel.slice(SQS_PREFIX.length))
     : topicArn(config, channel.replace(/^sns\./, ''));
-  // SQS writes actions in lower case, SNS the service in capitals.
+  // SQS writes the whole action in lower case, and SNS writes the service name in capitals.
   const action = service === 'sns' ? `SNS:${operation}` : `${service}:${operation.toLowerCase()}`;
   const user = `arn:aws:iam::${config.accountId}:user/${denied.clientId}`;
   return new AwsError(
-    FAULT_OF_KIND[service].forbidden,
+    ERROR_OF_KIND[service].forbidden,
     `User: ${user} is not authorized to perform: ${action} on resource: ${resource} because no identity-based policy ` +
       `allows the ${action} action`,
   );

@@ -5,7 +5,10 @@ import { keyOf } from '../namespaces/namespaces.js';
 /** These attributes may name queues that come later in the file. */
 const REDRIVE_ATTRIBUTES: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);
 
-/** What the configuration declares. Subscriptions of URLs are apart, because their endpoints confirm through the listener. */
+/**
+ * The resources that the configuration declares. Subscriptions of URLs are listed separately, because their endpoints
+ * confirm through the listener.
+ */
 export function declarationsOf(config: AwsConfig): {
   readonly beforeListening: readonly Declaration[];
   readonly afterListening: readonly Declaration[];

@@ -11,7 +11,7 @@ const SNS_TYPES: ReadonlyMap<string, 'boolean' | 'number'> = new Map([
   ['SignatureVersion', 'number'],
 ]);
 
-/** The reason why `check` refuses something. Undefined: it does not. */
+/** The reason why `check` rejects its input, or undefined if it accepts it. */
 export function refusalOf(check: () => unknown): string | undefined {
   try {
     check();

@@ -2,7 +2,7 @@ import type { Call } from '../operation.js';
 import type { Exchange } from '../requests/request-call.js';
 
 /** A request for one of the routes under `/_aws/`. It is authenticated, and its handler checks the access rules. */
-export interface DeveloperRequest {
+export interface InspectionRequest {
   readonly exchange: Exchange;
   readonly requestId: string;
   /** From the URL and from a form body. */
@@ -11,6 +11,6 @@ export interface DeveloperRequest {
   readonly call: Call;
 }
 
-export function replyJson({ exchange }: DeveloperRequest, status: number, json: object): void {
+export function replyJson({ exchange }: InspectionRequest, status: number, json: object): void {
   exchange.reply(status, ['Content-Type', 'application/json'], JSON.stringify(json));
 }

@@ -5,7 +5,7 @@ import type { Exchange } from '../requests/request-call.js';
 import { AwsError } from '../wire/error.js';
 import { pathOf, queryRequest } from '../wire/request.js';
 import { unservedPath } from './paths.js';
-import type { DeveloperRequest } from './request.js';
+import type { InspectionRequest } from './request.js';
 import { optOut, showCaptures, showToken } from './sns-routes.js';
 import { showMessages } from './sqs-messages.js';
 
@@ -14,7 +14,7 @@ const NO_BODY = Buffer.alloc(0);
 
 type Route = readonly [
   pattern: RegExp,
-  serve: (request: DeveloperRequest, ...parts: string[]) => void | Promise<void>,
+  serve: (request: InspectionRequest, ...parts: string[]) => void | Promise<void>,
 ];
 
 /** Each pattern matches the method and the path. Its groups are passed to the handler. */
@@ -27,7 +27,7 @@ const ROUTES: readonly Route[] = [
 ];
 
 /** Serves an authenticated request for one of LocalStack's routes under `/_aws/`. `callOf` checks no access rules. */
-export async function serveDeveloperRoute(
+export async function serveInspectionRoute(
   exchange: Exchange,
   requestId: string,
   callOf: (parameters: ReadonlyMap<string, string>) => Call,

@@ -8,7 +8,7 @@ import { isPhoneNumber, OPT_OUT_KIND, phoneKey } from '../sns/sms/phone-numbers.
 import { tokenOfSubscription } from '../sns/subscriptions/tokens.js';
 import { checkEntryCount } from '../sns/topics/topic-limits.js';
 import { replyJson } from './request.js';
-import type { DeveloperRequest } from './request.js';
+import type { InspectionRequest } from './request.js';
 
 /** The region that LocalStack reports when a request names none. */
 const DEFAULT_REGION = 'us-east-1';
@@ -22,7 +22,7 @@ const PUSH = {
 };
 
 /** `/_aws/sns/sms-messages` and `/_aws/sns/platform-endpoint-messages`: lists or deletes captured messages. */
-export function showCaptures(request: DeveloperRequest, kind = ''): void {
+export function showCaptures(request: InspectionRequest, kind = ''): void {
   const { exchange, parameters, call } = request;
   const { captures } = call.services;
   const { protocol, filter, list, field } = kind === 'sms' ? SMS : PUSH;
@@ -69,7 +69,7 @@ function messageOf(capture: SnsCapture): object {
 }
 
 /** `/_aws/sns/subscription-tokens/{arn}`: the token that confirms a subscription. It needs write access to the topic. */
-export function showToken(request: DeveloperRequest, encodedArn = ''): void {
+export function showToken(request: InspectionRequest, encodedArn = ''): void {
   const { services, client } = request.call;
   const arn = unescape(encodedArn);
   if (!/^arn(:[^:]*){5,}$/.test(arn)) {
@@ -86,7 +86,7 @@ export function showToken(request: DeveloperRequest, encodedArn = ''): void {
 }
 
 /** `/_aws/sns/phone-opt-outs`: does what a reply of STOP from the phone would do. */
-export async function optOut(request: DeveloperRequest): Promise<void> {
+export async function optOut(request: InspectionRequest): Promise<void> {
   const { services, client } = request.call;
   client?.require('queue', 'write', topicResource(''));
   requireCapturing(services, 'phoneNumber', 'SMS');

@@ -7,20 +7,20 @@ import { configFor } from '../namespaces/namespaces.js';
 import { receiveMessage } from '../sqs/operations/receive-message.js';
 import { queueOf } from '../sqs/queues/queue-registry.js';
 import { listMessages } from '../sqs/receiving/list-messages.js';
-import { AwsError, faultSide } from '../wire/error.js';
+import { AwsError, errorSide } from '../wire/error.js';
 import { parseJsonInput } from '../wire/json.js';
 import { acceptsJson } from '../wire/query-json.js';
 import { jsonRequest } from '../wire/request.js';
 import type { Shape } from '../wire/shape.js';
 import { writeXmlAnswer } from '../wire/xml.js';
 import { replyJson } from './request.js';
-import type { DeveloperRequest } from './request.js';
+import type { InspectionRequest } from './request.js';
 
 const NAMESPACE = 'http://queue.amazonaws.com/doc/2012-11-05/';
 const { name: OPERATION, output } = receiveMessage;
 
 /** `/_aws/sqs/messages`: answers like ReceiveMessage, but with all messages, and leaves them as they are. */
-export async function showMessages(request: DeveloperRequest, ...path: string[]): Promise<void> {
+export async function showMessages(request: InspectionRequest, ...path: string[]): Promise<void> {
   const { exchange, requestId } = request;
   const isJsonProtocol = isJsonRequest(exchange);
   if (!isJsonProtocol && acceptsJson(exchange.header('accept'))) return showAsJson(request, path);
@@ -32,17 +32,17 @@ export async function showMessages(request: DeveloperRequest, ...path: string[])
 }
 
 /** LocalStack's JSON is its XML document, converted element by element. That holds for errors too. */
-async function showAsJson(request: DeveloperRequest, path: readonly string[]): Promise<void> {
+async function showAsJson(request: InspectionRequest, path: readonly string[]): Promise<void> {
   const { requestId: RequestId } = request;
   try {
     const ReceiveMessageResult = asElement(await messagesOf(request, path), output);
     const response = { '@xmlns': NAMESPACE, ReceiveMessageResult, ResponseMetadata: { RequestId } };
     replyJson(request, 200, { ReceiveMessageResponse: response });
-  } catch (fault) {
-    if (!(fault instanceof AwsError)) throw fault;
-    const error = { Type: faultSide(fault), Code: fault.kind.code, Message: fault.queryMessage };
-    replyJson(request, fault.kind.status, {
-      ErrorResponse: { '@xmlns': NAMESPACE, Error: error, RequestId },
+  } catch (error) {
+    if (!(error instanceof AwsError)) throw error;
+    const fields = { Type: errorSide(error), Code: error.kind.code, Message: error.queryMessage };
+    replyJson(request, error.kind.status, {
+      ErrorResponse: { '@xmlns': NAMESPACE, Error: fields, RequestId },
     });
   }
 }
@@ -68,7 +68,7 @@ function asElement(value: unknown, shape: Shape | undefined): unknown {
   return Object.keys(children).length === 0 ? null : children;
 }
 
-async function messagesOf(request: DeveloperRequest, path: readonly string[]): Promise<object> {
+async function messagesOf(request: InspectionRequest, path: readonly string[]): Promise<object> {
   const { call, parameters } = request;
   const [region, accountId, name] = path;
   const services = { ...call.services, config: configFor(call.services.config, { region, accountId }) };
@@ -82,7 +82,7 @@ async function messagesOf(request: DeveloperRequest, path: readonly string[]): P
 }
 
 /** The queue in the path, or else in the parameter QueueUrl. Throws if an SDK asks for another operation. */
-function queueUrlOf({ exchange, parameters }: DeveloperRequest, nameInPath: string | undefined): string {
+function queueUrlOf({ exchange, parameters }: InspectionRequest, nameInPath: string | undefined): string {
   const target = isJsonRequest(exchange) ? exchange.header('x-amz-target') : undefined;
   const operation = target === undefined ? parameters.get('Action') : jsonRequest(target).operation;
   if (operation !== undefined && operation !== OPERATION)

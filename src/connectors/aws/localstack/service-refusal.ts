@@ -16,8 +16,8 @@ export function serviceOf(request: HeadRequest): string | undefined {
   const authorization = request.header('authorization');
   // Only S3 has this form of signature version 2.
   if (authorization?.startsWith('AWS ') === true) return 's3';
-  const mark = request.url.indexOf('?');
-  const query = mark < 0 ? undefined : new Map(new URLSearchParams(request.url.slice(mark)));
+  const queryAt = request.url.indexOf('?');
+  const query = queryAt < 0 ? undefined : new Map(new URLSearchParams(request.url.slice(queryAt)));
   const name = credentialOf(authorization, query)[3] ?? target?.split(/[._]/, 1)[0] ?? '';
   return SERVICE_NAME.test(name) ? name.toLowerCase() : undefined;
 }

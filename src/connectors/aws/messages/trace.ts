@@ -2,7 +2,7 @@ import type { Call } from '../operation.js';
 
 const TRACE_CHARS_MAX = 1_024;
 
-/** What X-Ray wrote into the head of a request: it goes along with the messages that come of it. */
+/** The request's X-Ray trace header, which is stored with the messages that the request sends. */
 export function traceOf(call: Call): string | undefined {
   return bounded(call.header('x-amzn-trace-id'));
 }

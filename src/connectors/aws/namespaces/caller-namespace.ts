@@ -9,7 +9,7 @@ import { credentialOf } from '../wire/request.js';
 /** The parts of a request that tell its region and account. */
 interface Caller {
   readonly exchange: { header(name: string): string | undefined };
-  /** Of a Query request. A presigned URL has its credential among them. */
+  /** The parameters of a Query request. A presigned URL has its credential among them. */
   readonly parameters?: ReadonlyMap<string, string> | undefined;
 }
 

@@ -2,7 +2,7 @@ import { optionalText, listOf, structureOf } from './input.js';
 import type { Input } from './input.js';
 import { missingParameter } from '../errors.js';
 import { AwsError } from '../wire/error.js';
-import type { FaultKind } from '../wire/error.js';
+import type { AwsErrorKind } from '../wire/error.js';
 
 export const BATCH_ENTRIES_MAX = 10;
 const ENTRY_ID = /^[A-Za-z0-9_-]{1,80}$/;
@@ -21,26 +21,29 @@ export interface FailedEntry {
   readonly Message: string;
 }
 
-/** The faults of one service for a batch as a whole. */
+/** One service's errors for a batch as a whole. */
 export interface BatchErrors {
-  readonly emptyBatchRequest: FaultKind;
-  readonly tooManyEntriesInBatchRequest: FaultKind;
-  readonly invalidBatchEntryId: FaultKind;
-  readonly batchEntryIdsNotDistinct: FaultKind;
+  readonly emptyBatchRequest: AwsErrorKind;
+  readonly tooManyEntriesInBatchRequest: AwsErrorKind;
+  readonly invalidBatchEntryId: AwsErrorKind;
+  readonly batchEntryIdsNotDistinct: AwsErrorKind;
 }
 
-/** Reads and checks the entries of a batch: 1 to 10, with legal and distinct ids. `shape`: what an entry is called. */
+/**
+ * Reads and checks a batch: 1 to 10 entries with valid, distinct ids. `shape` is the name of an entry in error
+ * messages.
+ */
 export function readBatch(
   input: Input,
-  { name, shape, faults }: { readonly name: string; readonly shape: string; readonly faults: BatchErrors },
+  { name, shape, errors }: { readonly name: string; readonly shape: string; readonly errors: BatchErrors },
 ): readonly BatchEntry[] {
   const list = listOf(input, name);
   if (list.length === 0) {
-    throw new AwsError(faults.emptyBatchRequest, `There should be at least one ${shape} in the request.`);
+    throw new AwsError(errors.emptyBatchRequest, `There should be at least one ${shape} in the request.`);
   }
   if (list.length > BATCH_ENTRIES_MAX) {
     throw new AwsError(
-      faults.tooManyEntriesInBatchRequest,
+      errors.tooManyEntriesInBatchRequest,
       `Maximum number of entries per request are ${BATCH_ENTRIES_MAX}. You have sent ${list.length}.`,
     );
   }
@@ -51,33 +54,33 @@ export function readBatch(
     if (id === undefined) throw missingParameter('Id');
     if (!ENTRY_ID.test(id)) {
       throw new AwsError(
-        faults.invalidBatchEntryId,
+        errors.invalidBatchEntryId,
         'A batch entry id can only contain alphanumeric characters, hyphens and underscores. It can be at most 80 letters long.',
       );
     }
-    if (seen.includes(id)) throw new AwsError(faults.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
+    if (seen.includes(id)) throw new AwsError(errors.batchEntryIdsNotDistinct, `Id ${id} repeated.`);
     seen.push(id);
     return { id, input: entry };
   });
 }
 
-export function failedEntry(id: string, fault: AwsError): FailedEntry {
-  return { Id: id, SenderFault: fault.senderProblem, Code: fault.kind.code, Message: fault.message };
+export function failedEntry(id: string, error: AwsError): FailedEntry {
+  return { Id: id, SenderFault: error.isClientError, Code: error.kind.code, Message: error.message };
 }
 
-/** What a batch of SQS answers. */
+/** The result of an SQS batch operation. */
 export interface BatchResult<S> {
   readonly Successful?: readonly S[];
   readonly Failed?: readonly FailedEntry[];
 }
 
-/** `Successful` and `Failed` as SQS gives them: absent when empty. */
+/** Builds `Successful` and `Failed`. As in SQS, an empty list is omitted. */
 export function batchResult<S>(successful: readonly S[], failed: readonly FailedEntry[]): BatchResult<S> {
   if (failed.length === 0) return successful.length === 0 ? {} : { Successful: successful };
   return successful.length === 0 ? { Failed: failed } : { Successful: successful, Failed: failed };
 }
 
-/** A batch's answer as JSON; `fieldsOf`: what an entry has beside its id, with a comma before each field. */
+/** Serializes a batch result as JSON. `fieldsOf` returns an entry's fields other than its id, each with a leading comma. */
 export function batchJson<S extends { readonly Id: string }>(
   { Successful: successful, Failed: failed }: BatchResult<S>,
   fieldsOf: (entry: S) => string,
@@ -87,7 +90,7 @@ export function batchJson<S extends { readonly Id: string }>(
     out = '"Successful":[';
     for (let i = 0; i < successful.length; i++) {
       const entry = successful[i] as S;
-      // Ids of a batch are letters, digits, hyphens and underscores.
+      // Batch ids need no escaping, because they have only letters, digits, hyphens and underscores.
       out += `${i === 0 ? '' : ','}{"Id":"${entry.Id}"${fieldsOf(entry)}}`;
     }
     out += ']';

@@ -10,7 +10,7 @@ import { accessError, requireAccess } from '../access/requirements.js';
 import type { AwsRouting } from '../cluster/routing.js';
 import { isReservedPath, unservedPath } from '../inspection/paths.js';
 import { checkSignatureHead, isSmallForm, serviceToRefuse } from '../access/early-authentication.js';
-import { COMMON_ERRORS, faultOf, missingParameter } from '../errors.js';
+import { COMMON_ERRORS, toAwsError, missingParameter } from '../errors.js';
 import type { Service } from '../errors.js';
 import type { AwsServices, Call, Operation } from '../operation.js';
 import { OperationDurations } from './operation-durations.js';
@@ -35,14 +35,14 @@ const NAMESPACE: Readonly<Record<Service, string>> = {
 };
 
 const JSON_TYPE = 'application/x-amz-json-1.0';
-/** Of the Query protocol's answers to clients that accept JSON. */
+/** The content type of Query responses to clients that accept JSON. */
 const PLAIN_JSON_TYPE = 'application/json';
 const XML_TYPE = 'text/xml';
-/** Access keys that are kept as the sender's id; AWS's are letters and digits. */
+/** The access keys that are stored as a message's sender id. AWS's own have only letters and digits. */
 const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
 const ANONYMOUS = 'anonymous';
 const PEM_TYPE = 'application/x-pem-file';
-/** Digits of a UUID's last part. */
+/** The number of digits in the last part of a UUID. */
 const REQUEST_COUNT_DIGITS = 12;
 
 /** Closes the connection without an answer, if that is what an injected fault asks for. */
@@ -52,12 +52,18 @@ function droppedByFault(exchange: Exchange, error: unknown): boolean {
   return true;
 }
 
-/** The one endpoint of both services: finds out protocol and operation, runs it, answers in the same protocol. */
+/**
+ * The HTTP endpoint of SQS and SNS. It detects the protocol and the operation, runs the operation, and responds in the
+ * same protocol.
+ */
 export class AwsEndpoint implements CallHost {
   readonly #services: AwsServices;
   readonly place: () => OwnPlace;
   readonly #polls = new LinkedList<AbortController>();
-  /** A random UUID whose last part counts requests: as unique as one drawn each time, at a fraction of the cost. */
+  /**
+   * Request ids are one random UUID whose last part counts requests. That is as unique as a new UUID each time, and
+   * much cheaper.
+   */
   readonly #requestIdPrefix: string;
   #requests = 0;
   readonly durations = new OperationDurations();
@@ -74,24 +80,27 @@ export class AwsEndpoint implements CallHost {
     this.#requestIdPrefix = services.ids.uuid().slice(0, -REQUEST_COUNT_DIGITS);
   }
 
-  /** Receives that wait. */
+  /** The number of waiting long polls. */
   get polls(): number {
     return this.#polls.size;
   }
 
-  /** Ends every waiting receive with what there is: nothing. */
+  /** Ends every long poll with an empty result. */
   endPolls(): void {
     this.#draining = true;
     for (const poll of this.#polls.values()) poll.abort();
   }
 
-  /** The listener's head step. A body that is there already waits for the full check, which also comes before parsing. */
+  /**
+   * The listener's head step. If the body has already arrived, the request is left to the full check, which also runs
+   * before parsing.
+   */
   head(exchange: HttpExchange): undefined {
     const { authentication } = this.#services;
     if (authentication.required && !exchange.hasBodyArrived)
-      checkSignatureHead(authentication, exchange, (fault) => {
-        logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', fault.message);
-        this.#refuse(exchange, fault);
+      checkSignatureHead(authentication, exchange, (error) => {
+        logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', error.message);
+        this.#refuse(exchange, error);
       });
     return undefined;
   }
@@ -101,7 +110,7 @@ export class AwsEndpoint implements CallHost {
     if (behind === undefined) return this.#serve(exchange);
     return behind.then(
       () => this.#serve(exchange),
-      (error: unknown) => this.#refuse(exchange, faultOf(serviceToRefuse(exchange), error)),
+      (error: unknown) => this.#refuse(exchange, toAwsError(serviceToRefuse(exchange), error)),
     );
   }
 
@@ -117,38 +126,38 @@ export class AwsEndpoint implements CallHost {
     try {
       if (!this.#services.config.developerEndpoints) throw unservedPath(exchange.method, exchange.url, false);
       this.#authenticate(exchange, undefined);
-      const { serveDeveloperRoute } = await import('../inspection/routes.js');
+      const { serveInspectionRoute } = await import('../inspection/routes.js');
       // Every caller may ask who it is. Each route checks the access rules itself.
-      await serveDeveloperRoute(exchange, this.#requestIdOf(exchange), (parameters) =>
+      await serveInspectionRoute(exchange, this.#requestIdOf(exchange), (parameters) =>
         this.#call(exchange, { service: 'sts', operation: getCallerIdentity }, { input: {} }, parameters),
       );
     } catch (error) {
       const service = exchange.url.includes('/_aws/sns/') ? 'sns' : 'sqs';
       const operation = service === 'sns' ? 'Receive' : 'ReceiveMessage';
-      this.#refuse(exchange, this.#faultOf(exchange, service, operation, error), service);
+      this.#refuse(exchange, this.#toAwsError(exchange, service, operation, error), service);
     }
   }
 
-  /** The body was larger than the listener takes. */
+  /** Rejects a request whose body exceeds the listener's limit. */
   refuseOversize(exchange: Exchange): void {
     const { bodyBytesMax } = this.#services.config;
-    const fault = new AwsError(
+    const error = new AwsError(
       COMMON_ERRORS.requestTooLarge,
       `The request body is too large: the limit is ${bodyBytesMax} bytes (CONNECTORS_AWS_BODY_BYTES_MAX).`,
     );
-    this.#refuse(exchange, fault, 'sqs');
+    this.#refuse(exchange, error, 'sqs');
   }
 
-  /** There is no memory for the body now. */
+  /** Rejects a request whose body does not fit in the memory budget now. */
   refuseOverBudget(exchange: Exchange): void {
     this.#refuse(exchange, new AwsError(COMMON_ERRORS.serviceUnavailable, OVER_BUDGET_TEXT));
   }
 
-  #refuse(exchange: Exchange, fault: AwsError, service = serviceToRefuse(exchange)): void {
+  #refuse(exchange: Exchange, error: AwsError, service = serviceToRefuse(exchange)): void {
     const requestId = this.#requestIdOf(exchange);
     if (exchange.header('x-amz-target') === undefined)
-      this.#queryProblem(exchange, fault, { service, requestId });
-    else this.#jsonProblem(exchange, fault, requestId);
+      this.#replyQueryError(exchange, error, { service, requestId });
+    else this.#replyJsonError(exchange, error, requestId);
   }
 
   async #json(exchange: Exchange, target: string): Promise<void> {
@@ -181,7 +190,7 @@ export class AwsEndpoint implements CallHost {
       exchange.reply(200, ['Content-Type', JSON_TYPE, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
       if (!droppedByFault(exchange, error))
-        this.#jsonProblem(exchange, this.#faultOf(exchange, 'sqs', name, error), requestId);
+        this.#replyJsonError(exchange, this.#toAwsError(exchange, 'sqs', name, error), requestId);
     }
   }
 
@@ -191,14 +200,14 @@ export class AwsEndpoint implements CallHost {
     try {
       if (isVerifiedFirst) this.#authenticate(exchange, undefined);
     } catch (error) {
-      this.#refuse(exchange, this.#faultOf(exchange, 'sqs', '', error));
+      this.#refuse(exchange, this.#toAwsError(exchange, 'sqs', '', error));
       return;
     }
     const requestId = this.#requestIdOf(exchange);
     const request = queryRequest(headOf(exchange), exchange.body);
     if (request === undefined) {
-      const fault = new AwsError(COMMON_ERRORS.serialization, 'The request parameters are malformed.');
-      this.#queryProblem(exchange, fault, { service: 'sqs', requestId });
+      const error = new AwsError(COMMON_ERRORS.serialization, 'The request parameters are malformed.');
+      this.#replyQueryError(exchange, error, { service: 'sqs', requestId });
       return;
     }
     const { service, operation: name } = request;
@@ -206,7 +215,7 @@ export class AwsEndpoint implements CallHost {
       const certificate = this.#services.signing.certificateAt(pathOf(exchange.url));
       if (certificate !== undefined) exchange.reply(200, ['Content-Type', PEM_TYPE], certificate);
       else if (exchange.method === 'POST')
-        this.#queryProblem(exchange, missingParameter('Action'), { service, requestId });
+        this.#replyQueryError(exchange, missingParameter('Action'), { service, requestId });
       else exchange.reply(404, ['Content-Type', XML_TYPE], '<UnknownOperationException/>');
       return;
     }
@@ -232,11 +241,14 @@ export class AwsEndpoint implements CallHost {
       exchange.reply(200, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
       if (!droppedByFault(exchange, error))
-        this.#queryProblem(exchange, this.#faultOf(exchange, service, name, error), { service, requestId });
+        this.#replyQueryError(exchange, this.#toAwsError(exchange, service, name, error), {
+          service,
+          requestId,
+        });
     }
   }
 
-  /** Throws AWS's refusals when signatures are checked and this one does not hold. */
+  /** Throws AWS's errors if signatures are checked and the request's signature is invalid. */
   #authenticate(
     exchange: Exchange,
     service: Service | undefined,
@@ -261,7 +273,7 @@ export class AwsEndpoint implements CallHost {
     );
   }
 
-  /** What the operation works on. Throws AccessDenied when the client may not ask for it. */
+  /** Builds the operation's call. Throws AccessDenied if the client may not run the operation. */
   #call(
     exchange: Exchange,
     { service, operation }: { readonly service: Service; readonly operation: Operation },
@@ -275,9 +287,10 @@ export class AwsEndpoint implements CallHost {
     const config = callerConfig(this.#services.config, { exchange, parameters });
     const caller = clients.clientOf(senderId);
     const client = clients.hasRules ? caller : undefined;
-    // Where no signature is needed, the rights of whoever comes without one are no matter.
+    // The access rules do not apply to an unsigned request for an operation that allows one.
     const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;
-    // What is published to a topic goes on under the right of who subscribed, so there the broker is the connector's own.
+    // A topic delivers with the rights of its subscribers, not of the publisher, so SNS uses the connector's own
+    // broker.
     const shared = service === 'sqs' ? this.#servicesWith(caller.broker) : this.#services;
     const services = config === shared.config ? shared : { ...shared, config };
     if (client !== undefined && !open)
@@ -316,18 +329,18 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  #faultOf(exchange: Exchange, service: Service, operation: string, error: unknown): AwsError {
-    if (error instanceof AccessDenied)
-      return accessError(error, { service, operation }, callerConfig(this.#services.config, { exchange }));
-    if (error instanceof JsonLimitError) return new AwsError(COMMON_ERRORS.serialization, error.message);
-    const fault = faultOf(service, error);
-    if (fault.kind === COMMON_ERRORS.internalFailure || fault.kind.status === 500) {
-      this.#services.log.error('Internal error in an SQS or SNS request', { service, error });
+  #toAwsError(exchange: Exchange, service: Service, operation: string, caught: unknown): AwsError {
+    if (caught instanceof AccessDenied)
+      return accessError(caught, { service, operation }, callerConfig(this.#services.config, { exchange }));
+    if (caught instanceof JsonLimitError) return new AwsError(COMMON_ERRORS.serialization, caught.message);
+    const error = toAwsError(service, caught);
+    if (error.kind === COMMON_ERRORS.internalFailure || error.kind.status === 500) {
+      this.#services.log.error('Internal error in an SQS or SNS request', { service, error: caught });
     }
-    return fault;
+    return error;
   }
 
-  #jsonProblem(exchange: Exchange, fault: AwsError, requestId: string): void {
+  #replyJsonError(exchange: Exchange, error: AwsError, requestId: string): void {
     if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const headers = [
       'Content-Type',
@@ -335,22 +348,22 @@ export class AwsEndpoint implements CallHost {
       'x-amzn-RequestId',
       requestId,
       'x-amzn-query-error',
-      queryErrorHeader(fault),
+      queryErrorHeader(error),
     ];
-    exchange.reply(fault.kind.status, headers, writeJsonError(fault));
+    exchange.reply(error.kind.status, headers, writeJsonError(error));
   }
 
-  #queryProblem(
+  #replyQueryError(
     exchange: Exchange,
-    fault: AwsError,
+    error: AwsError,
     { service, requestId }: { readonly service: Service; readonly requestId: string },
   ): void {
     if (!('forwarded' in exchange)) this.#services.counters.faults++;
     const isJson = acceptsJson(exchange.header('accept'));
     const text = isJson
-      ? writeQueryJsonError(fault, requestId)
-      : writeXmlError(fault, { namespace: NAMESPACE[service], requestId, detailed: service === 'sqs' });
+      ? writeQueryJsonError(error, requestId)
+      : writeXmlError(error, { namespace: NAMESPACE[service], requestId, detailed: service === 'sqs' });
     const type = isJson ? PLAIN_JSON_TYPE : XML_TYPE;
-    exchange.reply(fault.kind.status, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
+    exchange.reply(error.kind.status, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
   }
 }

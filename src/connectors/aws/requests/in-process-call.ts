@@ -42,9 +42,9 @@ export function servicesOfKey(services: AwsServices, key: string): AwsServices {
 
 export function brokerErrorOf(caught: unknown): BrokerError {
   if (!(caught instanceof AwsError)) return BrokerError.from(caught);
-  const { kind, message, senderProblem } = caught;
+  const { kind, message, isClientError } = caught;
   if (kind === SQS_ERRORS.queueDoesNotExist || kind === SNS_ERRORS.notFound)
     return new BrokerError('not-found', message);
   if (kind === SQS_ERRORS.queueNameExists) return new BrokerError('already-exists', message);
-  return new BrokerError(senderProblem ? 'invalid-argument' : 'unavailable', message);
+  return new BrokerError(isClientError ? 'invalid-argument' : 'unavailable', message);
 }

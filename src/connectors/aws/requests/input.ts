@@ -1,7 +1,7 @@
 import { COMMON_ERRORS, invalidParameterValue } from '../errors.js';
 import { AwsError } from '../wire/error.js';
 
-/** A request's structure, the same from either protocol, its types yet unchecked. */
+/** A request's parameters, in the same structure for both protocols. Their types are not checked yet. */
 export type Input = Readonly<Record<string, unknown>>;
 
 function wrongType(name: string, expected: string): AwsError {
@@ -15,7 +15,7 @@ export function optionalText(input: Input, name: string): string | undefined {
   return value;
 }
 
-/** A whole number; the Query protocol and some clients write it as text. */
+/** Reads an integer. The Query protocol and some clients send it as a string. */
 export function optionalInteger(input: Input, name: string): number | undefined {
   const value = input[name];
   if (value === undefined || value === null || value === '') return undefined;
@@ -55,7 +55,7 @@ export function textsOf(input: Input, name: string): readonly string[] {
   return list as readonly string[];
 }
 
-/** A map of text to text, in the order given; empty when absent. */
+/** Reads a map of strings, in the order given. An absent map is an empty one. */
 export function textMapOf(input: Input, name: string): ReadonlyMap<string, string> {
   const out = new Map<string, string>();
   for (const [key, value] of Object.entries(optionalStructure(input, name) ?? {})) {

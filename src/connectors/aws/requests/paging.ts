@@ -8,8 +8,8 @@ export interface Page<T> {
 }
 
 /**
- * Up to `max` items behind the one the token names. Tokens carry the last key, so they outlive changes of the list.
- * Undefined when the token is none of ours.
+ * Up to `max` items after the one that the token names. A token holds the last key, so it stays valid when the list
+ * changes. Returns undefined for an invalid token.
  */
 export function pageOf<T>(
   listing: Listing<T>,

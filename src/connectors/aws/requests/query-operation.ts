@@ -10,7 +10,7 @@ import { readQuery } from '../wire/query.js';
 import { pathOf, QUEUE_PATH } from '../wire/request.js';
 import type { QueryRequest, RequestHead } from '../wire/request.js';
 
-/** Operations that are asked of the endpoint, not of a queue's own URL. */
+/** Operations that are not accepted at a queue's own URL. */
 const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);
 
 const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
@@ -19,7 +19,7 @@ const OPERATIONS: Readonly<Record<Service, ReadonlyMap<string, Operation>>> = {
   sts: STS_OPERATIONS,
 };
 
-/** Whether the request has no signature and its operation needs none: the links in what SNS posts are such. */
+/** Whether the request is unsigned and its operation allows that, as for the links in SNS notifications. */
 export function mayComeUnsigned(
   { service, operation: name, parameters }: QueryRequest,
   exchange: Exchange,

@@ -10,19 +10,19 @@ import type { OwnPlace } from '../urls.js';
 /** A client's request: received by this node, or forwarded by another one. */
 export type Exchange = HttpExchange | ForwardedExchange;
 
-/** What a request needs of the endpoint while it runs. */
+/** What a running request needs from the endpoint. */
 export interface CallHost {
   readonly place: () => OwnPlace;
-  /** Runs work with a signal that fires when the client leaves or the connector drains. */
+  /** Runs `work` with a signal that fires when the client disconnects or the connector drains. */
   whileConnected<T>(exchange: Exchange, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }
 
-/** What of a call the endpoint has found out. */
+/** The parts of a call that the endpoint has already determined. */
 export type CallParts = Omit<Call, 'origin' | 'header' | 'whileConnected'>;
 
 /**
- * A request on its way through its operation. A class, not an object with a getter: each of those would have a shape of its own, and
- * all that look into one would be slow.
+ * A running request. It is a class because each object literal with a getter gets its own hidden class in V8, which
+ * slows down every property access.
  */
 export class RequestCall implements Call {
   readonly services: AwsServices;

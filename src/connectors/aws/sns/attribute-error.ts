@@ -4,7 +4,7 @@ import { invalidSnsParameter } from '../errors.js';
 export class AttributeError extends Error {}
 
 /** Calls `read` and converts an AttributeError to InvalidParameter, with `prefix` before its message. */
-export function faultsWith<T>(prefix: string, read: () => T): T {
+export function withErrorPrefix<T>(prefix: string, read: () => T): T {
   try {
     return read();
   } catch (error) {

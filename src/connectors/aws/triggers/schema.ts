@@ -86,26 +86,27 @@ export interface TriggerLists {
 /** Errors in the combination of the lists and the allow-list, one line each. Host names are checked when the triggers start. */
 export function triggerProblems({ functions, triggers }: TriggerLists, allowList: string): readonly string[] {
   const allow = parseAllowList(allowList);
-  const faults: string[] = [];
+  const problems: string[] = [];
   const checkAddress = (place: string, url: string | undefined): void => {
     const host = url === undefined ? '' : new URL(url).hostname.replace(/^\[|\]$/g, '');
     if (isIP(host) > 0 && allow?.allowsAddress(host) === false)
-      faults.push(
+      problems.push(
         `${place}: the broker may not call ${host}. Add the address to CONNECTORS_AWS_WEBHOOK_ALLOW`,
       );
   };
   const names = new Set<string>();
   for (const [i, { name, endpoint, url }] of functions.entries()) {
     const place = `functions[${i}] (${name})`;
-    if (names.has(name)) faults.push(`${place}: an earlier function has the same name. Rename or remove one`);
+    if (names.has(name))
+      problems.push(`${place}: an earlier function has the same name. Rename or remove one`);
     names.add(name);
     checkAddress(place, endpoint ?? url);
   }
   for (const [i, { queue, function: name, url, enabled }] of triggers.entries()) {
     const place = `triggers[${i}] (${queue})`;
     if (name !== undefined && !names.has(name))
-      faults.push(`${place}: there is no function '${name}'. Add it to the list \`functions\``);
+      problems.push(`${place}: there is no function '${name}'. Add it to the list \`functions\``);
     if (enabled) checkAddress(place, url);
   }
-  return faults;
+  return problems;
 }

@@ -1,7 +1,10 @@
 import type { QueueSettings } from '../../../core/queue-types.js';
 
-/** What no endpoint took for so long is given up, however slow its throttle is: as long as a queue may keep a message. */
+/**
+ * Undelivered messages expire after 14 days, the longest retention of an SQS queue, however slow the endpoint's
+ * throttle is.
+ */
 const KEPT_MS = 14 * 24 * 60 * 60 * 1000;
 
-/** Settings of the queue of a subscription's deliveries. */
+/** The settings of a subscription's delivery queue. */
 export const DELIVERY_QUEUE: Partial<QueueSettings> = { retentionMs: KEPT_MS, expiredLeaseTo: 'origin' };

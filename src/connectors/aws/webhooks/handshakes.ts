@@ -15,22 +15,22 @@ import { postHeaders } from './headers.js';
 import { WebhookSender } from './webhook-sender.js';
 import type { SenderContext, WebhookQueue, Post } from './webhook-sender.js';
 
-/** What posting works with. */
+/** The services that webhooks use. */
 export type WebhookServices = Omit<AwsServices, 'webhooks' | 'replays'>;
 
-/** A confirmation as it waits to be posted: JSON in the body of a message. */
+/** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
 interface Handshake extends Confirmation {
   readonly endpoint: string;
-  /** Of UnsubscribeConfirmation. */
+  /** Set only for an UnsubscribeConfirmation. */
   readonly subscriptionArn: string | undefined;
   readonly origin: string;
   readonly signatureVersion: '1' | '2';
-  /** Texts of the policies that say how it is tried again. */
+  /** The delivery policies, as JSON text, that determine its retries. */
   readonly topicPolicy: string | undefined;
   readonly subscriptionPolicy: string | undefined;
 }
 
-/** Whether confirmations may be waiting from before. */
+/** Whether the queue of confirmations exists, and so may hold some from an earlier run. */
 export function mayHaveHandshakes({ broker }: WebhookServices): boolean {
   return broker.queueStats(HANDSHAKE_CHANNEL) !== undefined;
 }
@@ -42,7 +42,7 @@ async function makeQueue(services: WebhookServices): Promise<void> {
   ]);
 }
 
-/** What a confirmation is about. `ended` is the key of a deleted subscription, which confirming restores. */
+/** The subject of a confirmation. `ended` is the key of a deleted subscription, which confirming restores. */
 interface About {
   readonly token: string;
   readonly ended?: string | undefined;
@@ -133,7 +133,7 @@ export class HandshakeSender implements WebhookQueue {
   policy(delivery: Delivery): DeliveryPolicy {
     const handshake = read(delivery);
     const policy = deliveryPolicy(handshake?.topicPolicy, handshake?.subscriptionPolicy);
-    // A throttle is for one endpoint, and this sender serves all.
+    // A throttle applies to one endpoint, but this sender serves all endpoints.
     return { ...policy, perSecondMax: undefined };
   }
 
@@ -155,7 +155,7 @@ export class HandshakeSender implements WebhookQueue {
     };
   }
 
-  /** An endpoint that cannot be told has confirmed nothing. */
+  /** An undeliverable confirmation is dropped, and its subscription stays unconfirmed. */
   deadLetter(): undefined {
     return undefined;
   }

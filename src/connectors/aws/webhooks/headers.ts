@@ -2,17 +2,17 @@ import type { MessageAttribute } from '../wire/message-attributes.js';
 
 export type MessageType = 'Notification' | 'SubscriptionConfirmation' | 'UnsubscribeConfirmation';
 
-/** Attributes go into headers of raw deliveries as long as they fit: servers refuse larger heads. */
+/** The limit on the attribute headers of a raw delivery, because servers reject requests with larger headers. */
 const ATTRIBUTE_HEADER_BYTES_MAX = 8 * 1024;
 const USER_AGENT = 'Amazon Simple Notification Service Agent';
 const DEFAULT_CONTENT_TYPE = 'text/plain; charset=UTF-8';
 
-/** Headers every POST has. */
+/** The headers of every POST. */
 export function postHeaders(head: {
   readonly type: MessageType;
   readonly messageId: string;
   readonly topicArn: string;
-  /** Not with SubscriptionConfirmation. */
+  /** Undefined for a SubscriptionConfirmation. */
   readonly subscriptionArn: string | undefined;
   readonly contentType: string | undefined;
   readonly raw: boolean;
@@ -30,8 +30,8 @@ export function postHeaders(head: {
 }
 
 /**
- * The attributes of a raw delivery as `x-amz-sns-attr-{name}`. Binary values are base64; characters a header cannot hold
- * are percent-encoded UTF-8. What comes after 8 KiB is left out.
+ * The attributes of a raw delivery as `x-amz-sns-attr-{name}` headers. Binary values are base64, and characters that a
+ * header cannot hold are percent-encoded UTF-8. Attributes beyond 8 KiB are omitted.
  */
 export function attributeHeaders(attributes: readonly MessageAttribute[]): Record<string, string> {
   const out: Record<string, string> = {};

@@ -15,14 +15,14 @@ const SIGNING_KEY = 'sns';
 const KEY_BITS = 2048;
 const COMMON_NAME = 'Polymq SNS message signing';
 const VALID_MS = 30 * 365 * 24 * 60 * 60 * 1000;
-/** A clock somewhere may be behind ours. */
+/** The certificate is backdated, because a verifier's clock may be behind ours. */
 const VALID_BEFORE_MS = 24 * 60 * 60 * 1000;
-/** Signatures remembered: those of messages that are just going to many subscriptions. */
+/** The limit on cached signatures. The cache serves messages that are being delivered to many subscriptions. */
 const SIGNATURES_MAX = 256;
 /** On one core, generating a key would slow down the rest of the start and the first requests. */
 const PREPARE_AFTER_MS = 200;
 
-/** The registry's value: the key pair that signs notifications, the same for the life of the store. */
+/** The registry entry of the key pair that signs notifications. It never changes during the life of the store. */
 interface SigningRecord {
   /** PKCS #8, PEM. */
   readonly privateKey: string;
@@ -37,7 +37,10 @@ interface Key {
   readonly path: string;
 }
 
-/** Signs notifications as AWS does, with a key of our own. It is made when first needed and kept in the registry. */
+/**
+ * Signs notifications as AWS does, with the broker's own key. The key is generated on first use and stored in the
+ * registry.
+ */
 export class Signing {
   readonly #broker: Broker;
   readonly #clock: Clock;
@@ -69,17 +72,20 @@ export class Signing {
     await this.#making;
   }
 
-  /** Path of the certificate under this endpoint. Throws `internal` before there is a key. */
+  /** The certificate's URL path. Throws `internal` if the key does not exist yet. */
   get certificatePath(): string {
     return this.#held().path;
   }
 
-  /** The certificate at a path, in PEM; undefined when it is not that one's. */
+  /** The certificate in PEM, or undefined if `path` is not its path. */
   certificateAt(path: string): string | undefined {
     return this.#read() && this.#held().path === path ? this.#held().certificate : undefined;
   }
 
-  /** Base64. Version `1` is SHA1withRSA, `2` SHA256withRSA. Throws `internal` before there is a key. */
+  /**
+   * Returns the signature in base64. Version `1` is SHA1withRSA, and `2` is SHA256withRSA. Throws `internal` if the key
+   * does not exist yet.
+   */
   sign(text: string, version: '1' | '2'): string {
     const name = version + hash('sha256', text, 'base64');
     const known = this.#signatures.get(name);
@@ -102,7 +108,7 @@ export class Signing {
     return this.#key as unknown as Key;
   }
 
-  /** Takes the key from the registry; false when there is none. */
+  /** Loads the key from the registry. Returns false if there is none. */
   #read(): boolean {
     if (this.#key !== undefined) return true;
     const entry = this.#broker.registry.get<SigningRecord>(SIGNING_KIND, SIGNING_KEY);
@@ -144,10 +150,10 @@ export class Signing {
     try {
       await this.#broker.change([{ do: 'put', kind: SIGNING_KIND, key: SIGNING_KEY, value, expected: 0 }]);
     } catch (error) {
-      // Somebody else's key came first: that is the one.
+      // If another node stored its key first, that key is used.
       if (BrokerError.from(error).kind !== 'already-exists') throw error;
     }
-    // Another node's may not have come here yet.
+    // The other node's key may not have been replicated to this node yet.
     if (!this.#read())
       throw new BrokerError('unavailable', 'The SNS signing key is still being created. Try again');
   }

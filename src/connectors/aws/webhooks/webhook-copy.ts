@@ -7,7 +7,7 @@ import { decodeAttributes, encodeAttributes } from '../wire/message-attributes.j
 import { md5Hex } from '../wire/md5.js';
 import { decodeOrigin, encodeOrigin } from '../wire/origin.js';
 
-/** A published message as it waits to be posted: the bare text, and all else beside it. */
+/** Builds the message for a delivery queue. Its body is the published text, and the other fields are stored beside it. */
 export function webhookCopy(
   channel: ChannelName,
   config: AwsConfig,
@@ -33,7 +33,7 @@ export function webhookCopy(
   return { channel, body, id: messageId, clientId: senderId, origin: { protocol: 'aws', bytes: origin } };
 }
 
-/** Reads `webhookCopy` back; undefined for a message of anybody else. */
+/** Decodes a `webhookCopy`. Returns undefined for a message that something else wrote to the queue. */
 export function contentOf(message: StoredMessage): Content | undefined {
   const origin = message.origin?.protocol === 'aws' ? decodeOrigin(message.origin.bytes) : undefined;
   if (origin === undefined) return undefined;

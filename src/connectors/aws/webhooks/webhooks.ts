@@ -26,10 +26,10 @@ import { Slots } from '../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../kit/outgoing/post-events.js';
 
-/** Posts under way to all endpoints together, and to one host. */
+/** The limits on requests in flight: to all endpoints together, and to one host. */
 const POSTS_MAX = 256;
 const CONNECTIONS_PER_HOST_MAX = 64;
-/** Posts notifications to the endpoints of confirmed http and https subscriptions: a sender for each. */
+/** Posts notifications to the endpoints of confirmed HTTP, HTTPS and Lambda subscriptions, with one sender for each. */
 export class Webhooks {
   readonly #services: WebhookServices;
   readonly #log: Log;
@@ -37,7 +37,7 @@ export class Webhooks {
   readonly #http: OutgoingHttp;
   readonly #context: SenderContext;
   readonly #senders = new Map<string, SubscriptionSender>();
-  /** Senders of subscriptions that ended, until they have. */
+  /** The senders of deleted subscriptions that are still stopping. */
   readonly #ending = new Set<Promise<void>>();
   #handshakes: HandshakeSender | undefined;
   #started = false;
@@ -68,7 +68,7 @@ export class Webhooks {
     };
   }
 
-  /** Goes on with everything that waits, and follows the subscriptions. */
+  /** Resumes the pending deliveries, and watches the subscriptions for changes. */
   start(): void {
     const { topics } = this.#services;
     if (this.#started) return;
@@ -85,7 +85,10 @@ export class Webhooks {
     topics.follow((key, subscription) => this.#seen(key, subscription));
   }
 
-  /** Has an endpoint asked to confirm that a subscription begins or, with `ended`, that it ended. Resolves when that is stored. */
+  /**
+   * Queues a SubscriptionConfirmation for the endpoint or, with `ended`, an UnsubscribeConfirmation. Resolves when it
+   * is stored.
+   */
   async askToConfirm(
     record: SubscriptionRecord,
     about: { readonly token: string; readonly ended?: string | undefined },
@@ -94,7 +97,7 @@ export class Webhooks {
     this.#openHandshakes();
   }
 
-  /** Why an endpoint cannot be called at all; undefined when it may. Names are looked up when they are called. */
+  /** Why an endpoint may never be called, or undefined if it may. Host names are checked later, at each request. */
   endpointProblem(url: URL): string | undefined {
     const host = url.hostname.replace(/^\[|\]$/g, '');
     return isIP(host) > 0 && !this.#allow.allowsAddress(host)
@@ -106,13 +109,16 @@ export class Webhooks {
     if (this.#started) this.#handshakes ??= new HandshakeSender(this.#services, this.#context);
   }
 
-  /** Begins nothing more and waits for what is under way, `graceMs` at the latest. */
+  /** Starts no more requests, and waits up to `graceMs` for those in flight. */
   async drain(graceMs: number): Promise<void> {
     const drained = Promise.all([...this.#all().map((sender) => sender.drain()), ...this.#ending]);
     await within(this.#services.clock, graceMs, drained);
   }
 
-  /** After a reset: ends the notifications under way and opens new senders, because their queues may have been deleted. */
+  /**
+   * After a reset, aborts the notifications in flight and starts new senders, because their queues may have been
+   * deleted.
+   */
   async restart(): Promise<void> {
     // A confirmation that is being posted may be for a subscription that the reset kept.
     const draining = Promise.resolve(this.#handshakes?.drain()).finally(() => this.#ending.delete(draining));
@@ -124,7 +130,7 @@ export class Webhooks {
     await Promise.all(ended);
   }
 
-  /** Ends what is under way; it goes on at the next start. */
+  /** Aborts the requests in flight. Their messages are delivered after the next start. */
   async stop(): Promise<void> {
     const ended = this.#all().map((sender) => sender.stop());
     this.#senders.clear();
@@ -170,14 +176,14 @@ export class Webhooks {
   }
 }
 
-/** The sender of one subscription: the queue `sns.{topic}.s.{id}`. */
+/** The sender of one subscription, which consumes the queue `sns.{topic}.s.{id}`. */
 class SubscriptionSender implements WebhookQueue {
   readonly #services: WebhookServices;
   readonly #sender: WebhookSender;
   readonly channel: ChannelName;
   readonly name: string;
   readonly target: PostTarget | undefined;
-  /** As it is now: changes hold from the next POST on. */
+  /** The current settings. A change applies from the next POST on. */
   subscription: Subscription;
 
   constructor(

@@ -18,7 +18,7 @@ function certificate(notBefore: string, notAfter: string): X509Certificate {
 }
 
 describe('a self-signed certificate', () => {
-  it('is read by OpenSSL with all that was put in, and verifies itself', () => {
+  it('is parsed by OpenSSL with all its fields, and verifies with its own key', () => {
     const read = certificate('2026-01-02T03:04:05Z', '2056-01-02T03:04:05Z');
     expect(read.subject).toBe('CN=signing of ü');
     expect(read.issuer).toBe(read.subject);
@@ -32,7 +32,7 @@ describe('a self-signed certificate', () => {
     );
   });
 
-  it('is not what another key signed', () => {
+  it('does not verify with another key', () => {
     const other = generateKeyPairSync('rsa', { modulusLength: 2048 });
     expect(certificate('2026-01-02T03:04:05Z', '2049-12-31T23:59:59Z').verify(other.publicKey)).toBe(false);
   });

@@ -1,11 +1,11 @@
-/** What a self-signed certificate says. */
+/** The fields of a self-signed certificate. */
 export interface CertificateFields {
   /** The public key as SubjectPublicKeyInfo, in DER. */
   readonly publicKey: Uint8Array;
   readonly commonName: string;
   /** Up to 20 bytes, the first of them 1–127. */
   readonly serial: Uint8Array;
-  /** Unix ms; whole seconds count. */
+  /** Unix ms, truncated to seconds. */
   readonly notBefore: number;
   readonly notAfter: number;
 }
@@ -29,7 +29,7 @@ const COMMON_NAME = Buffer.from('550403', 'hex');
 /** id-ce-basicConstraints 2.5.29.19 and id-ce-keyUsage 2.5.29.15. */
 const BASIC_CONSTRAINTS = Buffer.from('551d13', 'hex');
 const KEY_USAGE = Buffer.from('551d0f', 'hex');
-/** The one bit digitalSignature, seven unused. */
+/** A bit string with only digitalSignature set, and seven unused bits. */
 const DIGITAL_SIGNATURE = Buffer.from('0780', 'hex');
 
 /** An X.509 v3 certificate in DER (RFC 5280); `sign` gives the RSA-SHA256 signature of its argument. */
@@ -63,7 +63,7 @@ export function selfSignedCertificate(
   return der(SEQUENCE, toBeSigned, algorithm, der(BIT_STRING, Buffer.from([0]), sign(toBeSigned)));
 }
 
-/** A certificate as the text validators fetch. */
+/** Encodes a certificate as PEM, the format that validators fetch. */
 export function toPem(certificate: Uint8Array): string {
   const lines =
     Buffer.from(certificate)
@@ -79,7 +79,7 @@ function extension(id: Uint8Array, value: Uint8Array): Buffer {
 
 function time(unixMs: number): Buffer {
   const text = new Date(unixMs).toISOString().replace(/[-:T]|\.\d{3}/g, '');
-  // UTCTime has two digits of the year and ends in 2049.
+  // UTCTime has a two-digit year and ends in 2049.
   return text < '2050'
     ? der(UTC_TIME, Buffer.from(text.slice(2), 'latin1'))
     : der(GENERALIZED_TIME, Buffer.from(text, 'latin1'));

@@ -1,35 +1,38 @@
 /**
- * One error of the AWS wire. `type` is the shape of the JSON protocol (`__type`), `code` the code of the Query protocol,
- * which JSON answers repeat in `x-amzn-query-error`.
+ * One kind of AWS error. `type` is its shape in the JSON protocol (`__type`). `code` is its code in the Query protocol,
+ * which JSON responses repeat in `x-amzn-query-error`.
  */
-export interface FaultKind {
+export interface AwsErrorKind {
   readonly type: string;
   readonly code: string;
   readonly status: number;
-  /** Shapes of the service model live under `com.amazonaws.sqs#`, the others under the framework's name. */
+  /**
+   * Whether the service model defines it. If so, its type starts with `com.amazonaws.sqs#`, and otherwise with the
+   * framework's namespace.
+   */
   readonly modelled: boolean;
 }
 
-/** An operation's refusal, ready for either protocol. */
+/** An error of an operation, which can be written in either protocol. */
 export class AwsError extends Error {
-  readonly kind: FaultKind;
-  /** Text of the Query protocol where it differs. */
+  readonly kind: AwsErrorKind;
+  /** The message in the Query protocol, which differs for some errors. */
   readonly queryMessage: string;
 
-  constructor(kind: FaultKind, message: string, queryMessage = message) {
+  constructor(kind: AwsErrorKind, message: string, queryMessage = message) {
     super(message);
     this.name = 'AwsError';
     this.kind = kind;
     this.queryMessage = queryMessage;
   }
 
-  /** Whether the sender is to blame; else it may try again. */
-  get senderProblem(): boolean {
+  /** Whether the client caused the error. If not, it may retry. */
+  get isClientError(): boolean {
     return this.kind.status < 500;
   }
 }
 
-/** `Sender` and `Receiver` of both protocols. */
-export function faultSide(fault: AwsError): 'Sender' | 'Receiver' {
-  return fault.senderProblem ? 'Sender' : 'Receiver';
+/** The error's side, as both protocols report it. */
+export function errorSide(error: AwsError): 'Sender' | 'Receiver' {
+  return error.isClientError ? 'Sender' : 'Receiver';
 }

@@ -9,12 +9,12 @@ function compare(text: string): void {
   expect(isPlainJson(bytes)).toBe(expected === text && bytes.length === text.length);
 }
 
-it('is JSON.stringify for every character at every place of a word', () => {
+it('matches JSON.stringify for every character at every position in a 32-bit word', () => {
   for (let code = 0; code < 0x200; code++)
     for (let at = 0; at < 10; at++) compare('x'.repeat(at) + String.fromCharCode(code) + 'x'.repeat(9 - at));
 });
 
-it('is so for any text, also across the end of a step', () => {
+it('matches JSON.stringify for any text, also across a chunk boundary', () => {
   const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary-ascii' }), fc.string());
   const lead = fc.oneof(fc.nat(8), fc.integer({ min: 16_370, max: 16_390 }));
   fc.assert(

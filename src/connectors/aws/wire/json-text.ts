@@ -1,7 +1,7 @@
 /* UTF-8 as the content of a JSON string (RFC 8259 section 7), without becoming a string: four bytes a step where nothing is escaped. */
 
 const STEP_BYTES = 16 * 1024;
-/** What one byte becomes at most: `\u001f`. */
+/** The longest escape of one byte, such as `\u001f`. */
 const ESCAPE_BYTES_MAX = 6;
 const HIGH_BITS = 0x80808080 | 0;
 const BACKSLASH = 0x5c;
@@ -13,27 +13,30 @@ const OUT = Buffer.allocUnsafeSlow(STEP_BYTES * ESCAPE_BYTES_MAX);
 const IN_VIEW = new DataView(IN.buffer);
 const OUT_VIEW = new DataView(OUT.buffer);
 
-/** By byte: the letter behind its backslash; 0 where it stands for itself. */
+/** For each byte, the letter after the backslash of its escape, or 0 if it needs no escape. */
 const ESCAPES = Uint8Array.from({ length: 256 }, (_, byte) => {
   const written = JSON.stringify(String.fromCharCode(byte));
   return written[1] === '\\' ? written.charCodeAt(2) : 0;
 });
 
-/** A high bit is set when one of four bytes is a control character, a quote or a backslash: subtracting borrows there. */
+/**
+ * Sets a high bit if one of four bytes is a control character, a quote or a backslash, because the subtraction borrows
+ * at that byte.
+ */
 function special(four: number): number {
   return (
     ((four - 0x20202020) | ((four ^ 0x22222222) - 0x01010101) | ((four ^ 0x5c5c5c5c) - 0x01010101)) & ~four
   );
 }
 
-/** Copies the step that begins at `from`; gives its length. */
+/** Copies the chunk that starts at `from`, and returns its length. */
 function load(text: Uint8Array, from: number): number {
   const step = text.length <= STEP_BYTES ? text : text.subarray(from, from + STEP_BYTES);
   IN.set(step);
   return step.length;
 }
 
-/** Whether the text is ASCII that a JSON string holds as it is. */
+/** Whether the text is ASCII that needs no escaping in a JSON string. */
 export function isPlainJson(text: Uint8Array): boolean {
   for (let from = 0; from < text.length; from += STEP_BYTES) {
     let length = load(text, from);
@@ -49,7 +52,7 @@ export function isPlainJson(text: Uint8Array): boolean {
   return true;
 }
 
-/** What `JSON.stringify` puts between its quotes. */
+/** Escapes the text as `JSON.stringify` does, without the surrounding quotes. */
 export function escapeJson(text: Uint8Array): Buffer {
   if (text.length <= STEP_BYTES) return escapeStep(load(text, 0));
   const steps: Buffer[] = [];

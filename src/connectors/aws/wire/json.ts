@@ -2,7 +2,7 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { tryParseObject } from '../../../base/json.js';
 import type { AwsError } from './error.js';
-import { faultSide } from './error.js';
+import { errorSide } from './error.js';
 
 const BACKSLASH = 0x5c;
 
@@ -29,25 +29,25 @@ export function parseJsonInput(body: Buffer): JsonInput | undefined {
 }
 
 function parseObject(text: string): Record<string, unknown> | undefined {
-  const fault = jsonLimitProblem(text, JSON_LIMITS);
-  if (fault !== undefined) throw new JsonLimitError(fault);
+  const error = jsonLimitProblem(text, JSON_LIMITS);
+  if (error !== undefined) throw new JsonLimitError(error);
   return tryParseObject(text);
 }
 
 const PLAIN_TEXT = /^[\w.:/ -]*$/;
 
-/** Text as a JSON string; quick for the ids and names that are nearly all there is. */
+/** Quotes text as a JSON string, with a fast path for ids and names. */
 export function jsonString(text: string): string {
   return PLAIN_TEXT.test(text) ? `"${text}"` : JSON.stringify(text);
 }
 
-/** Body of a refusal in the JSON protocol. */
-export function writeJsonError(fault: AwsError): string {
-  const space = fault.kind.modelled ? 'com.amazonaws.sqs' : 'com.amazon.coral.service';
-  return JSON.stringify({ __type: `${space}#${fault.kind.type}`, message: fault.message });
+/** The body of an error response in the JSON protocol. */
+export function writeJsonError(error: AwsError): string {
+  const space = error.kind.modelled ? 'com.amazonaws.sqs' : 'com.amazon.coral.service';
+  return JSON.stringify({ __type: `${space}#${error.kind.type}`, message: error.message });
 }
 
-/** The header by which clients of both protocols see the same code. */
-export function queryErrorHeader(fault: AwsError): string {
-  return `${fault.kind.code};${faultSide(fault)}`;
+/** The value of `x-amzn-query-error`, which gives JSON clients the Query protocol's error code. */
+export function queryErrorHeader(error: AwsError): string {
+  return `${error.kind.code};${errorSide(error)}`;
 }

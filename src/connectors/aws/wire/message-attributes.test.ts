@@ -48,7 +48,7 @@ describe('MD5 of message attributes', () => {
 });
 
 describe('canonical form', () => {
-  it('reads back what was written, by name', () => {
+  it('decodes what it encoded, sorted by name', () => {
     const attribute = fc.record({
       name: fc.stringMatching(/^[A-Za-z0-9_.-]{1,20}$/),
       dataType: fc.constantFrom('String', 'Number', 'String.x'),
@@ -69,7 +69,7 @@ describe('canonical form', () => {
     );
   });
 
-  it('refuses bytes cut anywhere', () => {
+  it('rejects bytes that are truncated at any position', () => {
     const bytes = encodeAttributes([text('Foo', 'Bar'), text('k', 'x')]);
     const middle = encodeAttributes([text('Foo', 'Bar')]).length;
     for (let length = 1; length < bytes.length; length++) {

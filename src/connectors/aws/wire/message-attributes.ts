@@ -3,7 +3,7 @@ import { md5Hex } from './md5.js';
 /** One typed attribute of a message. Text is UTF-8; binary values are their bytes. */
 export interface MessageAttribute {
   readonly name: string;
-  /** `String`, `Number` or `Binary`, perhaps with a custom part behind a dot (`Number.int`). */
+  /** `String`, `Number` or `Binary`, with an optional custom suffix after a dot, such as `Number.int`. */
   readonly dataType: string;
   readonly value: string | Uint8Array;
 }
@@ -12,8 +12,9 @@ const TEXT = 1;
 const BINARY = 2;
 
 /**
- * The attributes in AWS's canonical form, the one their MD5 is taken over: by name, for each u32 length + name,
- * u32 length + type, one byte (1 text, 2 binary), u32 length + value, big-endian. Stored as it is with each message.
+ * Encodes attributes in AWS's canonical form, over which their MD5 is computed and in which they are stored. They are
+ * sorted by name. Each has u32 length + name, u32 length + type, one byte (1 for text, 2 for binary), and u32 length +
+ * value, all big-endian.
  */
 export function encodeAttributes(attributes: readonly MessageAttribute[]): Buffer {
   const sorted =
@@ -38,7 +39,7 @@ export function encodeAttributes(attributes: readonly MessageAttribute[]): Buffe
   return out;
 }
 
-/** Bytes an attribute counts against the size of its message: name, type and value. */
+/** The bytes that an attribute adds to its message's size: its name, type and value. */
 export function attributeSize({ name, dataType, value }: MessageAttribute): number {
   return (
     Buffer.byteLength(name) +
@@ -53,7 +54,7 @@ function writeText(out: Buffer, at: number, text: string): number {
   return at + 4 + size;
 }
 
-/** Reads `encodeAttributes` back. Binary values are views. Throws RangeError when the bytes are cut. */
+/** Decodes `encodeAttributes`. Binary values are views of `bytes`. Throws RangeError if the bytes are truncated. */
 export function decodeAttributes(bytes: Buffer): MessageAttribute[] {
   const out: MessageAttribute[] = [];
   let at = 0;
@@ -74,7 +75,7 @@ export function decodeAttributes(bytes: Buffer): MessageAttribute[] {
   return out;
 }
 
-/** MD5 of attributes as AWS computes it. Not for an empty list: AWS omits the field then. */
+/** The MD5 of attributes as AWS computes it. For an empty list, AWS omits the field instead. */
 export function attributesMd5(attributes: readonly MessageAttribute[]): string {
   return md5Hex(encodeAttributes(attributes));
 }

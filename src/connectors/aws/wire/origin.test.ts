@@ -54,7 +54,7 @@ describe('origin bytes', () => {
   });
 
   it.each(['senderId', 'groupId', 'dedupId', 'traceHeader', 'topicArn', 'subject', 'sentAt', 'plainBody'])(
-    'take no %s over from the message before',
+    'do not inherit the %s of the previous message',
     (field) => {
       const next = {
         ...full,
@@ -69,7 +69,7 @@ describe('origin bytes', () => {
     expect(encodeOrigin(bare).length).toBeLessThanOrEqual(96);
   });
 
-  it('of another version are none', () => {
+  it('of another version decode to undefined', () => {
     const bytes = encodeOrigin(bare);
     bytes[0] = 9;
     expect(decodeOrigin(bytes)).toBeUndefined();

@@ -1,21 +1,24 @@
 /**
- * What a message carries of its SQS side: the origin bytes stored with it. SQS reads them back as they are; other
- * protocols see the tags `sqs/message-tags.ts` derives from them.
+ * The SQS fields of a message, which are stored with it as its origin bytes. SQS reads them directly. Other protocols
+ * see the tags that `sqs/messages/message-tags.ts` derives from them.
  */
 export interface SqsOrigin {
   /** The MessageId SQS clients see: a UUID. */
   readonly messageId: string;
   readonly bodyMd5: string;
-  /** The body is ASCII without controls, quotes and backslashes: JSON takes it as it is. Absent: not known. */
+  /**
+   * The body is ASCII without control characters, quotes and backslashes, so it needs no escaping in JSON. Absent if
+   * unknown.
+   */
   readonly plainBody?: boolean;
-  /** Unix ms the sender's request came; kept through dead-letter queues. */
+  /** When the send request arrived, in Unix ms. A dead letter keeps it. */
   readonly sentAt: number;
   /** ASCII. */
   readonly senderId: string;
   readonly groupId: string | undefined;
   readonly dedupId: string | undefined;
   readonly traceHeader: string | undefined;
-  /** Set on what SNS delivered raw. */
+  /** Set on a raw delivery from SNS. */
   readonly topicArn: string | undefined;
   readonly subject: string | undefined;
   /** Message attributes in canonical form, and their MD5. */
@@ -34,7 +37,7 @@ const PLAIN_BODY = 64;
 
 const UUID_CHARS = 36;
 const MD5_CHARS = 32;
-/** Milliseconds of every date until 2286. */
+/** Enough digits for the Unix ms of every date until 2286. */
 const TIME_CHARS = 13;
 const TIME_AT = 2;
 const ID_AT = TIME_AT + TIME_CHARS;
@@ -62,7 +65,7 @@ export function encodeOrigin(origin: SqsOrigin): Buffer {
   return out;
 }
 
-/** Of the message before: those of a batch mostly differ in nothing but id, checksum and attributes. */
+/** The previous message's encoding. The messages of a batch usually differ only in their id, checksum and attributes. */
 let template: { readonly origin: SqsOrigin; readonly bytes: Buffer } | undefined;
 
 function isLike(a: SqsOrigin, b: SqsOrigin): boolean {
@@ -78,7 +81,7 @@ function isLike(a: SqsOrigin, b: SqsOrigin): boolean {
   );
 }
 
-/** All in front of the attributes, with room for id and checksum. */
+/** Encodes everything before the attributes, with room for the id and the checksum. */
 function templateOf(origin: SqsOrigin): Buffer {
   const { senderId, groupId, dedupId, traceHeader, topicArn, subject } = origin;
   const texts = [senderId, groupId, dedupId, traceHeader, topicArn, subject];
@@ -113,7 +116,10 @@ export function isBodyOnly(bytes: Uint8Array): boolean {
   return bytes[0] === VERSION && ((bytes[1] ?? 0) & (HAS_TOPIC | HAS_ATTRIBUTES)) === 0;
 }
 
-/** Reads `encodeOrigin` back; undefined for bytes of another version. Throws RangeError when they are cut. */
+/**
+ * Decodes `encodeOrigin`. Returns undefined for another version of the format. Throws RangeError if the bytes are
+ * truncated.
+ */
 export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
   const buffer = Buffer.isBuffer(bytes)
     ? bytes
@@ -122,7 +128,7 @@ export function decodeOrigin(bytes: Uint8Array): SqsOrigin | undefined {
   const flags = buffer[1] ?? 0;
   let at = FIXED_BYTES + 2 + buffer.readUInt16BE(FIXED_BYTES);
   if (at > buffer.length) throw new RangeError('The stored SQS metadata of a message is truncated');
-  // One conversion, whose parts are cut out of it without a copy.
+  // Converts to a string once, because slicing a string does not copy it.
   const head = buffer.toString('latin1', 0, at);
   let sentAt = 0;
   for (let digit = TIME_AT; digit < ID_AT; digit++) sentAt = sentAt * 10 + ((buffer[digit] as number) & 0x0f);

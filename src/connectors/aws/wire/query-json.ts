@@ -1,5 +1,5 @@
 import type { AwsError } from './error.js';
-import { faultSide } from './error.js';
+import { errorSide } from './error.js';
 import type { MapShape, Shape, StructureShape } from './shape.js';
 import type { XmlAnswer } from './xml.js';
 
@@ -25,9 +25,9 @@ export function writeQueryJsonAnswer(answer: Omit<XmlAnswer, 'namespace'>): stri
   });
 }
 
-export function writeQueryJsonError(fault: AwsError, requestId: string): string {
+export function writeQueryJsonError(error: AwsError, requestId: string): string {
   return JSON.stringify({
-    Error: { Code: fault.kind.code, Message: fault.queryMessage, Type: faultSide(fault) },
+    Error: { Code: error.kind.code, Message: error.queryMessage, Type: errorSide(error) },
     RequestId: requestId,
   });
 }
@@ -55,7 +55,7 @@ function valueOf(value: unknown, shape: Shape): unknown {
   }
 }
 
-/** The maps of SQS are lists of names and values on this wire, as in the XML; those of SNS are objects. */
+/** In this format, as in the XML, SQS's maps are lists of names and values. SNS's maps are objects. */
 function mapOf(map: Readonly<Record<string, unknown>>, shape: MapShape): unknown {
   const entries = Object.entries(map).map(([key, value]) => [key, valueOf(value, shape.value)] as const);
   return shape.flat === undefined

@@ -26,14 +26,14 @@ describe('form parsing', () => {
     );
   });
 
-  it('refuses malformed UTF-8 and floods', () => {
+  it('rejects malformed UTF-8 and too many parameters', () => {
     expect(parseText('a=%ff')).toBeUndefined();
     expect(parseText('a=%zz')).toBeUndefined();
     expect(parseText('a&'.repeat(QUERY_PARAMETERS_MAX + 1))).toBeUndefined();
   });
 });
 
-/** What a form says, by the runtime's own means. */
+/** The reference parser, which uses only the runtime's own functions. */
 function parseSlowly(form: Buffer): Map<string, string> | undefined {
   const out = new Map<string, string>();
   if (form.length === 0) return out;
@@ -89,10 +89,10 @@ describe('forms byte by byte', () => {
     ],
     ...['\u0000', '\r\n', '"', '\\\\', 'x'.repeat(100)],
   ].map((part) => Buffer.from(part, 'utf8'));
-  // Bytes that are no UTF-8.
+  // Bytes that are not valid UTF-8.
   PARTS.push(Buffer.from([0xff]), Buffer.from([0xc3]), Buffer.from([0xed, 0xa0, 0x80]), Buffer.from([0xbf]));
 
-  it('says what the runtime says, of forms of any parts', () => {
+  it('agrees with the reference parser on random forms', () => {
     const seed = 20_260_101;
     const ids = new SeededIds(seed);
     let read = 0;
@@ -106,12 +106,12 @@ describe('forms byte by byte', () => {
       if (expected !== undefined) read++;
       expect(parseForm(form), `seed ${seed}: ${form.toString('hex')}`).toEqual(expected);
     }
-    // Both kinds came.
+    // Both valid and invalid forms were generated.
     expect(read).toBeGreaterThan(500);
     expect(read).toBeLessThan(4_500);
   });
 
-  it('takes values longer than its room, and views of larger buffers', () => {
+  it('parses values longer than its scratch buffer, and views of larger buffers', () => {
     const text = 'ab c%+&='.repeat(20_000);
     const form = Buffer.from(`zz&Message=${encodeURIComponent(text)}&b=1&Message2=${'+'.repeat(70_000)}`);
     const within = Buffer.concat([Buffer.from('=&%4'), form, Buffer.from('1=&')]).subarray(
@@ -126,11 +126,11 @@ describe('forms byte by byte', () => {
         ['Message2', ' '.repeat(70_000)],
       ]),
     );
-    // The escape ends where the form does, whatever stands behind it.
+    // An escape must not continue past the end of the form into the rest of the buffer.
     expect(parseForm(Buffer.from('a=%41').subarray(0, 4))).toBeUndefined();
   });
 
-  it('adds to what is there, the later value wins', () => {
+  it('adds to existing parameters, and the later value wins', () => {
     const into = new Map([['a', '0']]);
     expect(parseForm(Buffer.from('b=1&a=2&a=3'), into)).toBe(into);
     expect([...into]).toEqual([
@@ -187,7 +187,7 @@ describe('structures of a form', () => {
     ).toEqual({ Entries: [{ Id: 'a', MessageAttributes: { k: { StringValue: 'x' } } }, { Id: 'b' }] });
   });
 
-  it('reads SNS members and entries, in either case and without the word', () => {
+  it('reads SNS lists and maps in either letter case, with or without member and entry', () => {
     const shape = structure({ Attributes: entryMap(), Tags: memberList(scalars('Key', 'Value')) });
     const expected = { Attributes: { A: '1' }, Tags: [{ Key: 'k', Value: 'v' }] };
     expect(
@@ -201,7 +201,7 @@ describe('structures of a form', () => {
     ).toEqual(expected);
   });
 
-  it('keeps names that objects have of their own', () => {
+  it('keeps names that are also properties of Object', () => {
     const shape = structure({ Attributes: entryMap() });
     const parameters =
       parseText('Attributes.entry.1.key=__proto__&Attributes.entry.1.value=x') ?? new Map<string, string>();

@@ -1,8 +1,8 @@
 import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
 
-/** Most parameters of one request: ten batch entries with ten attributes and all their parts are under 500. */
+/** The limit on a request's parameters. Ten batch entries with ten attributes each have under 500. */
 export const QUERY_PARAMETERS_MAX = 5_000;
-/** Deepest dotted name looked into. */
+/** The limit on the depth of a dotted parameter name. */
 const DEPTH_MAX = 12;
 
 /** A dotted parameter name as a tree: `A.1.Name=x` is A → 1 → Name → "x". */
@@ -20,7 +20,7 @@ export function parseForm(form: Buffer, into = new Map<string, string>()): Map<s
   const text = form.toString('latin1');
   const view = new DataView(form.buffer, form.byteOffset, form.length);
   let pairs = 0;
-  // Never looked for twice: a form without any would be searched to its end for each of its pairs.
+  // The next `=` is remembered, or a form without any would be searched to its end for each of its pairs.
   let equals = text.indexOf('=');
   for (let start = 0, end = 0; start <= form.length; start = end + 1) {
     end = text.indexOf('&', start);
@@ -41,31 +41,31 @@ const PERCENT = 0x25;
 const PLUS = 0x2b;
 const SPACE = 0x20;
 
-/** Values of hexadecimal digits by their bytes; of other bytes, a number no byte has. */
+/** The value of each byte as a hexadecimal digit. Other bytes have a value outside the range of a byte. */
 const HEX_VALUES = Int16Array.from({ length: 256 }, (_, byte) => {
   const value = Number.parseInt(String.fromCharCode(byte), 16);
   return Number.isNaN(value) ? 0x100 : value;
 });
 
-/** Where text is put together that is not much longer than the messages of most. */
+/** A reusable buffer for decoding, large enough for most messages. */
 const SCRATCH = Buffer.allocUnsafeSlow(64 * 1024);
 const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
 
-/** Of four bytes of ASCII, the high bit of each that is zero. */
+/** Given four ASCII bytes, sets the high bit of each byte that is zero. */
 function zeros(four: number): number {
   return ~(four + 0x7f7f7f7f) & 0x80808080;
 }
 
 /**
- * Text of `form[from..to)` without its escapes; undefined when they are malformed. Nearly all of it is ASCII, and what the runtime has
- * for this costs a string for every blank of a message.
+ * Unescapes `form[from..to)`, or returns undefined if an escape is malformed. It has a fast path for ASCII, because the
+ * runtime's functions allocate a string for every space in a message.
  */
 function decoded(form: Buffer, view: DataView, from: number, to: number): string | undefined {
   const out = to - from > SCRATCH.length ? Buffer.allocUnsafeSlow(to - from) : SCRATCH;
   const outView = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer);
   let size = 0;
   for (let at = from; at < to; at++) {
-    // Four at a time up to the next escape, each plus becoming a blank.
+    // Copies four bytes at a time up to the next escape, and turns each plus into a space.
     while (at + 4 < to) {
       const four = view.getInt32(at, true);
       outView.setInt32(size, four ^ Math.imul(zeros(four ^ 0x2b2b2b2b) >>> 7, PLUS ^ SPACE), true);
@@ -90,7 +90,7 @@ function decoded(form: Buffer, view: DataView, from: number, to: number): string
   return out.toString('latin1', 0, size);
 }
 
-/** The same for any text. `room` is at least as long as the text. */
+/** Unescapes text that need not be ASCII. `room` must be at least as long as the text. */
 function unescape(form: Buffer, from: number, to: number, room: Buffer): string | undefined {
   for (let at = from; at < to; at++) room[at - from] = form[at] === PLUS ? SPACE : (form[at] as number);
   const text = room.toString('utf8', 0, to - from);
@@ -102,8 +102,9 @@ function unescape(form: Buffer, from: number, to: number, room: Buffer): string 
 }
 
 /**
- * Gives form parameters the structure the JSON protocol has: lists become arrays, maps become objects without a
- * prototype. Lenient as AWS is: gaps in numbering, a bare `AttributeName=All` for a list of one, `member`-less lists.
+ * Converts form parameters to the structure of the JSON protocol: lists become arrays, and maps become objects without
+ * a prototype. Like AWS, it accepts gaps in the numbering, a bare `AttributeName=All` for a list of one, and lists
+ * without `member`.
  */
 export function readQuery(
   parameters: ReadonlyMap<string, string>,
@@ -126,7 +127,7 @@ export function readQuery(
   return readStructure(root, shape);
 }
 
-/** Names come again with every request; their parts keep their hashes. */
+/** Caches split parameter names. Every request repeats them, and cached strings keep their hashes. */
 const PARTS = new Map<string, readonly string[]>();
 const PARTS_MAX = 2_000;
 const PARTS_CHARS_MAX = 200;
@@ -175,7 +176,7 @@ function readList(node: Node, shape: ListShape): unknown[] | undefined {
 function readMap(node: Node, shape: MapShape): Record<string, unknown> | undefined {
   const holder = node.children?.get('entry') ?? node;
   const entries = numbered(holder);
-  // Clients of old write `Attribute.Name=…&Attribute.Value=…` for a single one.
+  // Old clients write `Attribute.Name=…&Attribute.Value=…` for a single entry.
   if (entries.length === 0 && holder.children !== undefined) entries.push(holder);
   const out = Object.create(null) as Record<string, unknown>;
   let found = false;
@@ -189,7 +190,10 @@ function readMap(node: Node, shape: MapShape): Record<string, unknown> | undefin
   return found ? out : undefined;
 }
 
-/** SQS says Name and Value (tags Key and Value), SNS name and value in lower case or not: all are understood everywhere. */
+/**
+ * The key or the value of a map entry. SQS writes Name and Value (Key and Value for tags), and SNS uses either letter
+ * case. All spellings are accepted everywhere.
+ */
 function half(entry: Node, name: string): Node | undefined {
   const children = entry.children;
   if (children === undefined) return undefined;
@@ -207,7 +211,7 @@ function emptyOf(shape: Shape): unknown {
   return shape.kind === 'scalar' ? '' : {};
 }
 
-/** Children with numbers for names, in the order of the numbers. */
+/** The children whose names are numbers, in numeric order. */
 function numbered(node: Node): Node[] {
   if (node.children === undefined) return [];
   const found: { at: number; child: Node }[] = [];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.js';
 
 describe('receipt handles', () => {
-  it('read back what they were made of', () => {
+  it('decode to the fields that they were encoded from', () => {
     const handle = fc.record({
       channel: fc.string({ unit: 'grapheme', minLength: 1, maxLength: 100 }),
       sequence: fc.nat(Number.MAX_SAFE_INTEGER),
@@ -18,7 +18,7 @@ describe('receipt handles', () => {
     );
   });
 
-  it('changed by one character are none', () => {
+  it('are invalid after any one character is changed', () => {
     const text = encodeReceiptHandle({
       channel: 'sqs.orders',
       sequence: 7,

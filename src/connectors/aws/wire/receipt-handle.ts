@@ -1,21 +1,24 @@
 import { crc32 } from 'node:zlib';
 
-/** What a receipt handle says: one delivery of one message. Plain data, valid through every node and restart. */
+/**
+ * The content of a receipt handle, which identifies one delivery of one message. It is valid on every node and after a
+ * restart.
+ */
 export interface ReceiptHandle {
   readonly channel: string;
   readonly sequence: number;
   readonly attempt: number;
-  /** Unix ms the lease ended as it was handed out; extensions are not known to the handle. */
+  /** When the original lease ends, in Unix ms. The handle does not know of extensions. */
   readonly leaseEndsAt: number;
-  /** Length of that lease: at most twelve hours. */
+  /** The length of that lease, at most twelve hours. */
   readonly leaseSeconds: number;
 }
 
 const VERSION = 1;
-/** version, attempt, sequence, lease end, lease seconds. */
+/** The version, attempt, sequence, lease end and lease length. */
 const HEAD_BYTES = 1 + 4 + 8 + 8 + 2;
 const CHECKSUM_BYTES = 4;
-/** Longest handle text looked at. */
+/** Longer handles are rejected without being decoded. */
 const HANDLE_CHARS_MAX = 2_048;
 
 /*
@@ -25,10 +28,10 @@ const HANDLE_CHARS_MAX = 2_048;
 const SCRATCH = Buffer.alloc(HANDLE_CHARS_MAX);
 const VIEW = new DataView(SCRATCH.buffer);
 
-// The handles of one call, and of most, are for one channel: its name is converted once.
+// Caches the last channel's encoded name, because consecutive handles are usually for the same channel.
 let lastChannel = '';
 let lastName: Uint8Array = Buffer.alloc(0);
-/** What the checksum of its handles is over. */
+/** The bytes that the checksum covers, for handles of that channel. */
 let checked = SCRATCH.subarray(0, HEAD_BYTES);
 
 function remember(channel: string): void {
@@ -37,7 +40,7 @@ function remember(channel: string): void {
   checked = SCRATCH.subarray(0, HEAD_BYTES + lastName.length);
 }
 
-/** The text of a handle; its channel has at most 1 024 bytes, as all have. */
+/** Encodes a handle. Its channel name has at most 1,024 bytes, like every channel name. */
 export function encodeReceiptHandle(handle: ReceiptHandle): string {
   const { channel } = handle;
   if (channel !== lastChannel) remember(channel);
@@ -51,7 +54,7 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
   return SCRATCH.toString('base64url', 0, checked.length + CHECKSUM_BYTES);
 }
 
-/** Undefined when the text is no handle of ours. */
+/** Decodes a handle, or returns undefined if it is invalid. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | undefined {
   if (text.length > HANDLE_CHARS_MAX) return undefined;
   const end = readBase64Url(text) - CHECKSUM_BYTES;
@@ -77,7 +80,10 @@ function namesLastChannel(end: number): boolean {
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const SIX_BITS = Int8Array.from({ length: 128 }, (_, code) => ALPHABET.indexOf(String.fromCharCode(code)));
 
-/** Decodes into the scratch and gives the length; 0 unless the text is exactly what an encoder writes. Node's reader skips what it does not know. */
+/**
+ * Decodes into the scratch buffer and returns the length, or 0 unless the text is canonical base64url. Node's decoder
+ * would skip invalid characters.
+ */
 function readBase64Url(text: string): number {
   let size = 0;
   let held = 0;

@@ -44,7 +44,7 @@ describe('protocol detection', () => {
     ['an action of SQS', {}, 'Action=SendMessage', 'sqs'],
     ['a tag action of SQS', {}, 'Action=TagQueue', 'sqs'],
     ['an action both have', {}, 'Action=RemovePermission', 'sqs'],
-  ])('tells the service by %s', (_name, head, body, expected) => {
+  ])('detects the service by %s', (_name, head, body, expected) => {
     expect(service(head, body)).toBe(expected);
   });
 

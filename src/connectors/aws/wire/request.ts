@@ -1,6 +1,6 @@
 import { parseForm } from './query.js';
 
-/** What of an HTTP request says which protocol, service and operation it is. */
+/** The parts of an HTTP request that determine its protocol, service and operation. */
 export interface RequestHead {
   /** Path and query. */
   readonly url: string;
@@ -30,14 +30,17 @@ const SNS_VERSION = '2010-03-31';
 const STS_VERSION = '2011-06-15';
 const NO_FORM = Buffer.alloc(0);
 
-/** A path that is a queue's: `/{account}/{name}` or `/{region}.{account}/{name}`. */
+/** The path of a queue's URL: `/{account}/{name}` or `/{region}.{account}/{name}`. */
 export const QUEUE_PATH = /^\/(?:[a-z0-9-]+\.)?\d{12}\/[A-Za-z0-9_.-]+\/?$/;
 
-/** Actions of SNS; `AddPermission` and `RemovePermission` exist in both services and count as SQS's without other hints. */
+/**
+ * The actions of SNS. `AddPermission` and `RemovePermission` exist in both services, and count as SQS's without other
+ * hints.
+ */
 const SNS_ACTION =
   /^(Publish|Subscribe|Unsubscribe|ConfirmSubscription|OptIn|CheckIf|Verify|TagResource|UntagResource|ListTagsForResource)|Topic|Subscription|Platform|Endpoint|SMS|PhoneNumber|DataProtection|Origination/;
 
-/** The JSON protocol names its operation in a header; service undefined means a target that is none of ours. */
+/** The JSON protocol names its operation in the X-Amz-Target header. The service is undefined for an unknown target. */
 export function jsonRequest(target: string): JsonRequest {
   return target.startsWith(JSON_TARGET)
     ? { protocol: 'json', service: 'sqs', operation: target.slice(JSON_TARGET.length) }
@@ -46,8 +49,8 @@ export function jsonRequest(target: string): JsonRequest {
 
 /** Reads a Query request: parameters of the URL and of a form body. Undefined when they are malformed. */
 export function queryRequest(head: RequestHead, body: Buffer): QueryRequest | undefined {
-  const mark = head.url.indexOf('?');
-  const parameters = parseForm(mark < 0 ? NO_FORM : Buffer.from(head.url.slice(mark + 1), 'utf8'));
+  const queryAt = head.url.indexOf('?');
+  const parameters = parseForm(queryAt < 0 ? NO_FORM : Buffer.from(head.url.slice(queryAt + 1), 'utf8'));
   if (parameters === undefined) return undefined;
   const isForm = head.contentType === undefined || head.contentType.includes('x-www-form-urlencoded');
   if (body.length > 0 && isForm && parseForm(body, parameters) === undefined) return undefined;
@@ -55,7 +58,7 @@ export function queryRequest(head: RequestHead, body: Buffer): QueryRequest | un
   return { protocol: 'query', service: serviceOf(head, parameters, operation), operation, parameters };
 }
 
-/** Version, then the scope of the signature, then the host, then the path, then the name of the action tell the service. */
+/** Detects the service from the API version, the signature's scope, the host, the path or the action, in that order. */
 function serviceOf(
   head: RequestHead,
   parameters: ReadonlyMap<string, string>,
@@ -109,6 +112,6 @@ function credentialStart(authorization: string | undefined): number {
 }
 
 export function pathOf(url: string): string {
-  const mark = url.indexOf('?');
-  return mark < 0 ? url : url.slice(0, mark);
+  const queryAt = url.indexOf('?');
+  return queryAt < 0 ? url : url.slice(0, queryAt);
 }

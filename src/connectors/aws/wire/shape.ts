@@ -1,10 +1,10 @@
 /**
- * What an operation takes and gives, as far as the Query protocol has to know it. The JSON protocol carries the same
- * structures as they are. Names are the service model's.
+ * The shape of an operation's input or output, as far as the Query protocol needs it. The JSON protocol carries the
+ * same structures directly. The names are those of AWS's service model.
  */
 export type Shape = ScalarShape | StructureShape | ListShape | MapShape;
 
-/** Text, number, boolean or base64: always text on the Query wire. */
+/** A string, number, boolean or base64 value. The Query protocol writes all of them as text. */
 export interface ScalarShape {
   readonly kind: 'scalar';
 }
@@ -12,18 +12,24 @@ export interface ScalarShape {
 export interface StructureShape {
   readonly kind: 'structure';
   readonly fields: Readonly<Record<string, Shape>>;
-  /** The same as a list, made once: it is gone through with every structure that is read or written. */
+  /** The members as a list. It is built once, because every read or write of the structure iterates over it. */
   readonly entries: readonly (readonly [string, Shape])[];
 }
 
-/** With `flat` (SQS), elements carry that name and stand directly in their parent; else (SNS) they are `member`s. */
+/**
+ * With `flat` (SQS), the elements have that name and are direct children of the parent. Otherwise (SNS) they are
+ * `member` elements.
+ */
 export interface ListShape {
   readonly kind: 'list';
   readonly item: Shape;
   readonly flat?: string;
 }
 
-/** With `flat` (SQS), entries carry that name; else (SNS) they are `entry`s. `key` and `value` name the two halves. */
+/**
+ * With `flat` (SQS), the entries have that name. Otherwise (SNS) they are `entry` elements. `key` and `value` name an
+ * entry's two children.
+ */
 export interface MapShape {
   readonly kind: 'map';
   readonly value: Shape;
@@ -38,7 +44,7 @@ export function structure(fields: Readonly<Record<string, Shape>>): StructureSha
   return { kind: 'structure', fields, entries: Object.entries(fields) };
 }
 
-/** A structure of texts, numbers and booleans. */
+/** A structure whose members are all scalars. */
 export function scalars(...names: readonly string[]): StructureShape {
   return structure(Object.fromEntries(names.map((name) => [name, scalar])));
 }

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { SigningKey } from './signing-key.js';
 
 describe('a signing key', () => {
-  it('signs as HMAC-SHA-256 does, texts of any length one after the other', () => {
+  it('matches HMAC-SHA-256 for consecutive texts of any length', () => {
     const ascii = fc.string({ maxLength: 400 }).filter((text) => /^[\x20-\x7e]*$/.test(text));
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.array(ascii, { minLength: 1 }), (bytes, texts) => {

@@ -7,16 +7,16 @@ const INNER = 0x36;
 const OUTER = 0x5c;
 
 /**
- * A key that signs texts with HMAC-SHA-256 (RFC 2104). Both padded blocks are made once, and each hash is one call: native
- * hash objects cost more than the hashing, and burden the collector.
+ * A key that signs texts with HMAC-SHA-256 (RFC 2104). Both padded blocks are built once, and each hash is a single
+ * call, because creating and collecting native hash objects costs more than the hashing.
  */
 export class SigningKey {
-  /** Padded key, then the last text: those of one scope have one length. */
+  /** The padded key, followed by the last text. The texts of one scope have the same length, so the buffer is reused. */
   #inner: Buffer;
   /** Padded key, then room for the inner digest. */
   readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES, OUTER);
 
-  /** `key`: at most one block, as all keys derived by SHA-256 are. */
+  /** `key` must fit in one block, as every key derived with SHA-256 does. */
   constructor(key: Uint8Array) {
     if (key.length > BLOCK_BYTES) throw new RangeError(`A signing key may be at most ${BLOCK_BYTES} bytes`);
     this.#inner = Buffer.alloc(BLOCK_BYTES, INNER);
@@ -27,7 +27,7 @@ export class SigningKey {
     }
   }
 
-  /** Signature of a text in ASCII: 64 hexadecimal digits. */
+  /** Signs ASCII text, and returns 64 hexadecimal digits. */
   sign(text: string): string {
     const size = BLOCK_BYTES + text.length;
     if (size !== this.#inner.length) {
@@ -41,7 +41,7 @@ export class SigningKey {
   }
 }
 
-/** A day's key for one region and service: what a secret is turned into before it signs. */
+/** Derives from a secret the signing key for one day, region and service. */
 export function signingKey(
   secret: string,
   scope: { readonly date: string; readonly region: string; readonly service: string },

@@ -83,7 +83,7 @@ function escape(text: string): string {
   );
 }
 
-/** What the wire carries of a request the oracle has signed. */
+/** Signs a request with Amazon's signer, and returns it as the server receives it. */
 function received(
   request: { method: string; path: string; query?: unknown; headers: Record<string, string> },
   body: string,
@@ -158,7 +158,7 @@ describe('signature version 4', () => {
     );
   });
 
-  it('takes a query that only begins to be presigned as incomplete, another as unsigned', () => {
+  it('treats a partly presigned query as incomplete, and any other query as unsigned', () => {
     const headers = new Map([['host', 'h']]);
     const base = 'X-Amz-Algorithm=AWS4-HMAC-SHA256';
     const request: SignedRequest = {
@@ -171,7 +171,7 @@ describe('signature version 4', () => {
     expect(readSignature({ ...request, url: '/?a=1' })).toEqual({ kind: 'unsigned' });
   });
 
-  it('never throws over what a peer may send', () => {
+  it('never throws on malformed input', () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 200 }), fc.string({ maxLength: 200 }), (authorization, query) => {
         for (const text of [authorization, `AWS4-HMAC-SHA256 ${authorization}`, undefined]) {
@@ -211,7 +211,7 @@ describe('signature version 4', () => {
     expect(reading).toHaveProperty('problem', expect.stringMatching(problem));
   });
 
-  it('reads a header the same again, and notices another time', () => {
+  it('parses a repeated header identically, and notices a different time', () => {
     const scope = '20260102/r/sqs/aws4_request';
     const read = (time: string, signature: string): unknown => {
       const headers = new Map([

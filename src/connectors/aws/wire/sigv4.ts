@@ -6,23 +6,23 @@ import type { SigningKey } from './signing-key.js';
  * AWS General Reference. The canonical request is built from the bytes as they were received.
  */
 
-/** An HTTP request as far as signatures cover it. */
+/** The parts of an HTTP request that a signature covers. */
 export interface SignedRequest {
   readonly method: string;
   /** Path and query as received. */
   readonly url: string;
   readonly body: Uint8Array;
-  /** A header by its name in lower case; several of a name joined with commas. */
+  /** Returns a header's values, joined with commas. `name` must be in lower case. */
   joined(name: string): string | undefined;
 }
 
-/** The same before the body has arrived. */
+/** A signed request whose body has not arrived yet. */
 export type SignedHead = Omit<SignedRequest, 'body'>;
 
-/** What a request says of its signature. */
+/** The signature fields of a request. */
 export interface Signature {
   readonly accessKey: string;
-  /** `{access key}/{scope}`: what a signing key is of. */
+  /** `{access key}/{scope}`, which identifies the signing key. */
   readonly credential: string;
   /** `{date}/{region}/{service}/aws4_request`. */
   readonly scope: string;
@@ -34,17 +34,17 @@ export interface Signature {
   readonly time: string;
   /** Lower case, in the order signed. */
   readonly signedHeaders: readonly string[];
-  /** The same as it was written, with semicolons. */
+  /** `signedHeaders` as the request wrote them, separated by semicolons. */
   readonly signedNames: string;
   /** Hexadecimal digits in lower case. */
   readonly signature: string;
-  /** Seconds a presigned URL lives; undefined in the header form. */
+  /** How long a presigned URL is valid. Undefined for a signature in a header. */
   readonly expiresSeconds: number | undefined;
 }
 
 export type SignatureReading =
   | { readonly kind: 'unsigned' }
-  /** Something signed, but not wholly; `problem` in words. */
+  /** The request has only part of a signature. `problem` says what is wrong. */
   | { readonly kind: 'incomplete'; readonly problem: string }
   | { readonly kind: 'signed'; readonly signature: Signature };
 
@@ -53,7 +53,7 @@ const TERMINATOR = 'aws4_request';
 const SIGNED_HEADERS_MAX = 100;
 const EXPIRES_SECONDS_MAX = 604_800;
 
-/** Reads the signature of a request: of its Authorization header, else of its query string. */
+/** Reads a request's signature from its Authorization header, or else from its query string. */
 export function readSignature(request: SignedHead): SignatureReading {
   const authorization = request.joined('authorization');
   if (authorization !== undefined) return readHeaderForm(request, authorization);
@@ -64,12 +64,12 @@ function incomplete(problem: string): SignatureReading {
   return { kind: 'incomplete', problem };
 }
 
-/** What the same client says in each of its requests: of header forms read before, by all before their signature. */
+/** Caches parsed Authorization headers by the text before the signature, which a client repeats in every request. */
 const READ_BEFORE = new Map<string, Omit<Signature, 'time' | 'signature'>>();
 const READ_BEFORE_MAX = 1_000;
 const READ_BEFORE_CHARS_MAX = 500;
 const SIGNATURE_CHARS = 64;
-/** The newest of them: comparing is cheaper than hashing. */
+/** The most recent cache entry, because comparing a string is cheaper than hashing it. */
 let lastStart = '';
 let lastKnown: Omit<Signature, 'time' | 'signature'> | undefined;
 
@@ -190,7 +190,10 @@ function assemble(parts: {
 let lastText = '';
 let lastTime: number | undefined;
 
-/** Unix ms of a signature's time; undefined when it is none. Requests of one second say the same. */
+/**
+ * Parses a signature's time to Unix ms, or returns undefined if it is invalid. The last result is cached, because it
+ * changes once a second.
+ */
 export function timeOf(text: string): number | undefined {
   if (text === lastText) return lastTime;
   const match = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(text);
@@ -201,7 +204,7 @@ export function timeOf(text: string): number | undefined {
   return lastTime;
 }
 
-/** Whether the request carries the signature the key gives. Takes the same time wherever they differ. */
+/** Whether the request has the signature that the key produces. The comparison takes constant time. */
 export function isSignedWith(key: SigningKey, request: SignedRequest, signature: Signature): boolean {
   const canonical = hash('sha256', canonicalRequest(request, signature), 'hex');
   const expected = key.sign(`${ALGORITHM}\n${signature.time}\n${signature.scope}\n${canonical}`);
@@ -218,14 +221,14 @@ const EXPECTED = COMPARED.subarray(SIGNATURE_CHARS);
 /** The text that both sides hash. */
 export function canonicalRequest(request: SignedRequest, signature: Signature): string {
   const { method, url, body } = request;
-  const mark = url.indexOf('?');
+  const queryAt = url.indexOf('?');
   let headers = '';
   for (const name of signature.signedHeaders) {
     headers += `${name}:${canonicalValue(request.joined(name) ?? '')}\n`;
   }
   const names = signature.signedNames;
-  const path = canonicalPath(mark < 0 ? url : url.slice(0, mark));
-  return `${method}\n${path}\n${mark < 0 ? '' : canonicalQuery(url)}\n${headers}\n${names}\n${hash('sha256', body, 'hex')}`;
+  const path = canonicalPath(queryAt < 0 ? url : url.slice(0, queryAt));
+  return `${method}\n${path}\n${queryAt < 0 ? '' : canonicalQuery(url)}\n${headers}\n${names}\n${hash('sha256', body, 'hex')}`;
 }
 
 function canonicalValue(value: string): string {
@@ -261,12 +264,12 @@ function compare(a: string, b: string): number {
   return a < b ? -1 : 1;
 }
 
-/** Names and values of a URL's query as they stand there. */
+/** The names and values of a URL's query, still escaped. */
 function queryPairs(url: string): { readonly name: string; readonly value: string }[] {
-  const mark = url.indexOf('?');
-  if (mark < 0) return [];
+  const queryAt = url.indexOf('?');
+  if (queryAt < 0) return [];
   const pairs: { name: string; value: string }[] = [];
-  for (const pair of url.slice(mark + 1).split('&')) {
+  for (const pair of url.slice(queryAt + 1).split('&')) {
     if (pair === '') continue;
     const equals = pair.indexOf('=');
     pairs.push(
@@ -276,7 +279,7 @@ function queryPairs(url: string): { readonly name: string; readonly value: strin
   return pairs;
 }
 
-/** Malformed escapes stay as they are: they sign as the text they look like. */
+/** A malformed escape is left as it is, and signed as literal text. */
 function decoded(text: string): string {
   const spaced = text.includes('+') ? text.replaceAll('+', ' ') : text;
   if (!spaced.includes('%')) return spaced;
@@ -287,10 +290,10 @@ function decoded(text: string): string {
   }
 }
 
-/** Everything but A–Z a–z 0–9 - . _ ~ as %XX. Text of an HTTP head holds no lone surrogates, which would throw. */
+/** Escapes everything but A–Z a–z 0–9 - . _ ~ as %XX. A lone surrogate would throw, but HTTP headers cannot contain one. */
 function escaped(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,
-    (mark) => `%${mark.charCodeAt(0).toString(16).toUpperCase()}`,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
   );
 }

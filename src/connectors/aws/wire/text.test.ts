@@ -19,7 +19,7 @@ describe('ids', () => {
 });
 
 describe('base64', () => {
-  it('is strict about its letters', () => {
+  it('rejects characters outside its alphabet', () => {
     expect(fromBase64('AAE=')).toEqual(Buffer.from([0, 1]));
     expect(fromBase64('AAE')).toEqual(Buffer.from([0, 1]));
     for (const bad of ['A', 'AA-_', 'AA E=', 'AAE==']) expect(fromBase64(bad)).toBeUndefined();

@@ -1,15 +1,15 @@
-// What SQS lets through: tab, line feed, carriage return and every Unicode character but the other controls,
-// surrogates standing alone, U+FFFE and U+FFFF.
+// SQS accepts tab, line feed, carriage return and every Unicode character except the other control characters, lone
+// surrogates, U+FFFE and U+FFFF.
 const ILLEGAL = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
-// The same for text that is known to be ASCII; much cheaper to run.
+// A much cheaper check for text that is known to be ASCII.
 // eslint-disable-next-line no-control-regex -- control characters are exactly what is refused
 const ILLEGAL_ASCII = /[\u0000-\u0008\u000b\u000c\u000e-\u001f]/;
 
 // Skips printable ASCII, which is all that most bodies have, in half the time of a search.
 const PRINTABLE = /[ -~]*/y;
 
-/** Whether SQS accepts the text as a message body or attribute value. `byteLength`: its length in UTF-8, when known. */
+/** Whether SQS accepts the text as a message body or attribute value. `byteLength` is its length in UTF-8, if known. */
 export function isLegalText(text: string, byteLength?: number): boolean {
   PRINTABLE.lastIndex = 0;
   PRINTABLE.test(text);
@@ -25,7 +25,7 @@ export function isLegalId(text: string): boolean {
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/;
 
-/** Bytes of standard base64 text (padding may be missing), or undefined. */
+/** Decodes standard base64, with or without padding. Returns undefined if the text is invalid. */
 export function fromBase64(text: string): Buffer | undefined {
   return BASE64.test(text) ? Buffer.from(text, 'base64') : undefined;
 }

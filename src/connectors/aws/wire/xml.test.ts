@@ -7,7 +7,7 @@ import { escapeXml, writeXmlAnswer, writeXmlError } from './xml.js';
 const answer = { operation: 'Op', namespace: 'urn:x', requestId: 'r-1' };
 
 describe('XML of the Query protocol', () => {
-  it('escapes what parsers change', () => {
+  it('escapes the characters that a parser would change', () => {
     expect(escapeXml('a<b>&"\r\n\t')).toBe('a&lt;b&gt;&amp;&quot;&#xD;\n\t');
     expect(escapeXml('x\u0000y\ud800z\ufffe😀')).toBe('x\ufffdy\ufffdz\ufffd😀');
   });
@@ -44,11 +44,11 @@ describe('XML of the Query protocol', () => {
     });
   });
 
-  it('has no result element when there is nothing to give', () => {
+  it('has no result element for an operation without output', () => {
     expect(writeXmlAnswer({ ...answer, output: undefined, result: undefined })).not.toContain('OpResult');
   });
 
-  it('writes faults with the Query code, side and text', () => {
+  it('writes errors with the Query code, side and message', () => {
     const kind = { type: 'QueueDoesNotExist', code: 'AWS.X', status: 400, modelled: true };
     const sqs = { namespace: 'urn:x', requestId: 'r-1', detailed: true };
     const text = writeXmlError(new AwsError(kind, 'json text', 'query <text>'), sqs);

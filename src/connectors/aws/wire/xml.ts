@@ -1,8 +1,8 @@
 import type { AwsError } from './error.js';
-import { faultSide } from './error.js';
+import { errorSide } from './error.js';
 import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
 
-// Everything XML 1.0 has no way to write: controls, lone surrogates, U+FFFE and U+FFFF.
+// The characters that XML 1.0 cannot represent: control characters, lone surrogates, U+FFFE and U+FFFF.
 const NOT_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 const ESCAPED = /[&<>"\r]/g;
 const ENTITY: Readonly<Record<string, string>> = {
@@ -10,15 +10,18 @@ const ENTITY: Readonly<Record<string, string>> = {
   '<': '&lt;',
   '>': '&gt;',
   '"': '&quot;',
-  // A raw carriage return is read back as a line feed, and then no checksum fits.
+  // A parser would turn a raw carriage return into a line feed, and the checksum would no longer match.
   '\r': '&#xD;',
 };
 
-/** Nearly all there is: ids, numbers, names and URLs. */
+/** The length limit of the fast path, which covers ids, numbers, names and URLs. */
 const PLAIN_CHARS_MAX = 256;
 const PLAIN = /^[\w.:/ -]*$/;
 
-/** Text of an element or attribute. What XML cannot say becomes U+FFFD; message bodies never hold such. */
+/**
+ * Escapes the text of an element or attribute. A character that XML cannot represent becomes U+FFFD. Message bodies
+ * never contain one.
+ */
 export function escapeXml(text: string): string {
   if (text.length <= PLAIN_CHARS_MAX && PLAIN.test(text)) return text;
   return text.replace(NOT_XML, '\ufffd').replace(ESCAPED, (character) => ENTITY[character] ?? character);
@@ -28,12 +31,12 @@ export interface XmlAnswer {
   readonly operation: string;
   readonly namespace: string;
   readonly requestId: string;
-  /** Absent: the operation gives nothing and its answer has no result element. */
+  /** Undefined if the operation returns nothing, so that its response has no result element. */
   readonly output: StructureShape | undefined;
   readonly result: unknown;
 }
 
-/** An answer of the Query protocol. */
+/** Writes a response of the Query protocol. */
 export function writeXmlAnswer(answer: XmlAnswer): string {
   const { operation, output } = answer;
   const result =
@@ -46,9 +49,9 @@ export function writeXmlAnswer(answer: XmlAnswer): string {
   );
 }
 
-/** A refusal in the Query protocol. SQS has a detail in it, which is always empty; others have none. */
+/** Writes an error of the Query protocol. Only SQS's errors have a `Detail` element, which is always empty. */
 export function writeXmlError(
-  fault: AwsError,
+  error: AwsError,
   {
     namespace,
     requestId,
@@ -56,8 +59,8 @@ export function writeXmlError(
   }: Pick<XmlAnswer, 'namespace' | 'requestId'> & { readonly detailed: boolean },
 ): string {
   return (
-    `<?xml version="1.0"?><ErrorResponse xmlns="${namespace}"><Error><Type>${faultSide(fault)}</Type>` +
-    `<Code>${escapeXml(fault.kind.code)}</Code><Message>${escapeXml(fault.queryMessage)}</Message>${detailed ? '<Detail/>' : ''}</Error>` +
+    `<?xml version="1.0"?><ErrorResponse xmlns="${namespace}"><Error><Type>${errorSide(error)}</Type>` +
+    `<Code>${escapeXml(error.kind.code)}</Code><Message>${escapeXml(error.queryMessage)}</Message>${detailed ? '<Detail/>' : ''}</Error>` +
     `<RequestId>${requestId}</RequestId></ErrorResponse>`
   );
 }
@@ -66,7 +69,7 @@ function asObject(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** AWS closes what is empty where it opens it. */
+/** AWS writes an empty element as a self-closing tag. */
 function element(name: string, content: string): string {
   return content === '' ? `<${name}/>` : `<${name}>${content}</${name}>`;
 }

@@ -12,7 +12,7 @@ const HEADERS = [
   'public, max-age=300',
 ] as const;
 
-/** The documents that verifiers of push tokens look at, on the port of the API. `scheme` is that of the listener. */
+/** Serves the documents that verifiers of push tokens fetch, on the API's port. `scheme` is the listener's. */
 export function keyPages(signer: TokenSigner, scheme: 'http' | 'https'): ReadonlyMap<string, Page> {
   return new Map<string, Page>([
     [KEYS_PATH, async (exchange) => exchange.reply(200, HEADERS, JSON.stringify(await signer.keySet()))],
@@ -20,7 +20,7 @@ export function keyPages(signer: TokenSigner, scheme: 'http' | 'https'): Readonl
   ]);
 }
 
-/** OpenID Connect discovery: the issuer is the one that tokens name, the keys are here. */
+/** The OpenID Connect discovery document. It names the issuer in the tokens, and points to this broker for the keys. */
 function discovery(exchange: HeadRequest, scheme: string): Readonly<Record<string, unknown>> {
   const origin = clientOrigin((name) => exchange.header(name), scheme === 'https', 'localhost');
   return {

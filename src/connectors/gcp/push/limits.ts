@@ -1,13 +1,13 @@
-/** Bounds of push, as Google describes them, and some of our own. */
+/** The limits of push delivery: those that Google documents, and some of our own. */
 export const PUSH_LIMITS = {
-  /** Requests at once to one endpoint: grows from the first number with every success, up to the second. */
+  /** The limit on concurrent requests starts at `windowStart`, and grows with every success up to `windowMax`. */
   windowStart: 3,
   windowMax: 1000,
-  /** Pause after a failure; twice as long after each further one. */
+  /** The pause after a failure. It doubles with each further failure. */
   backoffMinMs: 100,
   backoffMaxMs: 60_000,
-  /** Bodies under way of one subscription; one larger message still passes. */
+  /** The limit on the bodies of one subscription's requests in flight. One larger message still passes. */
   bytesMax: 32 * 1024 * 1024,
-  /** How much longer than its request a lease lasts, so that the request's end settles the message. */
+  /** How much longer a lease lasts than its request's timeout, so that the request's result settles the message. */
   leaseMarginMs: 5_000,
 } as const;

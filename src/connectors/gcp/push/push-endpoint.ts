@@ -2,18 +2,18 @@ import { invalidArgument } from '../errors.js';
 import type { ResourceCheck } from '../extensions.js';
 import type { PushConfig, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
-/** Values of the attribute that says which envelope is wanted; all get the same. */
+/** The attribute that selects the envelope's version. All versions get the same envelope. */
 const VERSION_ATTRIBUTE = 'x-goog-version';
 const VERSIONS: ReadonlySet<string> = new Set(['v1', 'v1beta1', 'v1beta2']);
 
-/** Whether a subscription is one that pushes. */
+/** Whether a subscription delivers by push. */
 export function isPush({ pushConfig, detached }: Subscription): boolean {
   return !detached && pushConfig !== undefined && pushConfig.pushEndpoint !== '';
 }
 
 /**
- * Checks the push settings of a subscription that is about to be stored. The endpoint must be `https:`, or `http:` on this machine;
- * `allowHttp` lifts that.
+ * Checks a subscription's push settings before it is stored. The endpoint must be `https:`, or `http:` on this machine,
+ * unless `allowHttp` is set.
  */
 export function checkPush(allowHttp: boolean): ResourceCheck<Subscription> {
   return (subscription) => {

@@ -1,16 +1,16 @@
 import type { HandedMessage } from '../extensions.js';
 import { decodeMessageFields, type MessageFields } from '../wire/message-fields.js';
 
-/** What one POST of a push subscription is made of. */
+/** The inputs of one push request. */
 export interface PushParts {
-  /** Full name. */
+  /** The subscription's full resource name. */
   readonly subscription: string;
   readonly message: HandedMessage;
-  /** 0 = the subscription does not count (it has no dead-letter policy). */
+  /** 0 if the subscription has no dead-letter policy, and therefore reports no attempts. */
   readonly deliveryAttempt: number;
-  /** Undefined: wrapped. */
+  /** Undefined if the message is wrapped in the JSON envelope. */
   readonly unwrapped: { readonly writeMetadata: boolean } | undefined;
-  /** Bearer token; '' = none. */
+  /** The bearer token, or '' for none. */
   readonly token: string;
 }
 
@@ -19,10 +19,10 @@ export interface PushRequest {
   readonly body: string | Uint8Array;
 }
 
-/** What Google's push requests are known by. */
+/** The user agent of Google's push requests. */
 const USER_AGENT = 'APIs-Google; (+https://developers.google.com/webmasters/APIs-Google.html)';
 
-/** Headers that are the transport's, or say who the sender is: an attribute of such a name stays away. */
+/** Headers that belong to the transport or identify the sender. An attribute with such a name is omitted. */
 const OWN_HEADERS: ReadonlySet<string> = new Set([
   'accept',
   'authorization',
@@ -45,7 +45,7 @@ const OWN_HEADERS: ReadonlySet<string> = new Set([
 const HEADER_NAME = /^[A-Za-z0-9!#$%&'*+.^_`|~-]+$/;
 const HEADER_VALUE = /^[\x20-\x7e\x80-\xff]*$/;
 
-/** The POST for a message. Pure. */
+/** Builds the POST for a message, without side effects. */
 export function pushRequest(parts: PushParts): PushRequest {
   const { token, unwrapped, message } = parts;
   const fields = decodeMessageFields(message.fields);
@@ -61,7 +61,7 @@ export function pushRequest(parts: PushParts): PushRequest {
   };
 }
 
-/** The JSON around a message, with ids and times in both spellings, as Google has them. */
+/** Builds the JSON envelope. As in Google's, the id and the time appear in both camel case and snake case. */
 function envelope(parts: PushParts, fields: MessageFields): string {
   const { message, subscription, deliveryAttempt } = parts;
   const { attributes, messageId, orderingKey } = fields;
@@ -101,7 +101,7 @@ function metadataHeaders({ subscription }: PushParts, fields: MessageFields): Re
   return headers;
 }
 
-/** An attribute in the place of the default content type, however it is written. */
+/** An attribute named Content-Type, in any letter case, replaces the default content type. */
 function headerName(key: string): string {
   return key.toLowerCase() === 'content-type' ? 'Content-Type' : key;
 }

@@ -31,7 +31,7 @@ export interface PushContext {
   readonly counters: PushCounters;
 }
 
-/** Statuses that acknowledge (Google's list). */
+/** The statuses that acknowledge a message, as Google documents them. */
 const ACKNOWLEDGES: ReadonlySet<number> = new Set([102, 200, 201, 202, 204]);
 
 /**
@@ -85,8 +85,8 @@ export class PushSender {
   }
 
   /** The number of requests in flight. */
-  get underWay(): number {
-    return this.#window.underWay;
+  get inFlight(): number {
+    return this.#window.inFlight;
   }
 
   /** Updates the subscription's settings for the requests that start from now on. */
@@ -107,7 +107,7 @@ export class PushSender {
   async #deliver(delivery: Delivery, stopping: AbortSignal): Promise<Outcome> {
     const { services, counters } = this.#context;
     const info = this.#info;
-    const era = this.#window.begin();
+    const pauseCount = this.#window.begin();
     let handed: HandedMessage;
     let outcome: PostOutcome;
     try {
@@ -138,7 +138,7 @@ export class PushSender {
     if (outcome.kind === 'answered') counters.refused++;
     else counters.failed++;
     this.#warn(outcome);
-    this.#window.failed(era, services.clock.now());
+    this.#window.failed(pauseCount, services.clock.now());
     // The pause must begin before the message is requeued, or the message would be pushed again at once.
     this.#source.applyWindow();
     return { kind: 'failed', report };
@@ -170,7 +170,7 @@ export class PushSender {
   ): Promise<PostOutcome> {
     const { http, signer, services } = this.#context;
     const { pushConfig, name, deadLetterPolicy } = info.resource;
-    // Switched to pull meanwhile: whoever pulls gets it.
+    // The subscription has switched to pull meanwhile, so the message is left for a subscriber.
     if (pushConfig === undefined || pushConfig.pushEndpoint === '') return { kind: 'aborted' };
     const { authenticationMethod: method, wrapper, pushEndpoint } = pushConfig;
     let token = '';
@@ -196,12 +196,12 @@ export class PushSender {
     });
   }
 
-  /** What an endpoint gets to answer: the ack deadline. */
+  /** An endpoint must respond within the ack deadline. */
   #timeoutMs(): number {
     return this.#info.resource.ackDeadlineSeconds * 1000;
   }
 
-  /** One line when an endpoint begins to fail and one when it is well again, however many messages that takes. */
+  /** Logs only the first failure of an outage, however many messages fail. `#recovered` logs its end. */
   #warn(outcome: PostOutcome): void {
     if (this.#window.failures > 0) return;
     this.#context.log.warn('A Pub/Sub push endpoint is failing; its messages are kept and retried', {

@@ -1,19 +1,19 @@
 import { PUSH_LIMITS } from './limits.js';
 
 /**
- * How many requests of one subscription may be under way: a slow start that grows with every success and shrinks with every
- * failure, and a pause after failures that doubles until something succeeds. Pure: the caller brings the time.
+ * The limit on one subscription's concurrent requests. It starts small, grows with every success and halves with every
+ * failure. Failures also cause a pause, which doubles until a request succeeds. The caller passes in the time.
  */
 export class PushWindow {
   #size: number = PUSH_LIMITS.windowStart;
-  #underWay = 0;
+  #inFlight = 0;
   #failures = 0;
-  /** Counts pauses. Requests begun before the latest one tell nothing new when they fail. */
-  #era = 0;
+  /** Counts pauses. A request that started before the latest pause causes no further pause when it fails. */
+  #pauseCount = 0;
   #pausedUntil = 0;
 
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   /** Unix ms. */
@@ -28,35 +28,35 @@ export class PushWindow {
 
   /** How many more requests may begin now. */
   room(now: number): number {
-    return now < this.#pausedUntil ? 0 : Math.max(Math.floor(this.#size) - this.#underWay, 0);
+    return now < this.#pausedUntil ? 0 : Math.max(Math.floor(this.#size) - this.#inFlight, 0);
   }
 
-  /** A request begins; the number is given back with its end. */
+  /** Records the start of a request. Pass the result to `failed` if the request fails. */
   begin(): number {
-    this.#underWay++;
-    return this.#era;
+    this.#inFlight++;
+    return this.#pauseCount;
   }
 
   succeeded(): void {
-    this.#underWay--;
+    this.#inFlight--;
     this.#failures = 0;
     this.#size = Math.min(this.#size + 1, PUSH_LIMITS.windowMax);
   }
 
-  /** True when a pause begins with it. */
-  failed(era: number, now: number): boolean {
-    this.#underWay--;
+  /** Records a failed request. Returns true if it starts a pause. */
+  failed(pauseCount: number, now: number): boolean {
+    this.#inFlight--;
     this.#size = Math.max(this.#size / 2, 1);
-    if (era !== this.#era) return false;
+    if (pauseCount !== this.#pauseCount) return false;
     const { backoffMinMs, backoffMaxMs } = PUSH_LIMITS;
     this.#pausedUntil = now + Math.min(backoffMinMs * 2 ** this.#failures, backoffMaxMs);
     this.#failures++;
-    this.#era++;
+    this.#pauseCount++;
     return true;
   }
 
-  /** A request ended without telling anything of the endpoint. */
+  /** Records a request that ended without a result from the endpoint. */
   abandoned(): void {
-    this.#underWay--;
+    this.#inFlight--;
   }
 }

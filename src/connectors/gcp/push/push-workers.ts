@@ -13,18 +13,21 @@ import type { TokenSigner } from './token-signer.js';
 
 interface RunningSender {
   readonly sender: PushSender;
-  /** Tells the subscription from a later one of its name. */
+  /** Distinguishes the subscription from a later one with the same name. */
   readonly createdAt: number;
 }
 
-/** The senders of the push subscriptions that this node owns. They follow the catalog from `start` to `drain`. */
+/**
+ * Runs a sender for each push subscription whose partition this node leads. It follows the catalog from `start` until
+ * `drain`.
+ */
 export class PushWorkers {
   readonly counters: PushCounters = { acknowledged: 0, refused: 0, failed: 0 };
   readonly #services: GcpServices;
   readonly #http: OutgoingHttp;
   readonly #context: PushContext;
   readonly #senders = new Map<string, RunningSender>();
-  /** Senders of subscriptions that push no more, until they have ended. */
+  /** The senders that have been removed and are still draining or stopping. */
   readonly #ending = new Set<PushSender>();
   readonly #endings = new Set<Promise<void>>();
   #isRunning = false;
@@ -43,11 +46,11 @@ export class PushWorkers {
     services.catalog.onSubscription((id, info) => this.#changed(id, info));
   }
 
-  /** Requests under way. */
-  get underWay(): number {
+  /** The number of requests in flight. */
+  get inFlight(): number {
     let count = 0;
-    for (const { sender } of this.#senders.values()) count += sender.underWay;
-    for (const sender of this.#ending) count += sender.underWay;
+    for (const { sender } of this.#senders.values()) count += sender.inFlight;
+    for (const sender of this.#ending) count += sender.inFlight;
     return count;
   }
 
@@ -55,33 +58,33 @@ export class PushWorkers {
     return this.#senders.size;
   }
 
-  /** Begins with all push subscriptions. */
+  /** Starts the senders of all push subscriptions. */
   start(): void {
     this.#isRunning = true;
     this.placed();
   }
 
-  /** Partitions may have moved. */
+  /** Starts and ends senders after partitions have moved. */
   placed(): void {
     for (const info of this.#services.catalog.subscriptions()) {
       if (isPush(info.resource)) this.#changed(info.id, info);
     }
   }
 
-  /** Begins nothing more and waits for the requests under way, `graceMs` at most. */
+  /** Starts no more requests, and waits up to `graceMs` for those in flight. */
   async drain(graceMs: number): Promise<void> {
     this.#isRunning = false;
     const senders = [...this.#senders.values()].map(({ sender }) => sender.drain());
     await within(this.#services.clock, graceMs, Promise.all([...senders, ...this.#endings]));
   }
 
-  /** Ends the requests under way, and begins again without the pauses that earlier failures caused. */
+  /** Aborts the requests in flight, and starts again without the pauses that earlier failures caused. */
   restart(): void {
     for (const [id, { sender }] of [...this.#senders]) this.#end(id, sender, false);
     this.placed();
   }
 
-  /** Ends everything at once. Idempotent. */
+  /** Aborts all requests and stops all senders. Idempotent. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     const all = [...[...this.#senders.values()].map(({ sender }) => sender), ...this.#ending];
@@ -104,7 +107,8 @@ export class PushWorkers {
       running.sender.info = info;
       return;
     }
-    // What is under way of a subscription that only changed to pull, or its node, may end; of one that is gone it need not.
+    // Requests in flight may finish if the subscription only switched to pull or moved to another node. If it was
+    // deleted, they are aborted.
     if (running !== undefined) this.#end(id, running.sender, info !== undefined && isSame);
     if (!isOurs || placement?.isHere(subscriptionTarget(id)) === false) return;
     const { createdAt } = info.record;

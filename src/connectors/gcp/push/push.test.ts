@@ -37,7 +37,7 @@ describe('push endpoints', () => {
     expect(() => check('ftp://example.com', true)).toThrow('Invalid push endpoint');
   });
 
-  it('have settings that make sense', () => {
+  it('reject invalid settings', () => {
     const pushEndpoint = 'https://example.com';
     const bad = (more: MessageInitShape<typeof SubscriptionSchema>) =>
       expect(() => checkPush(false)(subscription(more), undefined)).toThrow();
@@ -74,7 +74,7 @@ describe('a push request', () => {
     return JSON.parse(String(pushRequest({ ...parts, message, ...more }).body));
   };
 
-  it('wraps the message, in both spellings', () => {
+  it('wraps the message, with its id and time in both spellings', () => {
     expect(bodyOf({ deliveryAttempt: 2 })).toEqual({
       message: {
         attributes: { a: 'b' },
@@ -93,7 +93,7 @@ describe('a push request', () => {
     expect(bare).not.toHaveProperty('deliveryAttempt');
   });
 
-  it('shows who it is from', () => {
+  it('identifies its sender', () => {
     const { headers } = pushRequest({
       ...parts,
       message: { data: Buffer.alloc(0), fields: fields() },
@@ -164,10 +164,10 @@ describe('the push window', () => {
     expect(window.pausedUntil - now).toBe(100);
   });
 
-  it('takes failures of one era for one', () => {
+  it('pauses once for requests that fail together', () => {
     const window = new PushWindow();
     const eras = [window.begin(), window.begin(), window.begin()];
     expect(eras.map((era) => window.failed(era, 0))).toEqual([true, false, false]);
-    expect([window.pausedUntil, window.failures, window.underWay]).toEqual([100, 1, 0]);
+    expect([window.pausedUntil, window.failures, window.inFlight]).toEqual([100, 1, 0]);
   });
 });

@@ -9,12 +9,12 @@ export const KEY_KIND = 'gcp.signing-key';
 const KEY_NAME = 'push';
 const ALGORITHM = 'RS256';
 const MODULUS_BITS = 2048;
-/** Whom Google's tokens come from. */
+/** The issuer of Google's tokens. */
 export const TOKEN_ISSUER = 'https://accounts.google.com';
 const TOKEN_SECONDS = 3600;
-/** Tokens are used until this long before their end. */
+/** A token is renewed this long before it expires. */
 const RENEW_SECONDS = 300;
-/** Tokens kept; the one made longest ago makes room. */
+/** The limit on cached tokens. The oldest is evicted first. */
 const TOKENS_MAX = 1000;
 
 interface SigningKey {
@@ -25,11 +25,11 @@ interface SigningKey {
 
 interface CachedToken {
   readonly token: Promise<string>;
-  /** Unix s. */
+  /** Unix seconds. */
   readonly usableUntil: number;
 }
 
-/** Signs the OpenID Connect tokens of push requests. The key pair is made when first needed and kept in the registry. */
+/** Signs the OpenID Connect tokens of push requests. The key pair is generated on first use and stored in the registry. */
 export class TokenSigner {
   readonly #broker: Broker;
   readonly #clock: Clock;
@@ -82,7 +82,7 @@ export class TokenSigner {
     if (this.#key === undefined) {
       const key = this.#load();
       this.#key = key;
-      // The next one who needs it tries again.
+      // After a failure, the next caller tries again.
       key.catch(() => (this.#key = undefined));
     }
     return this.#key;
@@ -122,7 +122,7 @@ export class TokenSigner {
       await this.#broker.change([{ do: 'put', kind: KEY_KIND, key: KEY_NAME, value: made, expected: 0 }]);
       return made;
     } catch (caught) {
-      // Another node was faster.
+      // Another node stored its key first.
       const stored = this.#stored();
       if (BrokerError.from(caught).kind === 'already-exists' && stored !== undefined) return stored;
       throw caught;
@@ -130,7 +130,7 @@ export class TokenSigner {
   }
 }
 
-/** Google's subjects are numbers of 21 digits; ours are always the same for an address. */
+/** Google's subjects are 21-digit numbers. Ours are derived from the e-mail address, so they are stable. */
 function subjectOf(email: string): string {
   const digest = createHash('sha256').update(email).digest().subarray(0, 8).readBigUInt64BE();
   return `1${digest.toString().padStart(20, '0')}`;

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { setting } from '../schemas/settings.js';
 import { parseAllowList } from './allow-list.js';
 
-/** Which hosts the broker may call; `who` has them called. */
+/** The setting that lists the hosts that the broker may call. `who` names the feature in its description. */
 export function allowListSetting(who: string) {
   return setting(
     v.pipe(

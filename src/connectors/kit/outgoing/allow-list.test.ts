@@ -18,7 +18,7 @@ describe('an allow-list', () => {
     ['loopback', '127.8.8.8', true],
     ['loopback', '::1', true],
     ['*', '10.0.0.1', true],
-    // Where clouds keep credentials: never by a word.
+    // Clouds serve credentials at these addresses, so no keyword allows them.
     ['*', '169.254.169.254', false],
     ['*', 'fe80::1', false],
     ['*', '0.0.0.0', false],
@@ -27,7 +27,7 @@ describe('an allow-list', () => {
     ['10.1.0.0/16', '10.2.0.0', false],
     ['10.1.2.3', '10.1.2.3', true],
     ['2001:db8::/32', '2001:db8::5', true],
-    // The same address in another dress.
+    // The same addresses in their IPv6 forms.
     ['public', '::ffff:10.0.0.1', false],
     ['public', '::ffff:a00:1', false],
     ['loopback', '::ffff:127.0.0.1', true],
@@ -101,7 +101,7 @@ describe('an allow-list', () => {
     },
   );
 
-  it('names hosts, wherever they lead', () => {
+  it('allows a listed host name, whatever it resolves to', () => {
     const list = parseAllowList('hooks.example.com, *.Corp.example');
     expect(list?.allowsName('hooks.example.com.')).toBe(true);
     expect(list?.allowsName('HOOKS.example.com')).toBe(true);
@@ -111,13 +111,13 @@ describe('an allow-list', () => {
     expect(list?.allowsAddress('93.184.216.34')).toBe(false);
   });
 
-  it('says whether it reaches inside', () => {
+  it('reports whether it allows loopback or private addresses', () => {
     expect(parseAllowList('public')?.reachesInside).toBe(false);
     expect(parseAllowList('public,loopback')?.reachesInside).toBe(true);
     expect(parseAllowList('')?.reachesInside).toBe(false);
   });
 
-  it.each(['10.0.0.0/33', 'a b', 'http://host', '10.0.0.0/8/8', '*.'])('is not %j', (text) => {
+  it.each(['10.0.0.0/33', 'a b', 'http://host', '10.0.0.0/8/8', '*.'])('rejects %j', (text) => {
     expect(parseAllowList(text)).toBeUndefined();
   });
 });

@@ -1,13 +1,13 @@
 import { BlockList, isIP } from 'node:net';
 import { addressKind, holds, plainAddress } from './address-kind.js';
 
-/** Which hosts may be called: what `parseAllowList` made of a setting's text. */
+/** The hosts that the broker may call, as parsed by `parseAllowList`. */
 export interface AllowList {
-  /** Whether a name may be called wherever it leads. */
+  /** Whether a host name may be called, whatever it resolves to. */
   allowsName(host: string): boolean;
   /** Whether an address may be called. */
   allowsAddress(address: string): boolean;
-  /** Loopback or private addresses are among those that may be called. */
+  /** Whether any loopback or private address may be called. */
   readonly reachesInside: boolean;
 }
 

@@ -51,7 +51,7 @@ const answering =
   };
 
 describe('outgoing calls', () => {
-  it('give the status, and keep the connection', async () => {
+  it('return the status, and keep the connection open', async () => {
     let connections = 0;
     const server = createPlain(answering(202)).on('connection', () => connections++);
     const port = await listening(server);
@@ -76,7 +76,7 @@ describe('outgoing calls', () => {
     });
   });
 
-  it('over TLS trust whom they are told to trust', async () => {
+  it('over TLS trust the configured certificates', async () => {
     const own = await generate([{ name: 'commonName', value: 'localhost' }], {
       extensions: [{ name: 'subjectAltName', altNames: [{ type: 7, ip: '127.0.0.1' }] }],
     });
@@ -103,7 +103,7 @@ describe('outgoing calls', () => {
     expect(await post(client(), `http://127.0.0.1:${cut}/`)).toMatchObject({ reason: 'ECONNREFUSED' });
   });
 
-  it('end at once when told to', async () => {
+  it('end at once when aborted', async () => {
     const port = await listening(createPlain((request) => request.resume()));
     const abort = new AbortController();
     const call = post(client(), `http://127.0.0.1:${port}/`, { signal: abort.signal });

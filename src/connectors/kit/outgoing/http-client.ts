@@ -13,23 +13,23 @@ export interface OutgoingHttpOptions {
   readonly allow: AllowList;
   /** The setting that `allow` comes from, for the reason of a refusal. */
   readonly allowSetting?: string;
-  /** Open connections of one host. */
+  /** The limit on open connections to one host. */
   readonly connectionsPerHostMax: number;
   /** Certificates trusted beside the system's, in PEM. */
   readonly trusted?: string | undefined;
 }
 
-/** One POST to somebody else's server. */
+/** One POST to an external server. */
 export interface OutgoingPost {
   /** `http:` or `https:`; user and password in it become basic authentication. */
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string | Uint8Array;
-  /** From the first byte to the end of the answer. */
+  /** The time limit from the request's first byte to the end of the response. */
   readonly timeoutMs: number;
-  /** Ends it at once. */
+  /** Aborts the request. */
   readonly signal: AbortSignal;
-  /** The interim answer 102 (Processing) is as good as a last one. */
+  /** Treats the interim status 102 (Processing) as the final response. */
   readonly processingAnswers?: boolean;
   /** Asks for the response in the outcome. A longer body fails the call. Absent: the body is discarded. */
   readonly responseBytesMax?: number;
@@ -42,12 +42,12 @@ export interface PostResponse {
   readonly body: string;
 }
 
-/** What came of a POST. */
+/** The result of a POST. */
 export type PostOutcome =
   | { readonly kind: 'answered'; readonly status: number; readonly response?: PostResponse }
   /**
-   * No answer. `allowed` false: the host is not on the list, and will not be when tried again. `unsent`: there was no connection, so the
-   * server has seen nothing of the request.
+   * There was no response. If `allowed` is false, the host is not on the allow-list, so a retry would fail too. With
+   * `unsent`, no connection was made, so the server has not seen the request.
    */
   | { readonly kind: 'failed'; readonly reason: string; readonly allowed: boolean; readonly unsent?: boolean }
   /** `sent`: the server may have seen the request. */
@@ -70,7 +70,10 @@ type Outcome =
     }
   | Extract<PostOutcome, { readonly kind: 'aborted' }>;
 
-/** An answer's body is of no use: what comes in one piece keeps the connection, more closes it. */
+/**
+ * A response body that was not asked for is discarded up to this size, to keep the connection. A longer one closes the
+ * connection.
+ */
 const ANSWER_BYTES_MAX = 64 * 1024;
 const ANSWER_HEADER_BYTES_MAX = 16 * 1024;
 /** Redirects are followed on the same scheme, host and port only. */
@@ -83,7 +86,10 @@ const STATUS_PROCESSING = 102;
 const IDLE_CONNECTION_MS = 1_000;
 const PROBE_MS = 5_000;
 
-/** Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a name cannot lead inside. */
+/**
+ * Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a host name cannot lead to a
+ * forbidden address.
+ */
 export class OutgoingHttp {
   readonly #options: OutgoingHttpOptions;
   readonly #plain: Agent;
@@ -269,7 +275,7 @@ function withProgress(outcome: Outcome, isSent: boolean): Outcome {
   return outcome.kind === 'aborted' && isSent ? { ...outcome, sent: true } : outcome;
 }
 
-/** Resolves after the event loop has polled its sockets. One turn is not enough if it begins in the middle of a poll. */
+/** Resolves after the event loop has polled its sockets. One tick is not enough if it begins in the middle of a poll. */
 async function afterPoll(): Promise<void> {
   await nextTurn();
   await nextTurn();

@@ -24,7 +24,7 @@ export function postDetails(
   return { attempt, status: result.status, reason: `${describe(result)}, attempt ${attempt}${limit}` };
 }
 
-/** Likewise for a handler that is unavailable, which uses up no attempt. */
+/** The fields of the `delivered` event for a handler that is unavailable, which uses up no attempt. */
 export function waitDetails(result: PostResult): {
   readonly status: number | undefined;
   readonly reason: string;

@@ -8,7 +8,7 @@ import type { LogEvent } from '../../../../core/log-types.js';
 import { archiveChannel, replayChannel } from '../../names.js';
 import { AwsError } from '../../wire/error.js';
 import { archivedContent } from './archive.js';
-import { copyOrLetter } from '../publishing/fan-out.js';
+import { copyOrDeadLetter } from '../publishing/fan-out.js';
 import { FilterValues, FILTER_STEPS_MAX, FILTER_STEPS_PER_TURN } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan } from './replay-policy.js';
 import type { ReplayStatus } from './replay-policy.js';
@@ -32,7 +32,7 @@ export interface ReplayTask {
   /** The subscription's previous replay, which must finish first. */
   readonly after: Promise<void> | undefined;
   /** Runs `work` while publishing to the topic is paused. */
-  readonly alone: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly exclusively: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
 /**
@@ -78,7 +78,7 @@ export class ReplayRun {
     await Promise.resolve();
     while (!this.#interrupted) {
       try {
-        if (await this.#go()) return;
+        if (await this.#advance()) return;
       } catch (error) {
         const { kind, message } = BrokerError.from(error);
         if (kind === 'draining') return;
@@ -93,7 +93,7 @@ export class ReplayRun {
   }
 
   /** Runs one step or pause. Returns true when the replay is over. */
-  async #go(): Promise<boolean> {
+  async #advance(): Promise<boolean> {
     const subscription = this.#subscription();
     if (subscription === undefined) return true;
     if (this.#services.broker.logStats(archiveChannel(this.topic)) === undefined) {
@@ -108,7 +108,7 @@ export class ReplayRun {
       await this.#pause(Math.min(left + 1, TIMER_MS_MAX));
       return false;
     }
-    return this.#task.alone(async () => {
+    return this.#task.exclusively(async () => {
       for (;;) {
         const now = this.#subscription();
         if (now === undefined) return true;
@@ -150,7 +150,7 @@ export class ReplayRun {
       return true;
     }
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
-    await broker.send([this.#mark(last.sequence), ...copies], { together: true });
+    await broker.send([this.#cursorMessage(last.sequence), ...copies], { together: true });
     this.#position = last.sequence;
     return true;
   }
@@ -185,14 +185,14 @@ export class ReplayRun {
       } finally {
         steps += values.stepsSpent;
       }
-      const copy = copyOrLetter(this.#services, subscription, content);
+      const copy = copyOrDeadLetter(this.#services, subscription, content);
       if (copy !== undefined) copies.push(copy);
     }
     return copies;
   }
 
   /** Builds the replay cursor as a message for the progress queue. */
-  #mark(position: number): OutgoingMessage {
+  #cursorMessage(position: number): OutgoingMessage {
     const body = Buffer.from(JSON.stringify({ id: this.id, position }));
     return { channel: replayChannel(this.#task.key), body };
   }
@@ -200,9 +200,9 @@ export class ReplayRun {
   /** The position to continue after: the saved replay cursor, or just before the time range begins. */
   async #begin(subscription: Subscription): Promise<number> {
     const { broker } = this.#services;
-    const [mark] = await broker.peek(replayChannel(this.#task.key), 1);
-    if (mark !== undefined) {
-      const { body } = mark.message;
+    const [cursor] = await broker.peek(replayChannel(this.#task.key), 1);
+    if (cursor !== undefined) {
+      const { body } = cursor.message;
       const kept = JSON.parse(Buffer.from(body).toString()) as { id: string; position: number };
       if (kept.id === this.id) return kept.position;
     }

@@ -87,7 +87,7 @@ export class Replays {
   }
 
   /** Waits for the active publishers, then runs `work` while publishing to the topic is paused. */
-  async #alone<T>(topic: string, work: () => Promise<T>): Promise<T> {
+  async #exclusively<T>(topic: string, work: () => Promise<T>): Promise<T> {
     const gate = this.#gateOf(topic);
     while (gate.closed !== undefined) await gate.closed;
     let open = (): void => undefined;
@@ -123,7 +123,7 @@ export class Replays {
       id: replay.id,
       // Runs must not overlap, because they write their replay cursors to the same queue.
       after: running?.finished,
-      alone: (work) => this.#alone(record.topic, work),
+      exclusively: (work) => this.#exclusively(record.topic, work),
     });
     this.#runs.set(key, run);
     void run.finished.then(() => {

@@ -84,14 +84,14 @@ describe('on attributes', () => {
     expect(passes({ k: rules }, 'attributes', { attributes })).toBe(expected);
   });
 
-  it('all keys must match, and of a choice one alternative', () => {
+  it('requires all keys to match, and one alternative of each $or', () => {
     const both = [attribute('a', 'String', '1'), attribute('b', 'String', '2')];
     expect(passes({ a: ['1'], b: ['2'] }, 'attributes', { attributes: both })).toBe(true);
     expect(passes({ a: ['1'], b: ['3'] }, 'attributes', { attributes: both })).toBe(false);
     const or = { $or: [{ a: ['9'] }, { b: ['2'], a: ['1'] }] };
     expect(passes(or, 'attributes', { attributes: both })).toBe(true);
     expect(passes({ ...or, c: ['x'] }, 'attributes', { attributes: both })).toBe(false);
-    // One object, or rules in it: an attribute of that name.
+    // A `$or` with one object, or with rules in it, is an attribute of that name.
     const named = [attribute('$or', 'String', 'prefixed')];
     const rules = [{ prefix: 'pre' }, { prefix: 'x' }];
     expect(passes({ $or: rules }, 'attributes', { attributes: named })).toBe(true);
@@ -142,7 +142,7 @@ describe('on bodies', () => {
     expect(passes(policy, 'body', { body })).toBe(expected);
   });
 
-  it('takes deep and wide bodies in its stride', () => {
+  it('handles deeply nested and very wide bodies', () => {
     const deep = '{"a":'.repeat(20_000) + '1' + '}'.repeat(20_000);
     expect(passes({ a: { a: { b: ['x'] } } }, 'body', { body: deep })).toBe(false);
     const nested = `{"k":${'['.repeat(20_000)}"x"${']'.repeat(20_000)}}`;
@@ -214,7 +214,7 @@ describe('a policy is refused', () => {
     expect(() => ok({ $or: [{ a: values(75) }, { b: values(76) }] })).toThrow('too complex');
   });
 
-  it('an empty one filters nothing', () => {
+  it('an empty policy filters nothing', () => {
     expect(checkFilterPolicy('{}', 'attributes')).toBe('');
     expect(checkFilterPolicy('', 'body')).toBe('');
   });
@@ -270,7 +270,7 @@ function checked(policy: Json, scope: FilterScope): string | undefined {
 }
 
 describe('against the reference', () => {
-  it('bodies pass and fail alike', () => {
+  it('gives the same results on bodies', () => {
     let compared = 0;
     const property = fc.property(
       policies,
@@ -293,7 +293,7 @@ describe('against the reference', () => {
     expect(compared).toBeGreaterThan(1_000);
   });
 
-  it('attributes pass and fail alike', () => {
+  it('gives the same results on attributes', () => {
     const value = fc.oneof(
       texts.filter((one) => one !== '').map((one): [string, string, unknown[]] => ['String', one, [one]]),
       numbers.map((one): [string, string, unknown[]] => ['Number', String(one), [one]]),
@@ -327,7 +327,7 @@ describe('against the reference', () => {
     fc.assert(property, { numRuns: 1_500, seed: 2 });
   });
 
-  it('nothing but AttributeError comes of whatever JSON', () => {
+  it('throws only AttributeError, whatever the JSON', () => {
     const property = fc.property(fc.json({ maxDepth: 5 }), (json) => {
       for (const scope of ['attributes', 'body'] as const) {
         try {

@@ -1,6 +1,6 @@
 import { BATCH_ENTRIES_MAX, failedEntry } from '../../requests/batch.js';
 import type { BatchEntry, FailedEntry } from '../../requests/batch.js';
-import { faultOf, missingParameter, SNS_ERRORS } from '../../errors.js';
+import { toAwsError, missingParameter, SNS_ERRORS } from '../../errors.js';
 import { listOf, optionalText, structureOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import { operation } from '../../operation.js';
@@ -42,11 +42,11 @@ export const publishBatch = operation({
         bytes += publication.bytes;
         publications.push(publication);
         ids.push(id);
-      } catch (error) {
-        const fault = faultOf('sns', error);
+      } catch (caught) {
+        const error = toAwsError('sns', caught);
         // Attributes that cannot be read fail the whole request, as on AWS.
-        if (fault.kind !== SNS_ERRORS.invalidParameter) throw fault;
-        failed.push(failedEntry(id, fault));
+        if (error.kind !== SNS_ERRORS.invalidParameter) throw error;
+        failed.push(failedEntry(id, error));
       }
     }
     if (bytes > topic.messageBytesMax) {

@@ -226,6 +226,6 @@ function checkUrl(call: Call, endpoint: string, protocol: string): void {
       `Endpoint Reason: must be a valid URL of at most ${ENDPOINT_CHARS_MAX} characters`,
     );
   }
-  const fault = call.services.webhooks.endpointProblem(url);
-  if (fault !== undefined) throw invalidSnsParameter(`Endpoint Reason: ${fault}`);
+  const error = call.services.webhooks.endpointProblem(url);
+  if (error !== undefined) throw invalidSnsParameter(`Endpoint Reason: ${error}`);
 }

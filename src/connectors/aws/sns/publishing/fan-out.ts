@@ -194,7 +194,7 @@ function addCopies(
       captured.push({ subscription, content, isStructured: publication.structured !== undefined });
       continue;
     }
-    const draft = draftOrLetter(services, subscription, content);
+    const draft = draftOrDeadLetter(services, subscription, content);
     if (draft !== undefined) into.push({ draft, subscription, content });
   }
   if (isObserved && !hasSubscriptions)
@@ -235,24 +235,24 @@ function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
 }
 
 /** The copy or dead letter to store for a subscription. Undefined if neither has a queue to go to. */
-export function copyOrLetter(
+export function copyOrDeadLetter(
   services: CopyServices,
   subscription: Subscription,
   content: Content,
 ): OutgoingMessage | undefined {
-  const draft = draftOrLetter(services, subscription, content);
+  const draft = draftOrDeadLetter(services, subscription, content);
   return draft !== undefined && isDraft(draft) ? queueCopy(services, draft, md5Hex(draft.body)) : draft;
 }
 
-function draftOrLetter(
+function draftOrDeadLetter(
   services: CopyServices,
   subscription: Subscription,
   content: Content,
 ): QueueDraft | OutgoingMessage | undefined {
   const draft = draftFor(services, subscription, content);
   if (typeof draft !== 'string') return draft;
-  const letter = deadLetterDraft(services, subscription, content, draft);
-  if (letter !== undefined) return letter;
+  const deadLetter = deadLetterDraft(services, subscription, content, draft);
+  if (deadLetter !== undefined) return deadLetter;
   services.counters.fanOutDropped++;
   if (services.events.isObserved)
     reportMissed(services, subscription, content.messageId, { event: 'dropped', reason: draft });
@@ -356,17 +356,17 @@ async function handleRefused(
   copies: readonly Copy[],
   outcomes: readonly SendOutcome[],
 ): Promise<void> {
-  const letters: OutgoingMessage[] = [];
+  const deadLetters: OutgoingMessage[] = [];
   for (let i = 0; i < copies.length; i++) {
     const outcome = outcomes[i];
     const copy = copies[i];
     if (copy === undefined || outcome?.ok !== false) continue;
     if (isPassing(outcome.error)) throw outcome.error;
-    const letter = deadLetterDraft(services, copy.subscription, copy.content, outcome.error.message);
-    if (letter === undefined) services.counters.fanOutDropped++;
-    else letters.push(queueCopy(services, letter, md5Hex(letter.body)));
+    const deadLetter = deadLetterDraft(services, copy.subscription, copy.content, outcome.error.message);
+    if (deadLetter === undefined) services.counters.fanOutDropped++;
+    else deadLetters.push(queueCopy(services, deadLetter, md5Hex(deadLetter.body)));
   }
-  if (letters.length > 0) await services.broker.send(letters);
+  if (deadLetters.length > 0) await services.broker.send(deadLetters);
 }
 
 function isPassing({ kind }: BrokerError): boolean {

@@ -63,7 +63,7 @@ interface Target extends Pick<Topic, 'fifo' | 'contentBasedDedup' | 'messageByte
   readonly structureKey?: string;
 }
 
-/** Reads and checks one message of Publish or PublishBatch (`position` from 1). Throws SNS's faults. */
+/** Reads and checks one message of Publish or PublishBatch. `position` is 1-based. Throws SNS's errors. */
 export function readPublication(call: Call, topic: Target, input: Input, position?: number): Publication {
   const text = optionalText(input, 'Message');
   if (text === undefined || text === '') throw invalidSnsParameter('Empty message');

@@ -83,7 +83,7 @@ export function signatureFor(
 }
 
 /** Adds the `Replayed` attribute if there is room, because a raw delivery has no document to say so. */
-function marked(attributes: Content['attributes']): Content['attributes'] {
+function withReplayed(attributes: Content['attributes']): Content['attributes'] {
   const free = attributes.length < ATTRIBUTES_MAX && !attributes.some(({ name }) => name === REPLAYED.name);
   return free ? [...attributes, REPLAYED] : attributes;
 }
@@ -106,7 +106,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
   const { raw, record } = subscription;
   // A FIFO topic's group id is dropped for a standard queue.
   const groupId = content.sequenceNumber !== undefined && !queue.fifo ? undefined : content.groupId;
-  const attributes = raw && content.replayed === true ? marked(content.attributes) : content.attributes;
+  const attributes = raw && content.replayed === true ? withReplayed(content.attributes) : content.attributes;
   const canonical = raw && attributes.length > 0 ? encodeAttributes(attributes) : undefined;
   const id = services.ids.uuid();
   const dedupId = queue.fifo ? content.dedupId : undefined;

@@ -24,8 +24,8 @@ function delays(policy: Partial<RetryPolicy>): (number | undefined)[] {
   return Array.from({ length: whole.numRetries + 1 }, (_, i) => retryDelay(whole, i + 1));
 }
 
-describe('the waits between attempts', () => {
-  it('are three of 20 s by default', () => {
+describe('retry delays', () => {
+  it('are three delays of 20 s by default', () => {
     expect(delays({})).toEqual([20, 20, 20, undefined]);
     expect(delays({ numRetries: 0 })).toEqual([undefined]);
   });
@@ -52,7 +52,7 @@ describe('the waits between attempts', () => {
     expect(grown.slice(0, 4).map((delay) => Math.round((delay ?? 0) * 100) / 100)).toEqual(expected);
   });
 
-  it('never grow beyond the largest, and end after an hour in all', () => {
+  it('never exceed the maximum delay, and total at most an hour', () => {
     const long = delays({
       minDelayTarget: 1,
       maxDelayTarget: 1000,
@@ -67,7 +67,7 @@ describe('the waits between attempts', () => {
 });
 
 describe('a policy', () => {
-  it('of a subscription goes before the topic, unless the topic forbids that', () => {
+  it("of a subscription overrides the topic's, unless the topic forbids that", () => {
     const topic = (extra: object) =>
       JSON.stringify({ http: { defaultHealthyRetryPolicy: { numRetries: 5 }, ...extra } });
     const own = '{"healthyRetryPolicy":{"numRetries":7},"throttlePolicy":{"maxReceivesPerSecond":3}}';
@@ -88,7 +88,7 @@ describe('a policy', () => {
     });
   });
 
-  it('is read back whole', () => {
+  it('is returned with all its members', () => {
     const text = readSubscriptionDeliveryPolicy('{"healthyRetryPolicy":{"numRetries":4}}');
     expect(JSON.parse(text)).toEqual({
       healthyRetryPolicy: { ...DEFAULT, numRetries: 4 },
@@ -117,7 +117,7 @@ describe('a policy', () => {
     expect(read).toThrow(why);
   });
 
-  it('of a topic stands under http', () => {
+  it('of a topic is nested under http', () => {
     expect(() => readTopicDeliveryPolicy('{}')).toThrow('http must be specified');
     expect(() => readTopicDeliveryPolicy('{"http":{"disableSubscriptionOverrides":"x"}}')).toThrow('boolean');
     const http = { defaultThrottlePolicy: { maxReceivesPerSecond: 1 } };

@@ -2,7 +2,7 @@ import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
 import { LAMBDA } from '../../triggers/function-arn.js';
-import { AttributeError, faultsWith } from '../attribute-error.js';
+import { AttributeError, withErrorPrefix } from '../attribute-error.js';
 import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
 import { checkFilterPolicy } from '../filters/filter-policy-check.js';
 import { readReplayPolicy } from '../archive/replay-policy.js';
@@ -56,7 +56,7 @@ export function withSubscriptionAttribute(
   place: SubscriptionPlace,
 ): SubscriptionAttributes {
   if (!KNOWN.has(name)) throw invalidSnsParameter(`${prefix}AttributeName`);
-  const read = faultsWith(prefix, () => readAttribute(name, value, attributes, place));
+  const read = withErrorPrefix(prefix, () => readAttribute(name, value, attributes, place));
   const others = Object.fromEntries(Object.entries(attributes).filter(([key]) => key !== name));
   return read === '' ? others : { ...others, [name]: read };
 }

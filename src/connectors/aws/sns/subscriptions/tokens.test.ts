@@ -18,7 +18,7 @@ describe('confirmation tokens', () => {
     expect(isTokenForm(`${token}x`)).toBe(false);
   });
 
-  it('end after two days, and with them what nobody confirmed', async () => {
+  it('expire after two days, together with unconfirmed subscriptions', async () => {
     const clock = new ManualClock();
     const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
     const record = { topic: 't', protocol: 'http', endpoint: 'http://h/', createdAt: 0, attributes: {} };

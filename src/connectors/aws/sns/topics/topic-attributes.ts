@@ -3,7 +3,7 @@ import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../names.js';
 import { namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';
 import { archivedMs, readArchivePolicy } from '../archive/archive.js';
-import { AttributeError, faultsWith } from '../attribute-error.js';
+import { AttributeError, withErrorPrefix } from '../attribute-error.js';
 import {
   effectiveTopicPolicy,
   readTopicDeliveryPolicy,
@@ -134,7 +134,7 @@ function readChecked(
   if (rule.fifoOnly === true && !fifo) {
     throw invalidSnsParameter(`${prefix}${name}: this attribute can only be set on FIFO topics`);
   }
-  return faultsWith(`${prefix}${name}: `, () => rule.read(value));
+  return withErrorPrefix(`${prefix}${name}: `, () => rule.read(value));
 }
 
 /** The attributes that GetTopicAttributes returns from the record, including defaults. */

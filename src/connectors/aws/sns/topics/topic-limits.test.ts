@@ -7,7 +7,7 @@ const countOf = (count: number) => ({ topicCount: () => count, subscriptionCount
 it.each([
   ['standard', false, 100_000],
   ['FIFO', true, 1_000],
-])('a last %s topic is made, one more is TopicLimitExceeded', (kind, fifo, max) => {
+])('a %s topic beyond the limit fails with TopicLimitExceeded', (kind, fifo, max) => {
   checkTopicCount(countOf(max - 1), fifo);
   expect(() => checkTopicCount(countOf(max), fifo)).toThrow(`At most ${max} ${kind} topics are allowed.`);
 });
@@ -15,7 +15,7 @@ it.each([
 it.each([
   ['standard', false, 12_500_000],
   ['FIFO', true, 100],
-])('a %s topic has its last subscription, and not one more', (kind, fifo, max) => {
+])('a %s topic accepts subscriptions up to its limit, and no more', (kind, fifo, max) => {
   const topic = { name: 't', fifo };
   checkSubscriptionCount(countOf(max - 1), topic);
   expect(() => checkSubscriptionCount(countOf(max), topic)).toThrow(
@@ -23,7 +23,7 @@ it.each([
   );
 });
 
-it('a topic of few filter policies has no more when there are ten thousand in all', () => {
+it('a topic below its own limit gets no filter policy once there are 10,000 in all', () => {
   const countOfAll = (filterCount: number) => ({ topicFilterCount: () => 0, filterCount });
   checkFilterCount(countOfAll(9_999), 't');
   expect(() => checkFilterCount(countOfAll(10_000), 't')).toThrow('10000 across all topics.');

@@ -1,7 +1,13 @@
 import { hash } from 'node:crypto';
 import type { OutgoingMessage, Provenance } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
-import { faultOf, invalidParameterValue, invalidValue, missingParameter, SQS_ERRORS } from '../../errors.js';
+import {
+  toAwsError,
+  invalidParameterValue,
+  invalidValue,
+  missingParameter,
+  SQS_ERRORS,
+} from '../../errors.js';
 import { optionalInteger, optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
 import type { AwsServices, Call } from '../../operation.js';
@@ -65,13 +71,13 @@ export class MessageTooLong extends AwsError {
 
   constructor(bytesMax: number) {
     const reason = `Reason: Message must be shorter than ${bytesMax} bytes.`;
-    const fault = invalidParameterValue(`One or more parameters are invalid. ${reason}`);
-    super(fault.kind, fault.message);
+    const error = invalidParameterValue(`One or more parameters are invalid. ${reason}`);
+    super(error.kind, error.message);
     this.ofBatch = invalidParameterValue(`One or more parameters cannot be validated. ${reason}`);
   }
 }
 
-/** Validates one message. Throws the faults of SendMessage. */
+/** Validates one message. Throws the errors of SendMessage. */
 export function checkMessage(call: Call, queue: Queue, input: Input): CheckedMessage {
   const plainBody = call.hasPlainStrings === true;
   const body = readBody(input, plainBody);
@@ -237,8 +243,8 @@ export function sentMessage(
   prepared: PreparedMessage,
   outcome: SendOutcome | undefined,
 ): SentMessage {
-  if (outcome === undefined) throw faultOf('sqs', undefined);
-  if (!outcome.ok) throw faultOf('sqs', outcome.error);
+  if (outcome === undefined) throw toAwsError('sqs', undefined);
+  if (!outcome.ok) throw toAwsError('sqs', outcome.error);
   // Both the JSON and the XML writer omit undefined fields.
   return {
     MD5OfMessageBody: prepared.bodyMd5,

@@ -32,14 +32,14 @@ describe('a message of another protocol', () => {
     });
   });
 
-  it('shows other bytes as base64 and says so, the MD5 over what is delivered', () => {
+  it('shows a binary body as base64 with a marker attribute, and the MD5 of the base64 text', () => {
     const view = sqsViewOf(foreign(Buffer.from([0, 255])));
     expect(view.body).toBe('AP8=');
     expect(view.bodyMd5).toBe(md5Hex('AP8='));
     expect(view.attributes?.()).toEqual([{ name: 'polymq.encoding', dataType: 'String', value: 'base64' }]);
   });
 
-  it('shows the first ten legal tags by name as attributes', () => {
+  it('shows the first ten valid tags, sorted by name, as attributes', () => {
     const tags = Object.fromEntries(
       Array.from({ length: 12 }, (_, i) => [`t${String(i).padStart(2, '0')}`, 'v']),
     );
@@ -51,7 +51,7 @@ describe('a message of another protocol', () => {
     expect(names).toEqual(['amqp.type', ...Object.keys(tags).slice(0, 9)]);
   });
 
-  it('reads tags in the form the mapping gives them', () => {
+  it('reads typed attributes from sqs_attr tags', () => {
     const view = sqsViewOf(
       foreign(Buffer.from('x'), {
         sqs_attr_n: 'Number.int|7',
@@ -69,8 +69,8 @@ describe('a message of another protocol', () => {
   });
 });
 
-describe('a message of SQS to other protocols', () => {
-  it('has the tags of the mapping', () => {
+describe('an SQS message in other protocols', () => {
+  it('has its system fields and attributes as tags', () => {
     const bytes = encodeOrigin({
       messageId: '0f1e2d3c-4b5a-4968-8877-665544332211',
       bodyMd5: md5Hex('x'),

@@ -10,7 +10,7 @@ export const changeMessageVisibility = operation({
   output: undefined,
   async run(call) {
     const queue = queueOf(call);
-    const [fault] = await changeAll(call, queue, [readVisibilityChange(call, queue, call.input)]);
-    if (fault !== undefined) throw fault;
+    const [error] = await changeAll(call, queue, [readVisibilityChange(call, queue, call.input)]);
+    if (error !== undefined) throw error;
   },
 });

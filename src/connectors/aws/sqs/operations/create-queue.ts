@@ -9,7 +9,7 @@ import type { Call } from '../../operation.js';
 import { queueUrl } from '../../urls.js';
 import { AwsError } from '../../wire/error.js';
 import { flatMap, scalar, structure } from '../../wire/shape.js';
-import { requireRested } from '../queues/deleted-queues.js';
+import { requireNameFree } from '../queues/deleted-queues.js';
 import {
   checkAttributes,
   effectiveAttribute,
@@ -41,8 +41,8 @@ export const createQueue = retriedOperation({
     const tags = textMapOf(input, 'tags');
     checkTags(name, tags);
     const answer = { QueueUrl: queueUrl(call.origin, services.config, name) };
-    if (isThere(call, name, attributes)) return answer;
-    requireRested(services, name);
+    if (existsWith(call, name, attributes)) return answer;
+    requireNameFree(services, name);
     const policy = attributes.get('RedrivePolicy');
     if (policy !== undefined && policy !== '') checkDeadLetterQueue(services, policy, { name, fifo });
     await services.broker.change(changesFor(call, name, { attributes, tags }));
@@ -51,7 +51,7 @@ export const createQueue = retriedOperation({
 });
 
 /** Whether the queue exists with all the given values. Throws QueueNameExists when one differs. */
-function isThere(call: Call, name: string, attributes: ReadonlyMap<string, string>): boolean {
+function existsWith(call: Call, name: string, attributes: ReadonlyMap<string, string>): boolean {
   const queue = call.services.queues.find(name);
   if (queue === undefined) return false;
   for (const [attribute, value] of attributes) {

@@ -11,7 +11,7 @@ export const deleteMessage = operation({
   output: undefined,
   async run(call) {
     const queue = queueOf(call);
-    const [fault] = await deleteAll(call, queue, [readReceipt(call, queue, call.input)]);
-    if (fault !== undefined) throw fault;
+    const [error] = await deleteAll(call, queue, [readReceipt(call, queue, call.input)]);
+    if (error !== undefined) throw error;
   },
 });

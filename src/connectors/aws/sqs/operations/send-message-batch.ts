@@ -1,6 +1,6 @@
 import { batchJson, batchResult, failedEntry, readBatch } from '../../requests/batch.js';
 import type { BatchEntry, BatchResult, FailedEntry } from '../../requests/batch.js';
-import { faultOf, invalidParameterValue, SQS_ERRORS } from '../../errors.js';
+import { toAwsError, invalidParameterValue, SQS_ERRORS } from '../../errors.js';
 import { operation } from '../../operation.js';
 import type { Call } from '../../operation.js';
 import { AwsError } from '../../wire/error.js';
@@ -53,7 +53,7 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
   }),
   async run(call) {
     const queue = queueOf(call);
-    const entries = readBatch(call.input, { name: 'Entries', shape: ENTRY, faults: SQS_ERRORS });
+    const entries = readBatch(call.input, { name: 'Entries', shape: ENTRY, errors: SQS_ERRORS });
     if (queue.fifo) checkOrdered(queue, entries);
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
@@ -66,7 +66,7 @@ export const sendMessageBatch = operation<BatchResult<SentEntry>>({
         const sent = sentMessage(queue, prepared[i] as PreparedMessage, outcomes[i]);
         successful.push(new SentEntry(id, sent));
       } catch (error) {
-        failed.push(failedEntry(id, faultOf('sqs', error)));
+        failed.push(failedEntry(id, toAwsError('sqs', error)));
       }
     }
     return batchResult(successful, failed);
@@ -106,7 +106,9 @@ function checkAll(
       ids.push(id);
       bytes += message.bytes;
     } catch (error) {
-      failed.push(failedEntry(id, error instanceof MessageTooLong ? error.ofBatch : faultOf('sqs', error)));
+      failed.push(
+        failedEntry(id, error instanceof MessageTooLong ? error.ofBatch : toAwsError('sqs', error)),
+      );
       const body = input['MessageBody'];
       if (typeof body === 'string') bytes += Buffer.byteLength(body);
     }

@@ -17,7 +17,7 @@ interface DeletedQueue {
 }
 
 /** Registry changes that block a deleted queue's name from reuse and remove expired blocks. */
-export function restName({ broker, config, clock, queues }: AwsServices, name: string): readonly Change[] {
+export function blockName({ broker, config, clock, queues }: AwsServices, name: string): readonly Change[] {
   if (config.recreateWaitSeconds === 0) return [];
   const now = clock.now();
   const { items, lastKey } = readPage(
@@ -36,7 +36,7 @@ export function restName({ broker, config, clock, queues }: AwsServices, name: s
 }
 
 /** Throws QueueDeletedRecently while a deleted queue's name is blocked from reuse. */
-export function requireRested({ broker, config, clock, log }: AwsServices, name: string): void {
+export function requireNameFree({ broker, config, clock, log }: AwsServices, name: string): void {
   const seconds = config.recreateWaitSeconds;
   if (seconds === 0) return;
   const deletedAt = broker.registry.get<DeletedQueue>(DELETED_KIND, name)?.value.deletedAt;

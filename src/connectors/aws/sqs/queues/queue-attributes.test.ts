@@ -46,14 +46,14 @@ describe('queue attributes', () => {
     expect(code(() => check({ [name]: value }))).toBe(expected);
   });
 
-  it('take a receive count as text and give it in normal form', () => {
+  it('accept maxReceiveCount as a string and normalize it', () => {
     const policy = '{"maxReceiveCount":"3", "deadLetterTargetArn":"arn:aws:sqs:r:a:d"}';
     expect(check({ RedrivePolicy: policy }).get('RedrivePolicy')).toBe(
       '{"deadLetterTargetArn":"arn:aws:sqs:r:a:d","maxReceiveCount":3}',
     );
   });
 
-  it('answer the twelve of a fresh standard queue, without the computed six', () => {
+  it('of a new standard queue are the six with defaults', () => {
     expect(Object.fromEntries(effectiveAttributes({}, false))).toEqual({
       DelaySeconds: '0',
       MaximumMessageSize: '1048576',
@@ -65,13 +65,13 @@ describe('queue attributes', () => {
     expect([...effectiveAttributes({}, true).keys()]).toContain('DeduplicationScope');
   });
 
-  it('are removed by an empty text', () => {
+  it('are removed by an empty string', () => {
     expect(mergeAttributes({ Policy: '{}', DelaySeconds: '1' }, check({ Policy: '' }))).toEqual({
       DelaySeconds: '1',
     });
   });
 
-  it('know one kind of encryption at a time', () => {
+  it('allow only one kind of encryption at a time', () => {
     const key = { KmsMasterKeyId: 'alias/aws/sqs', KmsDataKeyReusePeriodSeconds: '300' };
     expect(code(() => check({ ...key, SqsManagedSseEnabled: 'true' }))).toBe('InvalidAttributeName');
     expect(code(() => check({ KmsMasterKeyId: '', SqsManagedSseEnabled: 'true' }))).toBe('passed');
@@ -81,7 +81,7 @@ describe('queue attributes', () => {
     expect(code(() => check({ KmsDataKeyReusePeriodSeconds: '59' }))).toBe('InvalidAttributeValue');
   });
 
-  it('want deduplication by group for throughput by group', () => {
+  it('require DeduplicationScope messageGroup for a throughput limit per group', () => {
     const merge = (given: Record<string, string>, current = {}) =>
       code(() => mergeAttributes(current, check(given, true)));
     const limit = { FifoThroughputLimit: 'perMessageGroupId' };

@@ -2,7 +2,7 @@ import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { tryParseJson } from '../../../../base/json.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import { invalidParameterValue, SQS_ERRORS } from '../../errors.js';
-import { GROUP_MARK, queueChannel, queueNameOfArn } from '../../names.js';
+import { GROUP_SEPARATOR, queueChannel, queueNameOfArn } from '../../names.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import { AwsError } from '../../wire/error.js';
 import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
@@ -192,7 +192,7 @@ export function settingsOf(attributes: QueueAttributes, fifo: boolean, key = '')
     deadLetter: deadLetterOf(attributes, key),
     expiredLeaseTo: fifo ? 'origin' : 'tail',
     dedupWindowMs: fifo ? DEDUP_WINDOW_MS : 0,
-    subChannelMarks: [GROUP_MARK],
+    subChannelMarks: [GROUP_SEPARATOR],
     subChannels: fifo ? 'ordered' : 'fair',
     ...(fifo ? { orderedDelayMsMax: numericAttribute(attributes, 'DelaySeconds', fifo) * 1000 } : {}),
   };

@@ -5,11 +5,10 @@ import type { Queue } from '../queues/queue-registry.js';
 import type { Receipt } from './receipt.js';
 
 /**
- * Deletes the messages of the receipts in one step, and returns the fault of each receipt at its index.
- *
- * Standard queues do not wait for the disk, and an expired receipt still deletes unless somebody else has received the message since.
- * FIFO queues answer once the deletion is durable, and success means that the message is gone for good: a receipt that has expired or
- * lost its lease is an error. Repeating a deletion is not.
+ * Deletes the messages of the receipts in one step, and returns the error of each receipt at its index. Standard queues
+ * do not wait for the disk, and an expired receipt still deletes unless the message has been received since. FIFO
+ * queues respond once the deletion is durable, and success means that the message is gone for good: a receipt that has
+ * expired or lost its lease is an error. Repeating a deletion is not.
  */
 export async function deleteAll(
   call: Call,
@@ -24,13 +23,13 @@ export async function deleteAll(
     late: !queue.fifo,
     durable: queue.fifo,
   });
-  const faults: (AwsError | undefined)[] = receipts.map(() => undefined);
-  if (!queue.fifo) return faults;
+  const errors: (AwsError | undefined)[] = receipts.map(() => undefined);
+  if (!queue.fifo) return errors;
   for (const i of refused) {
     const receipt = receipts[i];
     if (receipt !== undefined && (receipt.expired || kept?.includes(i) === true)) {
-      faults[i] = invalidValue(receipt.text, 'ReceiptHandle', 'The receipt handle has expired.');
+      errors[i] = invalidValue(receipt.text, 'ReceiptHandle', 'The receipt handle has expired.');
     }
   }
-  return faults;
+  return errors;
 }

@@ -1,11 +1,11 @@
 import { batchResult, failedEntry, readBatch } from '../../requests/batch.js';
 import type { BatchResult, FailedEntry } from '../../requests/batch.js';
-import { faultOf, SQS_ERRORS } from '../../errors.js';
+import { toAwsError, SQS_ERRORS } from '../../errors.js';
 import type { Input } from '../../requests/input.js';
 import type { Call } from '../../operation.js';
 import type { AwsError } from '../../wire/error.js';
 
-/** Reads a batch and acts on its valid entries; an invalid one fails alone. `act` returns faults by index. */
+/** Reads a batch and acts on its valid entries. An invalid entry fails alone. `act` returns errors by index. */
 export async function runReceiptBatch<T>(
   call: Call,
   work: {
@@ -15,7 +15,7 @@ export async function runReceiptBatch<T>(
     readonly act: (items: readonly T[]) => Promise<readonly (AwsError | undefined)[]>;
   },
 ): Promise<BatchResult<{ readonly Id: string }>> {
-  const entries = readBatch(call.input, { name: 'Entries', shape: work.shape, faults: SQS_ERRORS });
+  const entries = readBatch(call.input, { name: 'Entries', shape: work.shape, errors: SQS_ERRORS });
   const failed: FailedEntry[] = [];
   const ids: string[] = [];
   const items: T[] = [];
@@ -24,15 +24,15 @@ export async function runReceiptBatch<T>(
       items.push(work.read(input));
       ids.push(id);
     } catch (error) {
-      failed.push(failedEntry(id, faultOf('sqs', error)));
+      failed.push(failedEntry(id, toAwsError('sqs', error)));
     }
   }
-  const faults = items.length === 0 ? [] : await work.act(items);
+  const errors = items.length === 0 ? [] : await work.act(items);
   const successful: { readonly Id: string }[] = [];
   for (const [i, id] of ids.entries()) {
-    const fault = faults[i];
-    if (fault === undefined) successful.push({ Id: id });
-    else failed.push(failedEntry(id, fault));
+    const error = errors[i];
+    if (error === undefined) successful.push({ Id: id });
+    else failed.push(failedEntry(id, error));
   }
   return batchResult(successful, failed);
 }

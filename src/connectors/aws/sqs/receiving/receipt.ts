@@ -2,7 +2,7 @@ import { SQS_ERRORS } from '../../errors.js';
 import { missingParameter } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
-import { GROUP_MARK } from '../../names.js';
+import { GROUP_SEPARATOR } from '../../names.js';
 import type { Call } from '../../operation.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
@@ -26,7 +26,10 @@ export function readReceipt(call: Call, queue: Queue, input: Input): Receipt {
   if (text === undefined || text === '') throw missingParameter('ReceiptHandle');
   const handle = decodeReceiptHandle(text);
   const base = call.services.broker.resolve(queue.channel);
-  if (handle === undefined || !(handle.channel === base || handle.channel.startsWith(base + GROUP_MARK))) {
+  if (
+    handle === undefined ||
+    !(handle.channel === base || handle.channel.startsWith(base + GROUP_SEPARATOR))
+  ) {
     throw new AwsError(
       SQS_ERRORS.receiptHandleIsInvalid,
       `The input receipt handle "${text.slice(0, 1_024)}" is not a valid receipt handle.`,

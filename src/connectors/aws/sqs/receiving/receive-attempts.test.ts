@@ -15,8 +15,8 @@ function received(...deliveries: readonly Delivery[]): Received {
   return { deliveries, leaseMs: 30_000 };
 }
 
-describe('answers of receives', () => {
-  it('can be had again for five minutes, by queue and id', () => {
+describe('saved receive results', () => {
+  it('can be repeated for five minutes, by queue and attempt id', () => {
     const attempts = new ReceiveAttempts();
     const given = received(delivery(1));
     attempts.remember('q', 'id', given, 0);
@@ -36,7 +36,7 @@ describe('answers of receives', () => {
     expect([attempts.recall('q', 'id', 0), attempts.recall('qq', 'id', 0)]).toEqual([kept, undefined]);
   });
 
-  it('are spent with the first message that is settled', () => {
+  it('cannot be repeated once one of their messages is settled', () => {
     const attempts = new ReceiveAttempts();
     attempts.remember('q', 'id', received(delivery(1), delivery(2)), 0);
     attempts.spend([delivery(3)]);
@@ -45,7 +45,7 @@ describe('answers of receives', () => {
     expect(attempts.recall('q', 'id', 0)).toBe('spent');
   });
 
-  it('are bounded in number and bytes, the oldest going first', () => {
+  it('are limited in number and bytes, and the oldest is evicted first', () => {
     const many = new ReceiveAttempts();
     for (let i = 0; i < 10_010; i++) many.remember('q', `id${i}`, received(delivery(i)), 0);
     expect(many.size).toBe(10_000);

@@ -34,16 +34,16 @@ export function readVisibilityChange(call: Call, queue: Queue, input: Input): Vi
 }
 
 /**
- * Changes the visibility of messages and returns their faults by index. A timeout of 0 requeues a message at
- * once: at the tail of a standard queue, or at its original position in a FIFO group. On a standard queue, an
- * expired receipt succeeds and changes nothing.
+ * Changes the visibility of messages and returns their errors by index. A timeout of 0 requeues a message at once: at
+ * the tail of a standard queue, or at its original position in a FIFO group. On a standard queue, an expired receipt
+ * succeeds and changes nothing.
  */
 export async function changeAll(
   call: Call,
   queue: Queue,
   changes: readonly VisibilityChange[],
 ): Promise<readonly (AwsError | undefined)[]> {
-  const faults: (AwsError | undefined)[] = changes.map(() => undefined);
+  const errors: (AwsError | undefined)[] = changes.map(() => undefined);
   if (queue.fifo) call.services.attempts.spend(changes.map(({ receipt }) => receipt.token));
   // One settle call for each timeout: usually a single one.
   const bySeconds = new Map<number, number[]>();
@@ -64,14 +64,14 @@ export async function changeAll(
       const receipt = receipts[at];
       const index = indexes[at];
       if (receipt === undefined || index === undefined || (!queue.fifo && receipt.expired)) continue;
-      faults[index] = invalidValue(
+      errors[index] = invalidValue(
         receipt.text,
         'ReceiptHandle',
         'Message does not exist or is not available for visibility timeout change.',
       );
     }
   }
-  return faults;
+  return errors;
 }
 
 function settlementOf(queue: Queue, seconds: number): Settlement {

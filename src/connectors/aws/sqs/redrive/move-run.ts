@@ -89,7 +89,7 @@ export class MoveRun {
     let left = this.#task.toMove - this.#moved;
     while (!this.#interrupted) {
       try {
-        const end = await this.#go(left);
+        const end = await this.#advance(left);
         if (typeof end === 'object') {
           await this.#end(end.status, end.reason);
           return;
@@ -105,7 +105,7 @@ export class MoveRun {
   }
 
   /** Runs one step or pause, moving at most `left` messages. Returns the count, or how the task ends. */
-  async #go(left: number): Promise<number | Ending> {
+  async #advance(left: number): Promise<number | Ending> {
     if (this.#cancelled) return { status: 'CANCELLED' };
     if (left <= 0) return { status: 'COMPLETED' };
     const allowed = Math.min(left, this.#allowance(), STEP_MESSAGES_MAX);
@@ -134,7 +134,7 @@ export class MoveRun {
     const channel = queueChannel(this.#source);
     if (broker.queueStats(channel) === undefined) return NO_QUEUE;
     // Requeue a failed step's messages, or the queue would look empty after a failover and end the task.
-    await this.#giveBack(this.#held);
+    await this.#requeue(this.#held);
     const deliveries = await broker.receive({
       channel,
       max,
@@ -158,7 +158,7 @@ export class MoveRun {
         stuck.push(delivery);
       }
     }
-    await this.#giveBack(stuck);
+    await this.#requeue(stuck);
     let moved = 0;
     for (const [target, tokens] of byTarget) {
       const settlement = { kind: 'move', channel: target } as const;
@@ -173,7 +173,7 @@ export class MoveRun {
     return reason ?? moved;
   }
 
-  async #giveBack(tokens: readonly Delivery[]): Promise<void> {
+  async #requeue(tokens: readonly Delivery[]): Promise<void> {
     if (tokens.length === 0) return;
     await this.#options.broker.settle({
       tokens,

@@ -1,7 +1,10 @@
 import { operation } from '../../operation.js';
 import { scalars, structure } from '../../wire/shape.js';
 
-/** GetCallerIdentity: the account's root, whoever asks. Tools call it to learn the account and to try their credentials. */
+/**
+ * GetCallerIdentity: returns the account's root for every caller. Tools call it to learn the account and to test their
+ * credentials.
+ */
 export const getCallerIdentity = operation({
   name: 'GetCallerIdentity',
   input: structure({}),

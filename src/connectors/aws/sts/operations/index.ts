@@ -1,7 +1,7 @@
 import type { Operation } from '../../operation.js';
 import { getCallerIdentity } from './get-caller-identity.js';
 
-/** What of STS is served, by name. */
+/** The supported STS operations, by name. */
 export const STS_OPERATIONS: ReadonlyMap<string, Operation> = new Map([
   [getCallerIdentity.name, getCallerIdentity],
 ]);
