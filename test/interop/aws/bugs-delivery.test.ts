@@ -217,7 +217,7 @@ const GROUPS: readonly Bug[] = [
       });
       expect(deadLetter?.['Attributes']).toMatchObject({
         MessageGroupId: 'g',
-        MessageDeduplicationId: 'd',
+        MessageDeduplicationId: deadLetter?.['MessageId'],
         DeadLetterQueueSourceArn: ARN + queue,
       });
     },
