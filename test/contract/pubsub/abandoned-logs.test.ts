@@ -3,7 +3,7 @@ import { deleteAbandonedLogs } from '../../../src/connectors/gcp/publisher/aband
 import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { topicName, World } from './fixture.js';
-import { turns } from './stream.js';
+import { ticks } from './stream.js';
 
 const DAY = 24 * 3600 * 1000;
 const channel = topicChannel('top');
@@ -20,13 +20,13 @@ const deleteTopic = (world: World) => world.call('deleteTopic', { topic: topicNa
 
 async function logsAfter(world: World, days: number): Promise<readonly string[]> {
   world.clock.advance(days * DAY);
-  await turns();
+  await ticks();
   await deleteAbandonedLogs(world.services);
   return world.broker.logs('');
 }
 
 describe("a deleted topic's log", () => {
-  it('goes with the topic if it is empty', async () => {
+  it('is deleted with the topic if it is empty', async () => {
     const world = await new World().open();
     await world.topic('top');
     await deleteTopic(world);
@@ -40,7 +40,7 @@ describe("a deleted topic's log", () => {
     expect(await logsAfter(world, 2)).toEqual([]);
   });
 
-  it('goes at once without keepAcked, and its subscriptions keep their backlog', async () => {
+  it('is deleted at once without keepAcked, and its subscriptions keep their backlog', async () => {
     const world = await withMessage(false);
     await deleteTopic(world);
     expect(world.broker.logs('')).toEqual([]);
@@ -62,7 +62,7 @@ describe("a deleted topic's log", () => {
     const world = await withMessage();
     await deleteTopic(world);
     world.clock.advance(8 * DAY);
-    await turns();
+    await ticks();
     await Promise.all([deleteAbandonedLogs(world.services), world.topic('top')]);
     await world.publish('top', 'b');
     expect(world.broker.logStats(channel)?.events).toBe(1);

@@ -4,7 +4,7 @@ import { dropAckedMessages } from '../../../src/connectors/gcp/publisher/acked-m
 import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
 import type { Placement } from '../../../src/core/ports/placement.js';
 import { snapshotName, World } from './fixture.js';
-import { turns } from './stream.js';
+import { ticks } from './stream.js';
 
 const MINUTE = 60_000;
 
@@ -46,7 +46,7 @@ describe("acknowledged messages in a topic's log", () => {
     onTestFinished(() => cleanup.stop());
     cleanup.start();
     world.clock.advance(MINUTE);
-    await turns();
+    await ticks();
     await world.restart();
     expect(await logged(world)).toEqual(left);
   });
@@ -103,7 +103,7 @@ describe("acknowledged messages in a topic's log", () => {
     const [pulled] = await world.pull('sub');
     world.faults.holdCommits = true;
     const created = world.snapshot('snap', 'sub');
-    await turns();
+    await ticks();
     await world.ack('sub', pulled!);
     await dropAckedMessages(world.services);
     world.faults.holdCommits = false;

@@ -15,8 +15,8 @@ beforeEach(async () => {
   await world.topic('top');
 });
 
-describe('leases', () => {
-  it('last as long as was said and give back what is not acknowledged', async () => {
+describe('message leases', () => {
+  it('last for the ack deadline, after which unacknowledged messages are redelivered', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a', 'b');
     const [one, two] = await world.pull('sub');
@@ -30,7 +30,7 @@ describe('leases', () => {
     expect(await world.drain('sub')).toEqual(['a']);
   });
 
-  it('take no deadline of 1 to 9 seconds, nor one beyond 600', async () => {
+  it('refuse a deadline of 1 to 9 seconds, or above 600', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     const pulled = await world.pull('sub');
@@ -43,8 +43,8 @@ describe('leases', () => {
   });
 });
 
-describe('the bound on leases', () => {
-  it('lets Pull go on when leases that nobody acknowledged have run out', async () => {
+describe('the in-flight limit', () => {
+  it('lets Pull continue once unacknowledged leases have expired', async () => {
     const bounded = await new World({ maxInflightPerSubscription: 2 }).open();
     await bounded.topic('top');
     await bounded.subscription('sub', 'top');
@@ -58,7 +58,7 @@ describe('the bound on leases', () => {
 });
 
 describe('retry policy', () => {
-  it('holds back what was given back and what ran out, twice as long each time', async () => {
+  it('delays nacked and expired messages, twice as long each time', async () => {
     await world.subscription('sub', 'top', {
       retryPolicy: { minimumBackoff: { seconds: 2n }, maximumBackoff: { seconds: 5n } },
     });
@@ -81,7 +81,7 @@ describe('retry policy', () => {
     expect(await world.pull('sub')).toHaveLength(1);
   });
 
-  it('holds the whole ordering key, and others not', async () => {
+  it('delays the whole ordering key, but no other keys', async () => {
     await world.subscription('sub', 'top', { enableMessageOrdering: true, retryPolicy: {} });
     await world.publish('top', '1@a', '2@a', '1@b');
     const pulled = await world.pull('sub');
@@ -95,7 +95,7 @@ describe('retry policy', () => {
     expect(retryPolicy?.maximumBackoff?.seconds).toBe(600n);
   });
 
-  it('without one a message is back at once', async () => {
+  it('is optional, and without one a message is redelivered at once', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     await world.nack('sub', ...(await world.pull('sub')));
@@ -111,7 +111,7 @@ describe('dead letters', () => {
     await world.subscription('letters', 'dead');
   });
 
-  it('are forwarded after their last attempt, with where they come from', async () => {
+  it('are forwarded after their last attempt, with attributes that name their source', async () => {
     await world.subscription('sub', 'top', policy);
     await world.publishMessage('top', { data: Buffer.from('x'), attributes: { a: 'b' }, orderingKey: 'k' });
     const published = world.clock.now();
@@ -138,11 +138,11 @@ describe('dead letters', () => {
         },
       },
     ]);
-    // Its log has it, too: others may read it, and subscriptions be set back to it.
+    // The topic's log has it too, so other protocols can read it and a seek can restore it.
     expect(world.broker.logStats('gcp.dead' as never)?.events).toBe(1);
   });
 
-  it('let go of their ordering key', async () => {
+  it('unblock their ordering key', async () => {
     await world.subscription('sub', 'top', { ...policy, enableMessageOrdering: true });
     await world.publish('top', '1@k', '2@k');
     for (let attempt = 1; attempt <= 5; attempt++) await world.nack('sub', ...(await world.pull('sub')));
@@ -152,7 +152,7 @@ describe('dead letters', () => {
     expect(await world.drain('sub')).toEqual(['2', '3']);
   });
 
-  it('stay when their topic is gone, and its name says so', async () => {
+  it('stay in the subscription when their topic is deleted, and the policy shows the deletion', async () => {
     await world.subscription('sub', 'top', policy);
     await world.publish('top', 'x');
     await world.call('deleteTopic', { topic: topicName('dead') });
@@ -182,7 +182,7 @@ describe('dead letters', () => {
 describe('exactly-once delivery', () => {
   beforeEach(() => world.subscription('sub', 'top', { enableExactlyOnceDelivery: true }));
 
-  /** Codes by ack id, of each detail, with its reason. */
+  /** The reason of each error detail, with its codes by ack id. */
   function told(caught: unknown): readonly (readonly [string, Readonly<Record<string, string>>])[] {
     if (!(caught instanceof StatusError)) throw caught;
     const [, bytes] = caught.status.trailers?.[0] ?? [];
@@ -193,7 +193,7 @@ describe('exactly-once delivery', () => {
     });
   }
 
-  it('says which acknowledgements came too late, for clients that read either detail', async () => {
+  it('reports late acknowledgements in both error details', async () => {
     await world.publish('top', 'a', 'b');
     const [one, two] = await world.pull('sub');
     world.clock.advance(10 * SECOND + 300);
@@ -208,7 +208,7 @@ describe('exactly-once delivery', () => {
     expect(await world.pull('sub')).toHaveLength(2);
   });
 
-  it('settles the good ones of a mixed call, and takes them again', async () => {
+  it('settles the valid ids of a mixed call, and accepts them again on a retry', async () => {
     await world.publish('top', 'a', 'b');
     const [one, two] = await world.pull('sub');
     const caught = await world.ack('sub', one!, 'garbage', two!).catch((error: unknown) => error);
@@ -224,7 +224,7 @@ describe('exactly-once delivery', () => {
     await expect(world.ack('sub', one!)).rejects.toBeInstanceOf(StatusError);
   });
 
-  it('extends from now, under the same id', async () => {
+  it('extends a lease from now, under the same ack id', async () => {
     await world.publish('top', 'a');
     const [one] = await world.pull('sub');
     for (let i = 0; i < 5; i++) {
@@ -235,7 +235,7 @@ describe('exactly-once delivery', () => {
     await expect(world.modify('sub', 10, one!)).rejects.toBeInstanceOf(StatusError);
   });
 
-  it('settles no more than its answer has room to name', async () => {
+  it('settles no more ids than its error can name', async () => {
     for (let i = 0; i < 60; i++) await world.publish('top', `m${i}`);
     const pulled = await world.pull('sub');
     const caught = await world.ack('sub', 'garbage', ...pulled).catch((error: unknown) => error);
@@ -247,7 +247,7 @@ describe('exactly-once delivery', () => {
 });
 
 describe('expiration', () => {
-  it('takes subscriptions that nobody used, and no others', async () => {
+  it('deletes unused subscriptions, and no others', async () => {
     const { Expiration } = await import('../../../src/connectors/gcp/subscriber/expiration.js');
     const ttl = { seconds: BigInt(DAY_SECONDS) };
     await world.subscription('idle', 'top', { expirationPolicy: { ttl } });
@@ -259,7 +259,7 @@ describe('expiration', () => {
       await new Expiration(world.services).sweep();
     }
     await expect(world.get('idle')).rejects.toMatchObject({ kind: 'not-found' });
-    // A restart is no use.
+    // A restart does not count as use.
     await world.restart();
     world.clock.advance(20 * 3600 * SECOND);
     await new Expiration(world.services).sweep();

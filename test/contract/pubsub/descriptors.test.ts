@@ -15,33 +15,33 @@ function typeOf(field: DescField): string {
 /** One line for each field, enum value and method. */
 function ourMembers(): string[] {
   return [...createRegistry(file_google_pubsub_v1_pubsub, file_google_pubsub_v1_schema)].flatMap((type) => {
-    const owner = `.${type.typeName}`;
+    const parent = `.${type.typeName}`;
     if (type.kind === 'message')
       return type.fields.map(
         (field) =>
-          `${owner}.${field.jsonName} = ${field.number} ${field.fieldKind === 'list' ? 'repeated ' : ''}${typeOf(field)}`,
+          `${parent}.${field.jsonName} = ${field.number} ${field.fieldKind === 'list' ? 'repeated ' : ''}${typeOf(field)}`,
       );
-    if (type.kind === 'enum') return type.values.map(({ name, number }) => `${owner}.${name} = ${number}`);
+    if (type.kind === 'enum') return type.values.map(({ name, number }) => `${parent}.${name} = ${number}`);
     if (type.kind === 'service')
-      return type.methods.map(({ name, input, output }) => `${owner}.${name}(${input.name}) ${output.name}`);
+      return type.methods.map(({ name, input, output }) => `${parent}.${name}(${input.name}) ${output.name}`);
     return [];
   });
 }
 
 function clientMembers(type: protobuf.ReflectionObject): string[] {
-  const owner = type.fullName;
+  const parent = type.fullName;
   const short = (name: string): string | undefined => name.split('.').at(-1);
   if (type instanceof protobuf.Enum)
-    return Object.entries(type.values).map(([name, number]) => `${owner}.${name} = ${number}`);
+    return Object.entries(type.values).map(([name, number]) => `${parent}.${name} = ${number}`);
   if (type instanceof protobuf.Service)
     return type.methodsArray.map(
-      (method) => `${owner}.${method.name}(${short(method.requestType)}) ${short(method.responseType)}`,
+      (method) => `${parent}.${method.name}(${short(method.requestType)}) ${short(method.responseType)}`,
     );
   const fields = type instanceof protobuf.Type ? type.fieldsArray : [];
   return [
     ...fields.map(
       (field) =>
-        `${owner}.${field.name} = ${field.id} ${field.repeated ? 'repeated ' : ''}${short(field.type)}`,
+        `${parent}.${field.name} = ${field.id} ${field.repeated ? 'repeated ' : ''}${short(field.type)}`,
     ),
     ...(type instanceof protobuf.Namespace ? type.nestedArray.flatMap(clientMembers) : []),
   ];

@@ -3,9 +3,12 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionName, topicName, World } from './fixture.js';
-import { Stream, turns } from './stream.js';
+import { Stream, ticks } from './stream.js';
 
-/** What people met on Google's emulator and other stand-ins of Pub/Sub, by where it was told. */
+/**
+ * Problems that users reported for Google's emulator and other Pub/Sub emulators. Each title names
+ * its report.
+ */
 
 const SECOND = 1000;
 const DAY = 86_400 * SECOND;
@@ -26,8 +29,8 @@ const updateTopic = (fields: object, paths: string[]): Promise<pubsub.Topic> =>
     }),
   );
 
-describe('what a subscription says of itself', () => {
-  it('always has a push config, and never an export it does not have (kafka-pubsub-emulator#9, google-cloud-go#8066)', async () => {
+describe("a subscription's configuration", () => {
+  it('always has a push config, and no unset export config (kafka-pubsub-emulator#9, google-cloud-go#8066)', async () => {
     await world.subscription('sub', 'top');
     const { pushConfig, bigqueryConfig, cloudStorageConfig, deadLetterPolicy, retryPolicy } =
       await world.get('sub');
@@ -37,7 +40,7 @@ describe('what a subscription says of itself', () => {
     );
   });
 
-  it('stays when an export it does not have is cleared (google-cloud-go#8044)', async () => {
+  it('is unchanged when an unset export config is cleared (google-cloud-go#8044)', async () => {
     await world.subscription('sub', 'top', { labels: { a: 'b' } });
     const paths = ['bigquery_config', 'cloud_storage_config', 'bigtable_config'];
     expect(await world.update('sub', {}, paths)).toMatchObject({ labels: { a: 'b' } });
@@ -52,14 +55,14 @@ describe('topics', () => {
     ['message_retention_duration', { messageRetentionDuration: { seconds: 600n } }],
     ['message_storage_policy', { messageStoragePolicy: { allowedPersistenceRegions: ['europe-west3'] } }],
     ['kms_key_name', { kmsKeyName: 'projects/p/locations/l/keyRings/r/cryptoKeys/k' }],
-  ])('change %s by mask, and lose it again (google-cloud-cpp#4792)', async (path, fields) => {
+  ])('set and clear %s through a mask (google-cloud-cpp#4792)', async (path, fields) => {
     expect(await updateTopic(fields, [path])).toMatchObject(fields);
     const cleared = await updateTopic({}, [path]);
     expect(cleared).not.toMatchObject(fields);
     expect(cleared.name).toBe(topicName('top'));
   });
 
-  it('of the same name and moment are not the one before (jaiscloud#87)', async () => {
+  it('recreated in the same millisecond differ from their predecessor (jaiscloud#87)', async () => {
     await world.subscription('sub', 'top');
     await world.snapshot('snap', 'sub');
     await world.call('deleteTopic', { topic: topicName('top') });
@@ -92,17 +95,17 @@ describe('Pull', () => {
       await world.subscription('sub', 'top');
       let answer: Uint8Array | undefined;
       void pull(timeout).then((bytes) => (answer = bytes));
-      await turns();
+      await ticks();
       if (wait > 0) world.clock.advance(wait - 1);
-      await turns();
+      await ticks();
       expect(answer).toEqual(wait > 0 ? undefined : Buffer.alloc(0));
       world.clock.advance(1);
-      await turns();
+      await ticks();
       expect(answer).toEqual(Buffer.alloc(0));
     },
   );
 
-  it('gives a thousand of ten thousand that were asked for, each of them leased (google-cloud-rust#321)', async () => {
+  it('returns and leases 1,000 messages when 10,000 are requested (google-cloud-rust#321)', async () => {
     await world.subscription('sub', 'top');
     for (let i = 0; i < 3; i++) {
       const messages = Array.from({ length: 500 }, (_, n) => ({ data: Buffer.from(`${i * 500 + n}`) }));
@@ -128,7 +131,7 @@ describe('Pull', () => {
 });
 
 describe('acknowledgements', () => {
-  it('of a message that came twice count for both, by either id (GoogleCloudPlatform/pubsub#166)', async () => {
+  it('of a redelivered message are accepted with either ack id (GoogleCloudPlatform/pubsub#166)', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a', 'b');
     const first = await world.pull('sub');
@@ -139,13 +142,13 @@ describe('acknowledgements', () => {
       'sub',
       again.find(({ data }) => data === 'a')!,
     );
-    // The ids of the first time are late: they are taken, and change nothing for a lease that is not theirs.
+    // The ids of the first delivery are stale. They are accepted, and do not affect the new leases.
     await world.ack('sub', ...first);
     world.clock.advance(11 * SECOND);
     expect((await world.pull('sub')).map(({ data }) => data)).not.toContain('a');
   });
 
-  it('after a nack are of the second delivery (google-cloud-node#2632)', async () => {
+  it('after a nack apply to the second delivery (google-cloud-node#2632)', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     await world.nack('sub', ...(await world.pull('sub')));
@@ -154,7 +157,7 @@ describe('acknowledgements', () => {
     expect(await world.pull('sub')).toEqual([]);
   });
 
-  it('of a former subscription of the name are refused, even of the same moment (nodejs-pubsub#2006)', async () => {
+  it('for a deleted subscription are refused by its successor, even in the same millisecond (nodejs-pubsub#2006)', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     const pulled = await world.pull('sub');
@@ -164,18 +167,18 @@ describe('acknowledgements', () => {
     expect(stream.failure).toMatchObject({ code: 5 });
     await expect(world.ack('sub', ...pulled)).rejects.toMatchObject(invalid);
     await world.publish('top', 'b');
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual([]);
     expect((await world.pull('sub')).map(({ data }) => data)).toEqual(['b']);
   });
 });
 
 describe('a stream', () => {
-  it('leases by its own deadline, whatever the subscription says (google-cloud-python#9252)', async () => {
+  it("uses its own ack deadline instead of the subscription's (google-cloud-python#9252)", async () => {
     await world.subscription('sub', 'top', { ackDeadlineSeconds: 600 });
     await world.publish('top', 'a');
     const stream = new Stream(world, 'sub', { streamAckDeadlineSeconds: 10 });
-    await turns();
+    await ticks();
     stream.close();
     world.clock.advance(9 * SECOND);
     expect(await world.pull('sub')).toEqual([]);
@@ -183,14 +186,14 @@ describe('a stream', () => {
     expect(await world.pull('sub')).toHaveLength(1);
   });
 
-  it('that changes its deadline means what follows (google-cloud-go#10557)', async () => {
+  it('applies a changed deadline to later deliveries (google-cloud-go#10557)', async () => {
     await world.subscription('sub', 'top');
     const stream = new Stream(world, 'sub');
     await world.publish('top', 'short');
-    await turns();
+    await ticks();
     stream.send({ streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'long');
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual(['short', 'long']);
     stream.close();
     world.clock.advance(11 * SECOND);
@@ -201,18 +204,18 @@ describe('a stream', () => {
     expect((await world.pull('sub')).map(({ data }) => data)).toContain('long');
   });
 
-  it('has the first message of a new subscription (firebase-tools#8892)', async () => {
+  it('receives the first message of a new subscription (firebase-tools#8892)', async () => {
     for (let i = 0; i < 20; i++) {
       await world.topic(`new-${i}`);
       await world.subscription(`new-${i}`, `new-${i}`);
       const stream = new Stream(world, `new-${i}`);
       await world.publish(`new-${i}`, 'first', 'second');
-      await turns();
+      await ticks();
       expect(stream.texts).toEqual(['first', 'second']);
     }
   });
 
-  it('keeps the order of more than nine and of ninety-nine messages of a key (google-cloud-go#6255)', async () => {
+  it('keeps the order of more than 9 and more than 99 messages of a key (google-cloud-go#6255)', async () => {
     await world.subscription('sub', 'top', { enableMessageOrdering: true });
     const texts = Array.from({ length: 120 }, (_, i) => String(i));
     await world.publishTogether(
@@ -224,7 +227,7 @@ describe('a stream', () => {
 });
 
 describe('snapshots', () => {
-  it('of a subscription that was used before hold what is left (nodejs-pubsub#448)', async () => {
+  it('of a used subscription hold its unacknowledged messages (nodejs-pubsub#448)', async () => {
     await world.subscription('sub', 'top', { retainAckedMessages: true });
     await world.publish('top', 'done', 'left');
     const [done] = await world.pull('sub', 1);
@@ -237,7 +240,7 @@ describe('snapshots', () => {
 });
 
 describe('expiration', () => {
-  it('takes a dead-letter subscription that only gets messages, unless it never expires (outpost#1066)', async () => {
+  it('deletes a dead-letter subscription that is never pulled, unless it never expires (outpost#1066)', async () => {
     await world.topic('dead');
     await world.subscription('letters', 'dead');
     await world.subscription('kept', 'dead', { expirationPolicy: {} });
@@ -252,7 +255,7 @@ describe('expiration', () => {
     }
     await expect(world.get('letters')).rejects.toMatchObject({ kind: 'not-found' });
     expect((await world.get('kept')).expirationPolicy?.ttl).toBeUndefined();
-    // Retention goes on by its own clock.
+    // Message retention still applies to the subscription that never expires.
     expect((await world.pull('kept')).map(({ data }) => data)).toEqual(
       Array.from({ length: 6 }, (_, i) => `letter ${i + 26}`),
     );

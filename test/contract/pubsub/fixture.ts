@@ -51,7 +51,7 @@ type Init<T extends keyof typeof pubsub> = (typeof pubsub)[T] extends Parameters
   ? MessageInitShape<(typeof pubsub)[T]>
   : never;
 
-/** The connector's operations over a broker in memory, at a time that is moved by hand. */
+/** The connector's operations on an in-memory broker, with a manual clock. */
 export class World {
   readonly clock = new ManualClock();
   broker!: OpenBroker;
@@ -65,12 +65,12 @@ export class World {
     this.#limits = limits;
   }
 
-  /** What may go wrong with the journal, and when. */
+  /** The faults to inject into the journal. */
   get faults(): MemoryFaults {
     return this.#journal?.faults ?? {};
   }
 
-  /** `seed` chooses what is left of what was not durable. */
+  /** `seed` decides which of the unsynced writes survive. */
   async open(seed = 0): Promise<this> {
     const image = this.#journal?.crash(seed);
     this.#journal = createMemoryJournal(image === undefined ? { extentBytes: EXTENT_BYTES } : { image });
@@ -105,12 +105,12 @@ export class World {
     return this;
   }
 
-  /** The machine dies in the middle of it all, and another one goes on with what is on disk. */
+  /** Crashes the machine, and starts a new broker from what is on disk. */
   async crash(seed: number): Promise<void> {
     await this.open(seed);
   }
 
-  /** The process dies and another one goes on with what is on disk. */
+  /** Flushes the journal, and starts a new broker from what is on disk. */
   async restart(): Promise<void> {
     await this.#journal?.flush();
     await this.open();
@@ -208,7 +208,7 @@ export class World {
     await this.call('modifyAckDeadline', request);
   }
 
-  /** Pulls and acknowledges until nothing comes; the texts in their order. */
+  /** Pulls and acknowledges until the subscription is empty. Returns the texts in order. */
   async drain(id: string): Promise<string[]> {
     const texts: string[] = [];
     for (;;) {

@@ -5,9 +5,11 @@ import { StatusError } from '../../../src/connectors/gcp/errors.js';
 import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.js';
 import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.js';
 import { World, type Pulled } from './fixture.js';
-import { Stream, turns } from './stream.js';
+import { Stream, ticks } from './stream.js';
 
-/** What went wrong with other servers and clients of Pub/Sub, by where it was told. */
+/**
+ * Problems that users reported for other Pub/Sub servers and clients. Each title names its report.
+ */
 
 const SECOND = 1000;
 const exactly = { enableExactlyOnceDelivery: true };
@@ -20,7 +22,7 @@ beforeEach(async () => {
   await world.topic('top');
 });
 
-/** Which id got which code. */
+/** The error code of each ack id. */
 function codesOf(caught: unknown): Readonly<Record<string, string>> {
   if (!(caught instanceof StatusError)) throw caught;
   const bytes = caught.status.trailers?.find(([name]) => name === 'grpc-status-details-bin')?.[1];
@@ -42,7 +44,7 @@ describe('streams', () => {
     { maxOutstandingBytes: 5n },
     { subscription: 'projects/p/subscriptions/sub' },
   ])(
-    'take only signs of life without what the first request said: %o (pekko-connectors#1624)',
+    'refuse a keep-alive that repeats a field of the first request: %o (pekko-connectors#1624)',
     async (field) => {
       await world.subscription('sub', 'top');
       const stream = new Stream(world, 'sub', { clientId: 'x', protocolVersion: 1n });
@@ -53,7 +55,7 @@ describe('streams', () => {
     },
   );
 
-  it('say at once that delivery is exactly once, and when that changes (nodejs-pubsub#1646)', async () => {
+  it('report exactly-once delivery at once, and when it changes (nodejs-pubsub#1646)', async () => {
     await world.subscription('sub', 'top', exactly);
     const stream = new Stream(world, 'sub');
     const said = (): unknown => stream.responses.at(-1)?.subscriptionProperties?.exactlyOnceDeliveryEnabled;
@@ -63,42 +65,42 @@ describe('streams', () => {
     expect(said()).toBe(false);
     await world.update('sub', exactly, ['enable_exactly_once_delivery']);
     await world.publish('top', 'a');
-    await turns();
+    await ticks();
     expect([stream.texts, said()]).toEqual([['a'], true]);
   });
 
-  it('that end keep their leases, and another one gets the rest (nodejs-pubsub#979)', async () => {
+  it('that end keep their leases, and another stream gets the remaining messages (nodejs-pubsub#979)', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a', 'b');
     const first = new Stream(world, 'sub', { maxOutstandingMessages: 1n });
-    await turns();
+    await ticks();
     const [received] = first.responses.flatMap(({ receivedMessages }) => receivedMessages);
     first.close();
     const second = new Stream(world, 'sub');
-    await turns();
+    await ticks();
     expect([first.texts, second.texts]).toEqual([['a'], ['b']]);
     await world.ack('sub', received!.ackId);
     world.clock.advance(9 * SECOND);
-    await turns();
+    await ticks();
     expect(second.texts).toEqual(['b']);
   });
 
-  it('give each message once to a slow client that takes one at a time and extends (python-pubsub#30)', async () => {
+  it('deliver each message once to a slow client that extends one lease at a time (python-pubsub#30)', async () => {
     await world.subscription('sub', 'top');
     const stream = new Stream(world, 'sub', { maxOutstandingMessages: 1n });
     for (const text of numbers(4)) await world.publish('top', text);
     for (let n = 0; n < 4; n++) {
-      await turns();
+      await ticks();
       const received = stream.responses.flatMap(({ receivedMessages }) => receivedMessages).at(-1)!;
       for (let extended = 0; extended < 3; extended++) {
         await world.modify('sub', 10, received.ackId);
         world.clock.advance(9 * SECOND);
-        await turns();
+        await ticks();
       }
       await world.ack('sub', received.ackId);
     }
     world.clock.advance(60 * SECOND);
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual(numbers(4));
   });
 });
@@ -109,7 +111,7 @@ describe('ordering', () => {
     await world.publish('top', ...numbers(100).map((text) => `${text}@key`));
     const stream = new Stream(world, 'sub');
     for (let n = 0; n < 100; n++) {
-      await turns();
+      await ticks();
       const all = stream.responses.flatMap(({ receivedMessages }) => receivedMessages);
       expect(all).toHaveLength(100);
       await world.modify('sub', 60, all[n]!.ackId);
@@ -155,7 +157,7 @@ describe('exactly-once delivery', () => {
     return world.pull('sub');
   };
 
-  it('tells of each lease whether it was extended (nodejs-pubsub#1547)', async () => {
+  it('reports for each lease whether it was extended (nodejs-pubsub#1547)', async () => {
     const [a, b] = await pulled();
     await world.ack('sub', a!);
     const caught = await failure(world.modify('sub', 60, a!, b!));
@@ -167,7 +169,7 @@ describe('exactly-once delivery', () => {
     expect(await world.pull('sub')).toEqual([]);
   });
 
-  it('refuses the receipt of a message that came too late, which then belongs to whoever got it (java-pubsub#2555)', async () => {
+  it('refuses a late receipt, and leaves the message to its new holder (java-pubsub#2555)', async () => {
     const [late] = await pulled();
     world.clock.advance(11 * SECOND);
     expect(codesOf(await failure(world.modify('sub', 60, late!)))).toHaveProperty([late!.ackId]);
@@ -181,7 +183,7 @@ describe('exactly-once delivery', () => {
 });
 
 describe('updates', () => {
-  it('leave the filter as it is, with a mask and without (floci-gcp#110)', async () => {
+  it('never change the filter, with or without a mask (floci-gcp#110)', async () => {
     const filter = 'attributes:a';
     await world.subscription('sub', 'top', { filter });
     for (const paths of [['filter'], ['filter', 'labels'], []]) {
@@ -195,7 +197,7 @@ describe('updates', () => {
   it.each([
     ['retry_policy', { retryPolicy: { minimumBackoff: { seconds: 1n } } }],
     ['enable_exactly_once_delivery', exactly],
-  ])('know %s (nodejs-pubsub#1029, google-cloud-go#5939)', async (path, fields) => {
+  ])('support the mask path %s (nodejs-pubsub#1029, google-cloud-go#5939)', async (path, fields) => {
     await world.subscription('sub', 'top');
     expect(await world.update('sub', fields, [path])).toMatchObject(fields);
   });

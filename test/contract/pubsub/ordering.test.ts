@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { status } from '../../../src/connectors/kit/grpc/status-codes.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { World, type Pulled } from './fixture.js';
-import { Stream, turns } from './stream.js';
+import { Stream, ticks } from './stream.js';
 
 const SECOND = 1000;
 const ordered = { enableMessageOrdering: true };
@@ -97,10 +97,10 @@ describe('Pull with an ordering key', () => {
   it('holds the next batch until the acknowledgements are on disk', async () => {
     await backlog(4);
     const batch = await pullThree();
-    await turns();
+    await ticks();
     world.faults.holdCommits = true;
     void world.ack('sub', ...batch).catch(() => undefined);
-    await turns();
+    await ticks();
     expect(await world.pull('sub')).toEqual([]);
   });
 
@@ -121,7 +121,7 @@ describe('Pull with an ordering key', () => {
     for (let attempt = 1; attempt <= 5; attempt++) {
       expect((await pullThree()).map((pulled) => pulled.attempt)).toEqual([attempt, 1, 1]);
       world.clock.advance(11 * SECOND);
-      await turns();
+      await ticks();
     }
     expect(await world.drain('sub')).toEqual(['2', '3']);
     expect(await world.drain('letters')).toEqual(['1']);
@@ -158,10 +158,10 @@ describe('exactly-once delivery with an ordering key', () => {
   it('lists an acknowledgement out of order in the confirmation of a stream', async () => {
     await backlog(3, exactlyOnce);
     const stream = new Stream(world, 'sub');
-    await turns();
+    await ticks();
     const [one = '', , three = ''] = ackIdsOf(stream);
     stream.send({ ackIds: [one, three] });
-    await turns();
+    await ticks();
     expect(stream.responses.at(-1)?.acknowledgeConfirmation).toMatchObject({
       ackIds: [one],
       unorderedAckIds: [three],
@@ -175,21 +175,21 @@ describe('StreamingPull with an ordering key', () => {
     await world.subscription('sub', 'top', ordered);
     const streams = [1, 2].map(() => new Stream(world, 'sub', { maxOutstandingMessages: 4n }));
     await publish('k', 6);
-    await turns();
+    await ticks();
     expect(streams.map((stream) => stream.texts)).toEqual([['1', '2', '3', '4'], []]);
     await world.ack('sub', ...ackIdsOf(streams[0]!));
-    await turns();
+    await ticks();
     expect(streams.flatMap((stream) => stream.texts)).toEqual(numbers(6));
   });
 
-  it('has room for all messages that a nack takes back', async () => {
+  it('regains credit for all messages that a nack requeues', async () => {
     await backlog(4);
     const stream = new Stream(world, 'sub', { maxOutstandingMessages: 4n });
-    await turns();
+    await ticks();
     const [one = '', two = ''] = ackIdsOf(stream);
     await world.ack('sub', one);
     await world.modify('sub', 0, two);
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual(['1', '2', '3', '4', '2', '3', '4']);
   });
 });
@@ -224,7 +224,7 @@ describe("a message that another protocol sends to an ordering key's channel", (
     });
     await send('.k.key');
     for (let attempt = 1; attempt <= 5; attempt++) await world.nack('sub', ...(await world.pull('sub')));
-    await turns();
+    await ticks();
     expect(await world.pull('letters')).toMatchObject([{ key: 'key' }]);
   });
 });

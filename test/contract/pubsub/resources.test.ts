@@ -25,13 +25,13 @@ const updateTopic = (fields: object, paths: string[] | undefined): Promise<pubsu
   );
 
 describe('topics', () => {
-  it('change by mask, all of it or nothing', async () => {
+  it('are updated atomically through a mask', async () => {
     const topic = await updateTopic(
       { labels: { a: 'b' }, messageRetentionDuration: { seconds: 86_400n * 20n }, kmsKeyName: 'k' },
       ['labels', 'message_retention_duration'],
     );
     expect(topic).toMatchObject({ labels: { a: 'b' }, kmsKeyName: '' });
-    // Its log keeps as much.
+    // The log gets the same retention.
     expect(world.broker.logStats('gcp.top' as never)?.settings.retentionMs).toBe(20 * 86_400_000);
     await expect(updateTopic({ labels: {} }, undefined)).rejects.toThrow(
       'must contain a non-empty paths list',
@@ -55,7 +55,7 @@ describe('topics', () => {
     expect(world.broker.logStats('gcp.top' as never)?.settings.retentionMs).toBe(7 * 86_400_000);
   });
 
-  it('list what is attached to them, in pages', async () => {
+  it('list their subscriptions and snapshots in pages', async () => {
     for (const id of ['s-c', 's-a', 's-b']) await world.subscription(id, 'top');
     await world.snapshot('snap', 's-a');
     await world.call('detachSubscription', { subscription: subscriptionName('s-b') });
@@ -79,7 +79,7 @@ describe('topics', () => {
 });
 
 describe('subscriptions', () => {
-  it('change by mask; what the request leaves out goes to its default', async () => {
+  it('are updated through a mask, and omitted fields get their defaults', async () => {
     await world.subscription('sub', 'top', { filter: 'attributes:a', ackDeadlineSeconds: 30 });
     await world.update('sub', { labels: { x: 'y' }, retainAckedMessages: true }, [
       'labels',
@@ -122,7 +122,7 @@ describe('subscriptions', () => {
     expect(settings()).toMatchObject({ backoff: undefined, deadLetter: undefined });
   });
 
-  it('are refused with settings that do not go together', async () => {
+  it('are refused with conflicting settings', async () => {
     const day = 86_400n;
     const cases: [string, Parameters<World['subscription']>[2]][] = [
       [
@@ -145,12 +145,12 @@ describe('subscriptions', () => {
     expect(short.messageRetentionDuration?.seconds).toBe(day);
   });
 
-  it('keep a topic log as long as they look back', async () => {
+  it("extend the retention of the topic's log to their own", async () => {
     await world.subscription('sub', 'top', { messageRetentionDuration: { seconds: 86_400n * 30n } });
     expect(world.broker.logStats('gcp.top' as never)?.settings.retentionMs).toBe(30 * 86_400_000);
   });
 
-  it('that are detached get nothing, hand out nothing, and can be detached again', async () => {
+  it('that are detached receive and deliver nothing, and can be detached again', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a');
     const pulled = await world.pull('sub');
@@ -170,7 +170,7 @@ describe('subscriptions', () => {
     ).rejects.toMatchObject(missing);
   });
 
-  it('that are pushed are not pulled; without an endpoint they are again', async () => {
+  it('with a push endpoint cannot be pulled until it is removed', async () => {
     await world.subscription('sub', 'top', { pushConfig: { pushEndpoint: 'https://x.example/' } });
     await world.publish('top', 'a');
     await expect(world.pull('sub')).rejects.toThrow(
@@ -181,7 +181,7 @@ describe('subscriptions', () => {
     expect((await world.get('sub')).pushConfig?.pushEndpoint).toBe('');
   });
 
-  it('show how long their topic keeps messages for them', async () => {
+  it("show their topic's message retention", async () => {
     await updateTopic({ messageRetentionDuration: { seconds: 600n } }, ['message_retention_duration']);
     const { topicMessageRetentionDuration } = await world.subscription('sub', 'top');
     expect(topicMessageRetentionDuration?.seconds).toBe(600n);
@@ -189,14 +189,19 @@ describe('subscriptions', () => {
 });
 
 describe('names', () => {
-  it.each(['123', 'a', 'a b', 'googx', '_x_', 'x'.repeat(256)])('that nothing can have: %s', async (id) => {
-    const get = { topic: topicName(id), subscription: subscriptionName(id), snapshot: snapshotName(id) };
-    for (const method of ['getTopic', 'getSubscription', 'getSnapshot', 'deleteTopic', 'seek', 'pull']) {
-      await expect(world.call(method, { ...get, maxMessages: 1, target: {} })).rejects.toMatchObject(invalid);
-    }
-  });
+  it.each(['123', 'a', 'a b', 'googx', '_x_', 'x'.repeat(256)])(
+    'that are illegal are refused: %s',
+    async (id) => {
+      const get = { topic: topicName(id), subscription: subscriptionName(id), snapshot: snapshotName(id) };
+      for (const method of ['getTopic', 'getSubscription', 'getSnapshot', 'deleteTopic', 'seek', 'pull']) {
+        await expect(world.call(method, { ...get, maxMessages: 1, target: {} })).rejects.toMatchObject(
+          invalid,
+        );
+      }
+    },
+  );
 
-  it('that something may have are looked for, a deleted topic, too', async () => {
+  it("that are legal but missing are not found, including the deleted topic's name", async () => {
     await expect(world.get('some')).rejects.toMatchObject(missing);
     await expect(world.call('getTopic', { topic: topicName('_deleted-topic_') })).rejects.toMatchObject(
       missing,
@@ -214,7 +219,7 @@ describe('snapshots', () => {
       }),
     );
 
-  it('live no longer than they may when time passes while they are made', async () => {
+  it('keep their maximum life when time passes during their creation', async () => {
     await world.subscription('sub', 'top');
     let now = world.clock.now();
     const passing = vi.spyOn(world.clock, 'now').mockImplementation(() => now++);
@@ -226,7 +231,7 @@ describe('snapshots', () => {
     });
   });
 
-  it('are made, read, listed, changed and deleted', async () => {
+  it('are created, read, listed, updated and deleted', async () => {
     await world.subscription('sub', 'top');
     expect(await world.snapshot('snap', 'sub')).toMatchObject({ topic: topicName('top'), labels: {} });
     const made = await world.call<pubsub.Snapshot>(
@@ -261,7 +266,7 @@ describe('policies', () => {
     world.call('setIamPolicy', create(iam.SetIamPolicyRequestSchema, { resource, policy }));
   const get = (resource = topicName('top')): Promise<Policy> => world.call('getIamPolicy', { resource });
 
-  it('are kept as they are, with an etag that guards them', async () => {
+  it('are stored unchanged, and guarded by an etag', async () => {
     expect(await get()).toMatchObject({ version: 0, bindings: [] });
     const bindings = [{ role: 'roles/pubsub.publisher', members: ['user:a@example.com'] }];
     const stored = await set({ bindings });
@@ -275,7 +280,7 @@ describe('policies', () => {
     await expect(set({ version: 2 })).rejects.toMatchObject(invalid);
   });
 
-  it('go with their resource', async () => {
+  it('are deleted with their resource', async () => {
     await set({ bindings: [{ role: 'r', members: ['allUsers'] }] });
     await world.call('deleteTopic', { topic: topicName('top') });
     await expect(get()).rejects.toMatchObject(missing);
@@ -285,7 +290,7 @@ describe('policies', () => {
     await expect(get('nothing')).rejects.toMatchObject(invalid);
   });
 
-  it('let everybody do everything', async () => {
+  it('are not enforced, so the caller has every permission', async () => {
     const request = { resource: topicName('top'), permissions: ['pubsub.topics.get'] };
     expect(await world.call('testIamPermissions', request)).toMatchObject({
       permissions: ['pubsub.topics.get'],

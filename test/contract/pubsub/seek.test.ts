@@ -56,7 +56,7 @@ describe('seek to a time', () => {
     expect(await world.drain('sub')).toEqual(['new']);
   });
 
-  it('looks at the filter again', async () => {
+  it('applies the filter again', async () => {
     await world.subscription('sub', 'top', { filter: 'attributes.a = "1"', retainAckedMessages: true });
     for (const a of ['1', '2', '1'])
       await world.publishMessage('top', { data: Buffer.from(a), attributes: { a } });
@@ -81,7 +81,7 @@ describe('seek to a time', () => {
     expect(seen).toEqual(['1', '2', '3']);
   });
 
-  it('now ends everything, leases too', async () => {
+  it('that is now discards all messages, including leased ones', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'a', 'b');
     const [out] = await world.pull('sub', 1);
@@ -93,7 +93,7 @@ describe('seek to a time', () => {
     expect(await world.drain('sub')).toEqual(['c']);
   });
 
-  it('to come ends what is there, and nothing that is published later', async () => {
+  it('in the future discards the current messages, but not later ones', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'before');
     await world.seek('sub', Date.UTC(3000, 0));
@@ -106,7 +106,7 @@ describe('seek to a time', () => {
     expect(await world.drain('sub')).toEqual(['after']);
   });
 
-  it('brings back so many at most, the newest', async () => {
+  it('restores at most maxSeekReplay messages, the newest', async () => {
     world = await new World({ maxSeekReplay: 2 }).open();
     await world.topic('top');
     await world.subscription('sub', 'top', { retainAckedMessages: true });
@@ -116,7 +116,7 @@ describe('seek to a time', () => {
     expect(await world.drain('sub')).toEqual(['b', 'c']);
   });
 
-  it('asks for one of both, and for a subscription that is attached', async () => {
+  it('needs a time or a snapshot, and an attached subscription', async () => {
     await world.subscription('sub', 'top');
     const bare = { subscription: subscriptionName('sub'), target: { case: undefined } };
     await expect(world.call('seek', bare)).rejects.toMatchObject({ kind: 'invalid-argument' });
@@ -126,7 +126,7 @@ describe('seek to a time', () => {
     await expect(world.seek('sub', 0)).rejects.toMatchObject({ kind: 'precondition' });
   });
 
-  it('of a deleted topic keeps what there is of it', async () => {
+  it('keeps the remaining backlog when the topic is deleted', async () => {
     await world.subscription('sub', 'top');
     const times = await publishEverySecond('a', 'b');
     await world.call('deleteTopic', { topic: topicName('top') });
@@ -203,7 +203,7 @@ describe('snapshots', () => {
     it.for([
       ['many', 5_001, 1],
       ['large', 1, 9_000_000],
-    ] as const)('are refused when those are too %s', async ([, count, bytes]) => {
+    ] as const)('are refused when the redriven messages are too %s', async ([, count, bytes]) => {
       await world.subscription('sub', 'top');
       for (let half = 0; half < 2; half++) await redrive(...Array<string>(count).fill('x'.repeat(bytes)));
       await expect(world.snapshot('snap', 'sub')).rejects.toThrow(/did not come through its topic/);
@@ -224,7 +224,7 @@ describe('snapshots', () => {
     await world.topic('elsewhere');
     await world.subscription('stranger', 'elsewhere');
     await expect(world.seek('stranger', 'snap')).rejects.toMatchObject({ kind: 'precondition' });
-    // A new topic of the name is another topic.
+    // A recreated topic is a different topic.
     await world.call('deleteTopic', { topic: topicName('top') });
     world.clock.advance(1);
     await world.topic('top');
@@ -232,7 +232,7 @@ describe('snapshots', () => {
     await expect(world.seek('new', 'snap')).rejects.toMatchObject({ kind: 'precondition' });
   });
 
-  it('live for a week from their oldest message, and are gone then', async () => {
+  it('expire a week after their oldest message', async () => {
     await world.subscription('sub', 'top');
     await world.publish('top', 'old');
     world.clock.advance(DAY);

@@ -11,7 +11,7 @@ export class Stream {
   readonly #listeners = new Map<string, (message?: unknown) => void>();
   responses: pubsub.StreamingPullResponse[] = [];
   failure: unknown;
-  /** What a peer that reads nothing leaves in the transport. */
+  /** The write callbacks that are pending because the client does not read. */
   readonly unread: (() => void)[] = [];
 
   constructor(world: World, subscription: string, more: Fields = {}, reads = true) {
@@ -46,7 +46,7 @@ export class Stream {
   }
 }
 
-/** What the queue hands out at the end of the turn has come. */
-export const turns = async (): Promise<void> => {
+/** Waits for the deliveries that the queue dispatches at the end of a tick. */
+export const ticks = async (): Promise<void> => {
   for (let i = 0; i < 10; i++) await new Promise(setImmediate);
 };

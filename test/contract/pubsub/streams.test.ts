@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { subscriptionName, World } from './fixture.js';
-import { Stream, turns } from './stream.js';
+import { Stream, ticks } from './stream.js';
 
 async function worldWith(config: ConstructorParameters<typeof World>[0]): Promise<World> {
   const world = await new World(config).open();
@@ -10,13 +10,13 @@ async function worldWith(config: ConstructorParameters<typeof World>[0]): Promis
 }
 
 describe('idle streams', () => {
-  /** Timers set and questions asked in ten minutes in which nothing happens. */
+  /** Counts the timers and broker queries in ten idle minutes. */
   async function workWith(streams: number): Promise<readonly number[]> {
     const world = await worldWith({});
-    // Each has had its messages, and their leases have ended one way or the other.
+    // Each stream has received messages, and their leases were settled or have expired.
     const open = Array.from({ length: streams }, () => new Stream(world, 'sub'));
     await world.publish('top', 'a', 'b');
-    await turns();
+    await ticks();
     expect(open.flatMap(({ texts }) => texts).sort()).toEqual(['a', 'b']);
     const [ackId = ''] = open.flatMap(({ responses }) =>
       responses.flatMap(({ receivedMessages }) => receivedMessages.map((received) => received.ackId)),
@@ -27,7 +27,7 @@ describe('idle streams', () => {
       for (const received of left) if (received.ackId !== ackId) await world.ack('sub', received.ackId);
     }
     world.clock.advance(60_000);
-    await turns();
+    await ticks();
     const timers = vi.spyOn(world.clock, 'after');
     const questions = vi.spyOn(world.broker, 'queueStats');
     const topUps = [...world.services.subscriptions.require(subscriptionName('sub')).streams].map((stream) =>
@@ -37,56 +37,56 @@ describe('idle streams', () => {
       world.clock.advance(1000);
       await Promise.resolve();
     }
-    await turns();
+    await ticks();
     expect(topUps).toHaveLength(streams);
     const asked = topUps.reduce((sum, { mock }) => sum + mock.calls.length, 0);
     return [timers.mock.calls.length, questions.mock.calls.length, asked];
   }
 
-  it('cost no work, however many they are', async () => {
+  it('cause no work, however many there are', async () => {
     const one = await workWith(1);
     expect(await workWith(500)).toEqual(one);
     expect(one.slice(1)).toEqual([0, 0]);
   });
 });
 
-describe('the bound of a subscription', () => {
-  it('lets a stream go on when the leases of Pull calls have run out', async () => {
+describe('the in-flight limit of a subscription', () => {
+  it('lets a stream continue when the leases of Pull calls have expired', async () => {
     const world = await worldWith({ maxInflightPerSubscription: 2 });
     await world.publish('top', 'a', 'b', 'c');
     expect(await world.pull('sub')).toHaveLength(2);
     const stream = new Stream(world, 'sub');
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual([]);
     world.clock.advance(9000);
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual([]);
     world.clock.advance(2000);
-    await turns();
+    await ticks();
     expect(stream.texts).toHaveLength(2);
   });
 
-  it('lets a stream have what another gave up', async () => {
+  it('lets a stream use the share that another one released', async () => {
     const world = await worldWith({ maxInflightPerSubscription: 4 });
     const [one, two] = [new Stream(world, 'sub'), new Stream(world, 'sub')];
     two.close();
     await world.publish('top', 'a', 'b', 'c', 'd', 'e');
-    await turns();
+    await ticks();
     world.clock.advance(300);
-    await turns();
+    await ticks();
     expect(one.texts).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('gives the room of a lease back when it ends, to the stream that held it', async () => {
+  it('returns the credit of an ended lease to the stream that held it', async () => {
     const world = await worldWith({ maxOutstandingMessages: 1 });
     await world.publish('top', 'a', 'b');
     const stream = new Stream(world, 'sub');
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual(['a']);
     world.clock.advance(10_000);
-    await turns();
+    await ticks();
     world.clock.advance(300);
-    await turns();
+    await ticks();
     expect(stream.texts).toHaveLength(2);
   });
 });
@@ -98,41 +98,41 @@ describe('the flow control of a stream', () => {
     }
   };
 
-  it('holds at most the messages that the client asked for, and a thousand without', async () => {
+  it('holds at most the requested number of messages, and 1,000 by default', async () => {
     const world = await worldWith({});
     const all = Array.from({ length: 1200 }, (_, i) => ({ data: Buffer.from(String(i)) }));
     await world.publishTogether('top', all.slice(0, 1000));
     await world.publishTogether('top', all.slice(1000));
     const two = new Stream(world, 'sub', { maxOutstandingMessages: 2n });
-    await turns();
+    await ticks();
     expect(two.texts).toHaveLength(2);
     two.close();
     const many = new Stream(world, 'sub', { maxOutstandingMessages: 5000n });
-    await turns();
+    await ticks();
     expect(many.texts).toHaveLength(1000);
   });
 
-  it('holds at most the bytes that the client asked for, and one message in any case', async () => {
+  it('holds at most the requested bytes, but always at least one message', async () => {
     const world = await worldWith({});
     await bodies(world, 6, 1000);
     const some = new Stream(world, 'sub', { maxOutstandingBytes: 2500n });
-    await turns();
+    await ticks();
     expect(some.texts).toHaveLength(3);
     some.close();
     const one = new Stream(world, 'sub', { maxOutstandingBytes: 10n });
-    await turns();
+    await ticks();
     expect(one.texts).toHaveLength(1);
   });
 
-  it('hands a peer that does not read no more than the window', async () => {
+  it('sends no more than the window to a client that does not read', async () => {
     const world = await worldWith({});
     await bodies(world, 24, 1024 * 1024);
     const slow = new Stream(world, 'sub', {}, false);
-    await turns();
+    await ticks();
     const taken = slow.texts.length;
     expect(taken).toBe(8);
     for (const read of slow.unread.splice(0)) read();
-    await turns();
+    await ticks();
     expect(slow.texts.length).toBeGreaterThan(taken);
   });
 });
@@ -140,20 +140,22 @@ describe('the flow control of a stream', () => {
 describe('a stream that ends', () => {
   const receivedBy = (stream: Stream) => stream.responses.flatMap(({ receivedMessages }) => receivedMessages);
 
-  /** A client that confirms what it receives, but has not got to the last message when its stream ends. */
+  /**
+   * Ends the stream of a client that confirms receipt, before it has confirmed the last message.
+   */
   async function endWithUnseen(world: World): Promise<void> {
     const stream = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'seen');
-    await turns();
+    await ticks();
     await world.modify('sub', 60, ...receivedBy(stream).map(({ ackId }) => ackId));
     world.clock.advance(5000);
     await world.publish('top', 'unseen');
-    await turns();
+    await ticks();
     expect(stream.texts).toEqual(['seen', 'unseen']);
     stream.close();
   }
 
-  it('keeps what its client confirmed, and soon gives back what it cannot have seen', async () => {
+  it('keeps the confirmed leases, and soon redelivers what its client has not seen', async () => {
     const world = await worldWith({});
     await endWithUnseen(world);
     expect(await world.pull('sub')).toEqual([]);
@@ -163,11 +165,11 @@ describe('a stream that ends', () => {
     expect((await world.pull('sub')).map(({ data }) => data)).toEqual(['unseen']);
   });
 
-  it('lets a confirmation that was on its way come in', async () => {
+  it('accepts a confirmation that was already in transit', async () => {
     const world = await worldWith({});
     const stream = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'a', 'b');
-    await turns();
+    await ticks();
     const [a, b] = receivedBy(stream).map(({ ackId }) => ackId);
     await world.modify('sub', 60, a!);
     stream.close();
@@ -177,31 +179,31 @@ describe('a stream that ends', () => {
     expect(await world.pull('sub')).toEqual([]);
   });
 
-  it('lets leases run on for a client that confirms nothing, or not everything', async () => {
+  it('keeps all leases if its client does not confirm every message', async () => {
     const world = await worldWith({});
     const silent = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'a');
-    await turns();
+    await ticks();
     silent.close();
     const choosy = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'b', 'c');
-    await turns();
+    await ticks();
     await world.modify('sub', 60, receivedBy(choosy)[0]!.ackId);
     world.clock.advance(3000);
     await world.publish('top', 'd');
-    await turns();
+    await ticks();
     choosy.close();
     world.clock.advance(50_000);
     expect(await world.pull('sub')).toEqual([]);
   });
 
-  it('gives back an ordered message, before what follows it', async () => {
+  it('redelivers an ordered message before the later ones', async () => {
     const world = await new World().open();
     await world.topic('top');
     await world.subscription('sub', 'top', { enableMessageOrdering: true });
     const stream = new Stream(world, 'sub', { streamAckDeadlineSeconds: 60 });
     await world.publish('top', 'other', '1@k', '2@k');
-    await turns();
+    await ticks();
     const [other] = receivedBy(stream);
     await world.modify('sub', 60, other!.ackId);
     stream.close();
@@ -211,11 +213,11 @@ describe('a stream that ends', () => {
 });
 
 describe('thousands of streams', () => {
-  it('each get their share, and others the rest when some are gone', async () => {
+  it('each get their share, and the remaining streams get more when some end', async () => {
     const [streams, each] = [2000, 3];
     const world = await worldWith({});
     const open = Array.from({ length: streams }, () => new Stream(world, 'sub'));
-    await turns();
+    await ticks();
     for (let round = 1; round <= each; round++) {
       for (let sent = 0; sent < streams; sent += 1000) {
         await world.publishTogether(
@@ -223,13 +225,13 @@ describe('thousands of streams', () => {
           Array.from({ length: 1000 }, (_, i) => ({ data: Buffer.from(`${round}-${sent + i}`) })),
         );
       }
-      await turns();
+      await ticks();
       expect(new Set(open.map(({ texts }) => texts.length))).toEqual(new Set([round]));
     }
     expect(new Set(open.flatMap(({ texts }) => texts)).size).toBe(streams * each);
     for (const stream of open.slice(1)) stream.close();
     await world.publish('top', 'last');
-    await turns();
+    await ticks();
     expect(open[0]?.texts.at(-1)).toBe('last');
   });
 });

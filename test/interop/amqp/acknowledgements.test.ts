@@ -44,7 +44,7 @@ describe('deliveries that are not acknowledged', () => {
     expect(await raw.declare('q')).toBe('queue.declare-ok q 0 1');
   });
 
-  it('go back when the time of their queue is over; the consumer is cancelled, and late answers are no mistake', async () => {
+  it("are requeued after their queue's timeout, the consumer is cancelled, and late acks are accepted", async () => {
     await raw.declare('q', TIMED);
     for (const body of ['a', 'b']) raw.publish('q', body);
     await raw.consume('q', 't');
@@ -63,7 +63,7 @@ describe('deliveries that are not acknowledged', () => {
     expect(await raw.declare('q', TIMED)).toBe('queue.declare-ok q 0 0');
   });
 
-  it('close the channel of a client that does not know basic.cancel, and of one that got them', async () => {
+  it('close the channel of a client without cancel notifications, and after basic.get', async () => {
     await again(0, table({ 'basic.nack': true }));
     await raw.declare('q', TIMED);
     raw.publish('q', 'x');
@@ -81,7 +81,7 @@ describe('deliveries that are not acknowledged', () => {
     expect(await raw.get('q')).toContain('redelivered');
   });
 
-  it('have the time of their consumer, of their queue, or of the setting, in this order', async () => {
+  it('use the timeout of the consumer, the queue or the setting, in this order', async () => {
     await again(10_000);
     await raw.declare('plain');
     await raw.declare('q', TIMED);

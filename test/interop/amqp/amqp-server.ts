@@ -23,9 +23,9 @@ export interface AmqpServerOptions {
   readonly limits?: Partial<CoreLimits>;
   readonly journal?: MemoryJournal;
   readonly clock?: Clock;
-  /** Default: nobody else has the journal. */
+  /** By default, this broker is always the leader. */
   readonly leadership?: Leadership;
-  /** Who stands behind tokens; without it none is asked for. */
+  /** Verifies tokens. Without it, none is required. */
   readonly identity?: Identity;
   readonly tls?: TlsSource;
 }

@@ -7,7 +7,9 @@ import { expect } from 'vitest';
 import { amqpTools, phpWith, pythonWith, rubyWith } from '../../support/harness/foreign.js';
 import { TUTORIALS } from './tutorials.js';
 
-/** What unmodified clients do and expect, of any broker at `port`. Each leaves nothing behind. */
+/**
+ * A scenario that unmodified clients run against any broker at `port`. Each cleans up after itself.
+ */
 export interface ClientScenario {
   readonly name: string;
   readonly run: (port: number) => Promise<void>;
@@ -16,7 +18,7 @@ export interface ClientScenario {
 
 const url = (port: number): string => `amqp://guest:guest@127.0.0.1:${String(port)}`;
 
-/** A scenario told in another language: a script that takes the port and ends with `ok`. */
+/** A scenario in another language: a script that takes the port and prints `ok` at the end. */
 function script(name: string, file: string, interpreter: string | undefined): ClientScenario {
   return {
     name,

@@ -51,7 +51,7 @@ describe('a publish to more queues than one batch of the store holds', () => {
     await server.stop();
   });
 
-  it('may be large, too', async () => {
+  it('may have a large body', async () => {
     const server = await startAmqpServer({ limits: { batchBytesMax: 32 * 1024 * 1024 } });
     const raw = await RawAmqp.open(server.port);
     for (let i = 0; i < 9; i++) {
@@ -69,7 +69,7 @@ describe('a publish to more queues than one batch of the store holds', () => {
 });
 
 describe('dead letters that another protocol published', () => {
-  it('tell where they died, and stay what they are for others', async () => {
+  it('name the queue where they died, and look unchanged to other protocols', async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);
     await raw.declare('dead', { durable: true });
@@ -96,7 +96,7 @@ describe('dead letters that another protocol published', () => {
 });
 
 describe('users', () => {
-  it('of the configuration may come in with their passwords, and speak for themselves only', async () => {
+  it('from the configuration log in with their passwords, and may use only their own user-id', async () => {
     const users = [{ name: 'ann', password: 'a=b' }];
     const server = await startAmqpServer({ config: { users } });
     const wrong = await RawAmqp.open(server.port);
@@ -113,7 +113,7 @@ describe('users', () => {
     await server.stop();
   });
 
-  it('are who they say as long as none is known', async () => {
+  it('are not checked while none is configured', async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port, { user: ['anybody', ''] });
     await raw.declare('q');

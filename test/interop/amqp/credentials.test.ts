@@ -11,7 +11,7 @@ import { startAmqpServer } from './amqp-server.js';
 import { call } from './management-call.js';
 
 const SECRET = 'a secret that is long enough for this algorithm: 0123456789';
-/** Clocks may differ by so much. */
+/** The allowed clock skew. */
 const TOLERANCE_MS = 5_000;
 
 let clock: ManualClock;
@@ -36,7 +36,7 @@ const update = (raw: RawAmqp, secret: string): Promise<string> =>
 
 const EXPIRED = 'CONN 320 CONNECTION_FORCED - credential expired [0.0]';
 
-it('a token may have many claims: 8 KiB fit before any limit is agreed on, as in RabbitMQ 4.1', async () => {
+it('a login with an 8 KiB token fits in a frame before tuning, as in RabbitMQ 4.1', async () => {
   const raw = await RawAmqp.open(server.port, {
     user: ['any', await token('ann', 60_000, { roles: 'r'.repeat(5_500) })],
   });
@@ -45,7 +45,7 @@ it('a token may have many claims: 8 KiB fit before any limit is agreed on, as in
 });
 
 describe('a connection lasts as long as its token', () => {
-  it('and is closed then: what it held goes back', async () => {
+  it('and is then closed, which requeues its deliveries', async () => {
     const raw = await login(60_000);
     await raw.declare('jobs', { durable: true });
     await raw.consume('jobs', 't');
@@ -61,7 +61,7 @@ describe('a connection lasts as long as its token', () => {
     await raw.close();
   });
 
-  it('unless it shows another one in time', async () => {
+  it('unless it sends a new token in time', async () => {
     const raw = await login(60_000);
     clock.advance(59_000);
     expect(await update(raw, await token('ann', 600_000))).toBe('connection.update-secret-ok');
@@ -72,7 +72,7 @@ describe('a connection lasts as long as its token', () => {
     await raw.close();
   });
 
-  it('a secret that is no good, or somebody else’s, ends it at once', async () => {
+  it('an invalid secret, or that of another user, closes it at once', async () => {
     for (const secret of ['nonsense', await token('bob', 600_000), await token('ann', -60_000)]) {
       const raw = await login(60_000);
       expect(await update(raw, secret)).toBe(
@@ -82,7 +82,7 @@ describe('a connection lasts as long as its token', () => {
     }
   });
 
-  it('and leaves no timer behind when it ends before', async () => {
+  it('and leaves no timer behind when it closes earlier', async () => {
     const before = clock.pending;
     const raw = await login(60_000);
     await raw.call(0, 'connection.close', {
@@ -96,7 +96,7 @@ describe('a connection lasts as long as its token', () => {
   });
 });
 
-it('a user who is taken away is sent away, others stay', async () => {
+it('deleting a user closes their connections and no others', async () => {
   const users = [{ name: 'guest', password: 'guest' }];
   const managed = await startAmqpServer({ config: { users, managementEnable: true, managementPort: 0 } });
   await call(managed, 'PUT', 'users/bob', { password: 'b', tags: '' });

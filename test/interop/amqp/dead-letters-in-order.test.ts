@@ -7,14 +7,16 @@ import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 
-/** Times each case is gone through: what races does not race once. */
-const TURNS = 20;
+/** Each case is repeated, because a race may not show in one run. */
+const ROUNDS = 20;
 
 let clock: ManualClock;
 let server: AmqpServer;
 let raw: RawAmqp;
 
-/** `coldBytes`: bodies that are older than so many bytes have to be read. */
+/**
+ * Bodies that are more than `coldBytes` behind the end of the journal must be read back from it.
+ */
 async function start(coldBytes?: number): Promise<void> {
   clock = new ManualClock();
   const journal = new MemoryJournal(coldBytes === undefined ? {} : { peekBytesMax: coldBytes });
@@ -44,7 +46,7 @@ const bodyOf = (answer: string): string => /"(.*?)"/.exec(answer)?.[1] ?? answer
 const got = async (queue: string, channel = 1): Promise<string> =>
   bodyOf(await raw.get(queue, true, channel));
 
-/** Takes a message to answer for; gives its tag. */
+/** Gets a message that needs an acknowledgement, and returns its tag. */
 async function take(queue: string, channel = 1): Promise<number> {
   const answer = await raw.get(queue, false, channel);
   return Number(/#(\d+)/.exec(answer)?.[1] ?? answer);
@@ -81,13 +83,13 @@ describe.each([
     await raw.declare('work', { durable, ...toDead() });
   });
 
-  it('are there for the next get, on the channel and on others of the connection', async () => {
+  it('are visible to the next get on any channel of the connection', async () => {
     await raw.call(2, 'channel.open', { reserved1: '' });
-    for (let turn = 0; turn < TURNS; turn++) {
+    for (let round = 0; round < ROUNDS; round++) {
       for (const channel of [1, 2]) {
-        raw.publish('work', `m${String(turn)}`);
+        raw.publish('work', `m${String(round)}`);
         reject(await take('work'));
-        expect(await got('dead', channel)).toBe(`m${String(turn)}`);
+        expect(await got('dead', channel)).toBe(`m${String(round)}`);
       }
     }
   });
@@ -97,7 +99,7 @@ describe.each([
       raw.publish('work', 'x');
       reject(await take('work'));
     };
-    for (let turn = 1; turn <= TURNS; turn++) {
+    for (let round = 1; round <= ROUNDS; round++) {
       await die();
       expect(await passive('dead')).toBe('queue.declare-ok dead 1 0');
       await die();
@@ -112,16 +114,16 @@ describe.each([
     }
   });
 
-  it('keep a queue from being deleted as an empty one', async () => {
+  it('prevent a deletion with if-empty', async () => {
     raw.publish('work', 'x');
     reject(await take('work'));
     const remove = { ticket: 0, queue: 'dead', ifUnused: false, ifEmpty: true, nowait: false };
     expect(await raw.call(1, 'queue.delete', remove)).toContain('CH 406');
   });
 
-  it('come in their order, also of a nack of many and of a transaction', async () => {
-    for (let turn = 0; turn < TURNS; turn++) {
-      const names = ['a', 'b', 'c'].map((name) => name + String(turn));
+  it('keep their order, also after a multiple nack and a transaction', async () => {
+    for (let round = 0; round < ROUNDS; round++) {
+      const names = ['a', 'b', 'c'].map((name) => name + String(round));
       for (const name of names) raw.publish('work', name);
       for (const name of names) expect(bodyOf(await raw.get('work', false))).toBe(name);
       raw.send(1, 'basic.nack', { deliveryTag: 0, multiple: true, requeue: false });
@@ -129,7 +131,7 @@ describe.each([
     }
     await raw.call(2, 'channel.open', { reserved1: '' });
     await raw.call(2, 'tx.select', {});
-    for (let turn = 1; turn <= TURNS; turn++) {
+    for (let round = 1; round <= ROUNDS; round++) {
       raw.publish('work', 'x');
       await passive('work');
       reject(await take('work', 2), 2);
@@ -142,33 +144,33 @@ describe.each([
 describe('dead letters of a publish', () => {
   beforeEach(() => raw.declare('dead', { durable: true }));
 
-  it('to a full queue are there for the next get', async () => {
+  it('to a full queue are visible to the next get', async () => {
     await raw.declare('full', { durable: true, ...toDead({ 'x-max-length': 1 }) });
     raw.publish('full', 'm0');
-    for (let turn = 1; turn <= TURNS; turn++) {
-      raw.publish('full', `m${String(turn)}`);
-      expect(await got('dead')).toBe(`m${String(turn - 1)}`);
+    for (let round = 1; round <= ROUNDS; round++) {
+      raw.publish('full', `m${String(round)}`);
+      expect(await got('dead')).toBe(`m${String(round - 1)}`);
     }
     await raw.call(1, 'tx.select', {});
     raw.publish('full', 'in a transaction');
     await raw.call(1, 'tx.commit', {});
-    expect(await got('dead')).toBe(`m${String(TURNS)}`);
+    expect(await got('dead')).toBe(`m${String(ROUNDS)}`);
   });
 
-  it('to a queue that refuses are there for the next get', async () => {
+  it('to a queue with reject-publish-dlx are visible to the next get', async () => {
     const bound = { 'x-max-length': 1, 'x-overflow': 'reject-publish-dlx' };
     await raw.declare('full', { durable: true, ...toDead(bound) });
     raw.publish('full', 'stays');
-    for (let turn = 1; turn <= TURNS; turn++) {
-      raw.publish('full', `m${String(turn)}`);
-      expect(await got('dead')).toBe(`m${String(turn)}`);
+    for (let round = 1; round <= ROUNDS; round++) {
+      raw.publish('full', `m${String(round)}`);
+      expect(await got('dead')).toBe(`m${String(round)}`);
     }
   });
 
-  it('that has no time to live are there for the next get', async () => {
+  it('with a TTL of 0 are visible to the next get', async () => {
     await raw.declare('short', { durable: true, ...toDead({ 'x-message-ttl': 0 }) });
     await raw.declare('plain', { durable: true, ...toDead() });
-    for (let turn = 1; turn <= TURNS; turn++) {
+    for (let round = 1; round <= ROUNDS; round++) {
       raw.publish('short', 'by its queue');
       expect(await got('dead')).toBe('by its queue');
       raw.publish('plain', 'by itself', { properties: { expiration: '0' } });
@@ -177,7 +179,7 @@ describe('dead letters of a publish', () => {
     }
   });
 
-  it('go through queues that keep nothing in one go', async () => {
+  it('pass at once through a chain of queues that keep nothing', async () => {
     const next = (key: string, bound: Parameters<typeof table>[0]): { arguments: FieldTable } => ({
       arguments: table({ ...bound, 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': key }),
     });
@@ -185,7 +187,7 @@ describe('dead letters of a publish', () => {
     await raw.declare('two', { durable: true, ...next('last', { 'x-max-length': 0 }) });
     await raw.declare('one', { durable: true, ...next('two', { 'x-message-ttl': 0 }) });
     await raw.declare('work', { durable: true, ...next('one', {}) });
-    for (let turn = 1; turn <= TURNS; turn++) {
+    for (let round = 1; round <= ROUNDS; round++) {
       raw.publish('work', 'x');
       reject(await take('work'));
       expect(await got('last')).toBe('x');
@@ -195,7 +197,7 @@ describe('dead letters of a publish', () => {
     expect(bodyOf(await raw.answer())).toBe('y');
   });
 
-  it('go through bounded queues in one go', async () => {
+  it('pass at once through a chain of full queues', async () => {
     await raw.declare('last', { durable: true });
     const next = (key: string): FieldTable =>
       table({ 'x-max-length': 1, 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': key });
@@ -203,14 +205,14 @@ describe('dead letters of a publish', () => {
     await raw.declare('one', { durable: true, arguments: next('two') });
     raw.publish('one', 'm0');
     raw.publish('one', 'm1');
-    for (let turn = 2; turn < TURNS; turn++) {
-      raw.publish('one', `m${String(turn)}`);
-      expect(await got('last')).toBe(`m${String(turn - 2)}`);
+    for (let round = 2; round < ROUNDS; round++) {
+      raw.publish('one', `m${String(round)}`);
+      expect(await got('last')).toBe(`m${String(round - 2)}`);
     }
   });
 });
 
-describe('a command that looks into a queue', () => {
+describe('a command that reads a queue', () => {
   const held = async (): Promise<string> => raw.answer(100);
 
   beforeEach(async () => {
@@ -220,7 +222,7 @@ describe('a command that looks into a queue', () => {
     for (let i = 0; i < 3; i++) await raw.get('work', false);
   });
 
-  it('waits for the dead letters on their way there, and for no others', async () => {
+  it('waits for the dead letters in transit to that queue, and for no others', async () => {
     await raw.declare('other', { durable: true });
     raw.publish('other', 'here');
     await passive('other');
@@ -247,7 +249,7 @@ describe('a command that looks into a queue', () => {
     expect(await got('dead')).toBe('a');
   });
 
-  it('goes on when the commit fails; the letter is not lost', async () => {
+  it('continues when the commit fails, and the dead letter is not lost', async () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
@@ -277,7 +279,7 @@ describe('a command that looks into a queue', () => {
     expect(await got('dead')).toBe('a');
   });
 
-  it('ends when the broker goes away', async () => {
+  it('ends when the broker stops', async () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
@@ -307,11 +309,11 @@ describe('dead letters whose bodies have to be read', () => {
     await start(64);
     await raw.declare('dead', { durable: true });
     await raw.declare('work', { durable: true, ...toDead() });
-    for (let turn = 1; turn <= TURNS; turn++) {
+    for (let round = 1; round <= ROUNDS; round++) {
       raw.publish('work', 'old');
       const tag = await take('work');
       // Now the body is no longer among the newest bytes.
-      await raw.declare(`filler-${String(turn)}`, { durable: true });
+      await raw.declare(`filler-${String(round)}`, { durable: true });
       reject(tag);
       expect(await got('dead')).toBe('old');
     }

@@ -8,8 +8,8 @@ import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 
-/** Times each case is gone through: what races does not race once. */
-const TURNS = 20;
+/** Each case is repeated, because a race may not show in one run. */
+const ROUNDS = 20;
 
 const STREAM = 'amqp.default.s' as ChannelName;
 const WORK = 'amqp.default.work' as ChannelName;
@@ -50,7 +50,7 @@ async function take(queue: string): Promise<number> {
   return Number(/#(\d+)/.exec(answer)?.[1] ?? answer);
 }
 
-/** The first delivery to a consumer that begins there. */
+/** The first delivery to a consumer that starts at `offset`. */
 async function first(offset: string, channel = 2): Promise<string> {
   await raw.call(channel, 'channel.open', { reserved1: '' });
   await raw.call(channel, 'basic.qos', { prefetchSize: 0, prefetchCount: 1, global: false });
@@ -78,13 +78,13 @@ describe.each([
   beforeEach(() => raw.declare('work', { durable, ...toStream() }));
 
   it('are counted by the next declare of the stream, and found by its next consumer', async () => {
-    for (let turn = 1; turn <= TURNS; turn++) {
-      raw.publish('work', `m${String(turn)}`);
+    for (let round = 1; round <= ROUNDS; round++) {
+      raw.publish('work', `m${String(round)}`);
       reject(await take('work'));
-      expect(await passive('s')).toBe(`queue.declare-ok s ${String(2 * turn - 1)} 0`);
-      raw.publish('work', `n${String(turn)}`);
+      expect(await passive('s')).toBe(`queue.declare-ok s ${String(2 * round - 1)} 0`);
+      raw.publish('work', `n${String(round)}`);
       reject(await take('work'));
-      expect(await first('last')).toBe(`n${String(turn)}`);
+      expect(await first('last')).toBe(`n${String(round)}`);
     }
   });
 
@@ -115,7 +115,7 @@ const PASSIVE = {
 };
 
 describe('dead letters of a publish', () => {
-  it('to a full queue, to one that refuses, and without time to live', async () => {
+  it('to a full queue, to one with reject-publish-dlx, and with a TTL of 0', async () => {
     await raw.declare('full', { durable: true, ...toStream({ 'x-max-length': 1 }) });
     const refusing = { 'x-max-length': 1, 'x-overflow': 'reject-publish-dlx' };
     await raw.declare('refuses', { durable: true, ...toStream(refusing) });
@@ -139,21 +139,21 @@ describe('a dead-letter exchange with a queue and a stream', () => {
     for (const queue of ['dead', 's']) await raw.bind(queue, 'amq.fanout', '');
   });
 
-  it('gives each letter to both, at once', async () => {
-    for (let turn = 1; turn <= TURNS; turn++) {
-      raw.publish('work', `m${String(turn)}`);
+  it('delivers each dead letter to both at once', async () => {
+    for (let round = 1; round <= ROUNDS; round++) {
+      raw.publish('work', `m${String(round)}`);
       reject(await take('work'));
-      if (turn % 2 === 0) {
-        expect(await passive('s')).toBe(`queue.declare-ok s ${String(turn)} 0`);
-        expect(bodyOf(await raw.get('dead'))).toBe(`m${String(turn)}`);
+      if (round % 2 === 0) {
+        expect(await passive('s')).toBe(`queue.declare-ok s ${String(round)} 0`);
+        expect(bodyOf(await raw.get('dead'))).toBe(`m${String(round)}`);
       } else {
-        expect(bodyOf(await raw.get('dead'))).toBe(`m${String(turn)}`);
-        expect(await first('last')).toBe(`m${String(turn)}`);
+        expect(bodyOf(await raw.get('dead'))).toBe(`m${String(round)}`);
+        expect(await first('last')).toBe(`m${String(round)}`);
       }
     }
   });
 
-  it('gives what a full queue refuses to both', async () => {
+  it('delivers what a full queue refuses to both', async () => {
     const refusing = { 'x-max-length': 1, 'x-overflow': 'reject-publish-dlx' };
     await raw.declare('refuses', {
       durable: true,
@@ -165,7 +165,7 @@ describe('a dead-letter exchange with a queue and a stream', () => {
     expect(await passive('s')).toBe('queue.declare-ok s 1 0');
   });
 
-  it('loses none when the broker ends between two entries', async () => {
+  it('loses none when the broker crashes between two journal entries', async () => {
     raw.publish('work', 'a', { properties: { deliveryMode: 2 } });
     const tag = await take('work');
     await passive('work');
@@ -197,7 +197,7 @@ describe('a dead-letter exchange with a queue and a stream', () => {
   });
 });
 
-it('goes with its stream when that is deleted meanwhile', async () => {
+it('a dead letter is dropped when its stream is deleted meanwhile', async () => {
   await raw.declare('work', { durable: true, ...toStream() });
   for (const body of ['a', 'b']) raw.publish('work', body);
   const tag = await take('work');
@@ -214,7 +214,7 @@ it('goes with its stream when that is deleted meanwhile', async () => {
   expect(server.broker.queueStats(WORK)).toMatchObject({ ready: 0, delayed: 0, inFlight: 0, bytes: 0 });
 });
 
-describe('a letter that could not be written', () => {
+describe('a dead letter that could not be written', () => {
   it.each(['s', 'both'])('is not lost, to %s', async (to) => {
     const exchange =
       to === 's' ? toStream() : { arguments: table({ 'x-dead-letter-exchange': 'amq.fanout' }) };
@@ -231,7 +231,7 @@ describe('a letter that could not be written', () => {
     server.faults.holdCommits = false;
     server.journal.commit();
     expect(await raw.answer()).toMatch(/^queue.declare-ok s [01] 0/);
-    // It is back where it was.
+    // The message is back in its source queue.
     clock.advance(1_000);
     reject(await take('work'));
     expect(await passive('s')).toBe('queue.declare-ok s 1 0');

@@ -57,7 +57,7 @@ it('can change, for queues declared from then on', async () => {
   expect(await shown(server, 'v')).toMatchObject({ own: 'quorum', description: 'mine' });
   expect(await declared(server, 'v', 'after')).toMatchObject({ type: 'quorum' });
   expect(await get(server, 'queues/v/before')).toMatchObject({ type: 'stream' });
-  // A description says nothing of the type, nor does a client that comes by.
+  // Neither a new description nor a connecting client changes the type.
   await call(server, 'PUT', 'vhosts/v', { description: 'other', tags: 'a' });
   await call(server, 'PUT', 'vhosts/v', { default_queue_type: 'undefined' });
   await call(server, 'PUT', 'vhosts/v');
@@ -78,7 +78,7 @@ it('outlives a restart, and ends with its virtual host', async () => {
   expect(await declared(second, 'v', 'q')).toMatchObject({ type: 'classic' });
 });
 
-it('is the one of the setting where a virtual host has none', async () => {
+it('comes from the setting when a virtual host has none', async () => {
   const server = await start({ defaultQueueType: 'quorum' });
   await call(server, 'PUT', 'vhosts/v', { default_queue_type: 'classic' });
   expect(await shown(server, '%2F')).toMatchObject({ own: undefined, default_queue_type: 'quorum' });
@@ -92,7 +92,7 @@ it('is the one of the setting where a virtual host has none', async () => {
   expect(await get(server, 'queues/%2F/over-http')).toMatchObject({ type: 'quorum' });
 });
 
-it('travels in definitions, in the form of each version', async () => {
+it('is imported from definitions in the form of each RabbitMQ version', async () => {
   const server = await start();
   const definitions = {
     vhosts: [
@@ -121,7 +121,7 @@ it('travels in definitions, in the form of each version', async () => {
   expect((await call(server, 'POST', 'definitions', bad)).status).toBe(400);
 });
 
-it('is not for what the queue cannot be', async () => {
+it('is not applied to a queue whose flags it does not support', async () => {
   const server = await start();
   await call(server, 'PUT', 'vhosts/v', { default_queue_type: 'stream' });
   const raw = await RawAmqp.open(server.port, { vhost: 'v' });

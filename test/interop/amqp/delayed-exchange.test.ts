@@ -29,7 +29,7 @@ describe('a delayed exchange', () => {
       mandatory: true,
       properties: delayed({ tag: 'I', value: 60_000 }),
     });
-    // More than 32 bits of milliseconds, and than anybody waits.
+    // A delay that needs more than 32 bits of milliseconds.
     raw.publish('k', 'never', { exchange: 'later', properties: delayed({ tag: 'l', value: 2n ** 40n }) });
     expect(await raw.get('q')).toBe('get-ok #1 later/k +0 "at once" {deliveryMode=2}');
     expect(await raw.get('q')).toMatch(/^basic\.get-empty/);
@@ -50,7 +50,7 @@ describe('a delayed exchange', () => {
     await second.stop();
   });
 
-  it('begins the life of a message when its delay is over: with none, it is for whoever waits then', async () => {
+  it('starts the TTL when the delay ends, so that with a TTL of 0 only a waiting consumer gets the message', async () => {
     const clock = new ManualClock();
     const server = await startAmqpServer({ clock });
     const raw = await RawAmqp.open(server.port);
@@ -72,7 +72,7 @@ describe('a delayed exchange', () => {
     await server.stop();
   });
 
-  it('returns what no queue is bound for when it is published, and says what it is', async () => {
+  it('returns an unroutable message when it is published, and reports its own type', async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);
     for (const args of [{}, { 'x-delayed-type': 'banana' }, { 'x-delayed-type': TYPE }]) {

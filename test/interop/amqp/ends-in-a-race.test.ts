@@ -32,7 +32,10 @@ function goOn(): void {
   server.journal.commit();
 }
 
-/** A connection whose first channel waits for the disk, with a queue of its own to be made behind that. */
+/**
+ * Opens a connection whose first channel waits for the disk, with an exclusive queue's declaration
+ * queued behind that.
+ */
 async function making(queue: string): Promise<RawAmqp> {
   const raw = await open();
   server.faults.holdCommits = true;
@@ -45,8 +48,8 @@ async function making(queue: string): Promise<RawAmqp> {
   return raw;
 }
 
-describe('what ends while a command is under way', () => {
-  it.each(['cut', 'closed'])('a queue of a connection goes with it when that is %s', async (how) => {
+describe('closing while a command is running', () => {
+  it.each(['cut', 'closed'])('an exclusive queue is deleted when its connection is %s', async (how) => {
     const name = `own-${how}`;
     const raw = await making(name);
     if (how === 'cut') {
@@ -57,7 +60,7 @@ describe('what ends while a command is under way', () => {
       expect(await raw.rest()).toEqual([]);
     }
     goOn();
-    // Made by now, and gone again.
+    // The exclusive queue has been created by now, and deleted again.
     await expect.poll(() => server.broker.queues('amqp.')).toEqual([`amqp.default.before-${name}`]);
     const next = await open();
     expect(await next.declare(name, { exclusive: true })).toBe(`queue.declare-ok ${name} 0 0`);

@@ -5,8 +5,11 @@ import { startAmqpServer, type AmqpServer } from './amqp-server.js';
 
 const BODY = Buffer.alloc(1024, 'x');
 const MESSAGES = 3000;
-/** A turn is two reads of 64 KiB, and the connection that resumes has one more waiting in its stream. */
-const MESSAGES_PER_TURN_MAX = 3 * 64;
+/**
+ * One tick takes two reads of 64 KiB, and the connection that resumes has one more waiting in its
+ * stream.
+ */
+const MESSAGES_PER_TICK_MAX = 3 * 64;
 
 let server: AmqpServer;
 beforeEach(async () => {
@@ -27,23 +30,23 @@ async function openChannel() {
 }
 
 /** The number of messages that the broker took in each iteration of the event loop in which it took any. */
-async function arrivalsUntil(total: number): Promise<number[]> {
-  const arrivals: number[] = [];
+async function enqueuedPerTick(total: number): Promise<number[]> {
+  const counts: number[] = [];
   for (let before = 0; before < total;) {
     await nextTurn();
     const now = server.broker.figures().messages;
-    if (now > before) arrivals.push(now - before);
+    if (now > before) counts.push(now - before);
     before = now;
   }
-  return arrivals;
+  return counts;
 }
 
 describe('publishers that send faster than the broker reads', () => {
-  it.each([1, 4])('take turns with the rest of the event loop: %s of them', async (publishers) => {
+  it.each([1, 4])('share the event loop with other work: %s of them', async (publishers) => {
     const channels = await Promise.all(Array.from({ length: publishers }, openChannel));
     for (const channel of channels) for (let i = 0; i < MESSAGES; i++) channel.sendToQueue('q', BODY);
-    const arrivals = await arrivalsUntil(publishers * MESSAGES);
-    expect(Math.max(...arrivals)).toBeLessThanOrEqual((publishers + 1) * MESSAGES_PER_TURN_MAX);
+    const counts = await enqueuedPerTick(publishers * MESSAGES);
+    expect(Math.max(...counts)).toBeLessThanOrEqual((publishers + 1) * MESSAGES_PER_TICK_MAX);
   });
 
   it('lose nothing and keep their order when they close right after the last publish', async () => {

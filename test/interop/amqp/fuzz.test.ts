@@ -17,7 +17,7 @@ const FRAMES_A_SECOND_MIN = 2_000;
 const args = table({ 'x-max-length': 5, 'x-overflow': 'drop-head', 'x-flag': true, list: ['a', 'b'] });
 const headers = table({ n: 1, text: 'text', flag: false, list: ['x'] });
 
-/** Frames as clients send them, to be bent. */
+/** Valid client frames, which the test mutates. */
 const SEEDS: readonly Buffer[] = [
   methodFrame(1, 'queue.declare', {
     ticket: 0,
@@ -52,8 +52,8 @@ const SEEDS: readonly Buffer[] = [
   ]),
 ];
 
-/** Looks into everything that was read, as the channels do. */
-class Looker implements CommandSink {
+/** Decodes everything that was read, as the channels do. */
+class DecodingSink implements CommandSink {
   onMethod(): void {
     // Its arguments were decoded.
   }
@@ -71,8 +71,8 @@ class Looker implements CommandSink {
   }
 }
 
-/** A frame of a client, or one with some of its bytes, its length, or its end changed; now and then only noise. */
-function bent(random: Random): Buffer {
+/** A client's frame, possibly with mutated bytes, length or end octet, and sometimes pure noise. */
+function mutated(random: Random): Buffer {
   if (random.chance(0.05))
     return Buffer.from(Array.from({ length: random.below(40) }, () => random.below(256)));
   const bytes = Buffer.from(SEEDS[random.below(SEEDS.length)] as Buffer);
@@ -82,7 +82,7 @@ function bent(random: Random): Buffer {
   return bytes;
 }
 
-const parserOf = (): FrameParser => new FrameParser(new CommandReader(new Looker(), 1 << 16));
+const parserOf = (): FrameParser => new FrameParser(new CommandReader(new DecodingSink(), 1 << 16));
 
 it(
   `${FRAMES} frames, right and wrong: read, or refused with a code (seed ${SEED})`,
@@ -91,7 +91,7 @@ it(
     const codes = new Map<number, number>();
     let parser = parserOf();
     for (let i = 0; i < FRAMES; i++) {
-      const bytes = bent(random);
+      const bytes = mutated(random);
       const cut = random.below(bytes.length + 1);
       try {
         parser.push(bytes.subarray(0, cut));
@@ -104,7 +104,7 @@ it(
         parser = parserOf();
       }
     }
-    // All kinds of refusal were met, and no other.
+    // Every kind of parse error occurred, and no other.
     expect([...codes.keys()].toSorted((a, b) => a - b)).toEqual([501, 502, 503, 505]);
   },
   60_000 + (FRAMES / FRAMES_A_SECOND_MIN) * 1000,

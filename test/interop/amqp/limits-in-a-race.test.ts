@@ -30,14 +30,18 @@ afterEach(async () => {
   await expect.poll(() => server.connector.status().connections).toBe(0);
 });
 
-/** Clients whose declarations have been read, each on a connection of its own: the answer to it, as soon as there is one. */
+/**
+ * Sends each declaration on its own connection, and waits until the broker has read it. Returns a
+ * promise of each answer.
+ */
 async function declaring(vhost: string, queues: readonly string[]): Promise<readonly Promise<string>[]> {
   const answers: Promise<string>[] = [];
   for (const queue of queues) {
     const raw = await open({ vhost });
     const first = raw.declare(queue, { durable: true });
     const second = raw.call(2, 'channel.open', { reserved1: '' });
-    // Another channel does not wait for the first one: what came before its answer was read.
+    // Another channel does not wait for the first, so its answer proves that the declaration was
+    // read.
     if ((await first) === 'channel.open-ok @2') answers.push(second);
     else {
       answers.push(first);
@@ -53,7 +57,7 @@ async function names(vhost: string): Promise<readonly string[]> {
 }
 
 describe('queues of a virtual host', () => {
-  it('that are declared at the same time are no more than it may have', async () => {
+  it('stay within the limit when they are declared concurrently', async () => {
     await call(server, 'PUT', 'vhosts/race', {});
     await call(server, 'PUT', 'permissions/race/guest', { configure: '.*', write: '.*', read: '.*' });
     await call(server, 'PUT', 'vhost-limits/race/max-queues', { value: 2 });
@@ -71,7 +75,7 @@ describe('queues of a virtual host', () => {
       refused('d'),
     ]);
     expect(await names('race')).toEqual(['a', 'b']);
-    // A place is free again when its queue is gone.
+    // Deleting a queue frees its slot.
     const raw = await open({ vhost: 'race' });
     await raw.call(1, 'queue.delete', {
       ticket: 0,
@@ -84,7 +88,7 @@ describe('queues of a virtual host', () => {
     expect(await raw.declare('d', { durable: true })).toBe(refused('d'));
   });
 
-  it('that could not be made keep no place', async () => {
+  it('that failed to be created do not count against the limit', async () => {
     await call(server, 'PUT', 'vhosts/fails', {});
     await call(server, 'PUT', 'permissions/fails/guest', { configure: '.*', write: '.*', read: '.*' });
     await call(server, 'PUT', 'vhost-limits/fails/max-queues', { value: 1 });
@@ -100,11 +104,11 @@ describe('queues of a virtual host', () => {
 });
 
 describe('connections and channels that are opened at the same time', () => {
-  /** Of how many at once the answer was one of these. */
+  /** The number of answers that contain `text`. */
   const count = (answers: readonly string[], text: string): number =>
     answers.filter((answer) => answer.includes(text)).length;
 
-  it('are no more than a virtual host and a user may have', async () => {
+  it('stay within the connection limits of the virtual host and the user', async () => {
     await call(server, 'PUT', 'users/bob', { password: 'b', tags: '' });
     for (const vhost of ['crowd', 'own'])
       await call(server, 'PUT', `vhosts/${vhost}`, {}).then(() =>
@@ -127,7 +131,7 @@ describe('connections and channels that are opened at the same time', () => {
     expect(count(own, "connection refused for user 'bob': user connection limit (5) is reached")).toBe(8);
   });
 
-  it('are no more channels than a user may have', async () => {
+  it("stay within the user's channel limit", async () => {
     await call(server, 'PUT', 'users/eve', { password: 'e', tags: '' });
     await call(server, 'PUT', 'permissions/%2F/eve', { configure: '.*', write: '.*', read: '.*' });
     await call(server, 'PUT', 'user-limits/eve/max-channels', { value: 4 });

@@ -10,7 +10,9 @@ const CONNECTIONS = full ? 5_000 : 100;
 const CONSUMERS = full ? 1_000 : 100;
 const SLOW_READERS = full ? 200 : 10;
 const TIMEOUT_MS = full ? 300_000 : 60_000;
-/** Connections that are opened at once: a listener's backlog is no queue for thousands. */
+/**
+ * The number of connections that are opened at once. A listener's backlog cannot hold thousands.
+ */
 const AT_ONCE = 50;
 
 let server: AmqpServer;
@@ -127,7 +129,8 @@ describe('many', () => {
         const [, tag = '0'] = /^basic\.ack (\d+)/.exec(await answerOf(sender)) ?? [];
         if (Number(tag) === messages) break;
       }
-      // The kernel's buffers take some; the broker's own share is told by the management API.
+      // The kernel's buffers hold some of the bytes. The management API reports those that the
+      // broker holds.
       const url = `http://127.0.0.1:${String(server.ports.get('amqp-management'))}/api/connections`;
       const pending = async (): Promise<readonly number[]> =>
         ((await (await fetch(url)).json()) as { send_pend: number }[]).map((one) => one.send_pend);

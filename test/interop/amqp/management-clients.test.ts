@@ -4,7 +4,10 @@ import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { call, get } from './management-call.js';
 
-/** What programs ask of the management API that cannot be had for a test: their requests, as their sources make them. */
+/**
+ * Replays the management API requests of programs that cannot run in a test, as their source code
+ * makes them.
+ */
 let server: AmqpServer;
 beforeAll(async () => {
   server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });
@@ -38,7 +41,7 @@ describe("KEDA's RabbitMQ scaler", () => {
     await raw.close();
   });
 
-  it('reads all whose names match, and whether that was all', async () => {
+  it('reads all queues whose names match, and learns whether there are more', async () => {
     for (const name of ['r.jobs.a', 'r.jobs.b', 'r.other'])
       await call(server, 'PUT', `queues/%2F/${name}`, {});
     const ask = (name: string, size: number): Promise<unknown> =>
@@ -54,7 +57,7 @@ describe("KEDA's RabbitMQ scaler", () => {
   });
 });
 
-it('has a name for the cluster that can be set, and is the global parameter of that name', async () => {
+it('the cluster name can be set, and is the global parameter cluster_name', async () => {
   expect(await get(server, 'cluster-name')).toEqual({ name: 'polymq' });
   expect(await call(server, 'PUT', 'cluster-name', { name: 'east' })).toMatchObject({ status: 204 });
   expect(await get(server, 'cluster-name')).toEqual({ name: 'east' });

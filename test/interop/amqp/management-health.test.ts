@@ -37,7 +37,7 @@ it('raises the memory alarm above the watermark', async () => {
   expect(await get(server, 'nodes')).toMatchObject([{ disk_free_alarm: false, mem_alarm: true }]);
 });
 
-it('tells of a certificate that expires within the time asked for', async () => {
+it('reports a certificate that expires within the requested time', async () => {
   const credentials = { ...(await (await TestAuthority.create()).server()), authority: undefined };
   const server = await start({
     tls: {
@@ -55,7 +55,7 @@ it('tells of a certificate that expires within the time asked for', async () => 
   expect(await within('some/days')).toMatchObject({ status: 400 });
 });
 
-it('imports nothing of definitions with a name that cannot be had, and says what helps', async () => {
+it('imports nothing from definitions with an illegal name, and names the setting that allows it', async () => {
   const server = await start();
   const queues = ['first', 'a:b'].map((name) => ({ name, vhost: '/', durable: true }));
   expect(await call(server, 'POST', 'definitions', { queues })).toMatchObject({

@@ -21,7 +21,7 @@ const status = async (...[method, path, input]: readonly [string, string, unknow
   (await call(server, method, path, input)).status;
 
 describe('limits', () => {
-  it('are set, listed and taken away', async () => {
+  it('are set, listed and deleted', async () => {
     expect(await get(server, 'vhost-limits')).toEqual([]);
     expect(await status('PUT', 'vhost-limits/%2F/max-queues', { value: 7 })).toBe(204);
     expect(await status('PUT', 'vhost-limits/%2F/max-connections', { value: 9 })).toBe(204);
@@ -39,7 +39,7 @@ describe('limits', () => {
     expect(await get(server, 'vhost-limits/%2F')).toEqual([]);
   });
 
-  it('that are none are refused, as are those of nobody', async () => {
+  it('are refused if they are invalid, or for an unknown user or virtual host', async () => {
     expect(await status('PUT', 'vhost-limits/%2F/max-things', { value: 1 })).toBe(400);
     expect(await status('PUT', 'vhost-limits/%2F/max-queues', { value: 'x' })).toBe(400);
     expect(await status('PUT', 'vhost-limits/%2F/max-queues', {})).toBe(400);
@@ -50,7 +50,7 @@ describe('limits', () => {
 });
 
 describe('topic permissions', () => {
-  it('are set, listed and taken away', async () => {
+  it('are set, listed and deleted', async () => {
     const topic = { exchange: 'amq.topic', write: '^a', read: '^b' };
     expect(await status('PUT', 'topic-permissions/%2F/bob', topic)).toBe(201);
     const record = { user: 'bob', vhost: '/', ...topic };
@@ -68,7 +68,7 @@ describe('topic permissions', () => {
   });
 });
 
-it('both travel in definitions', async () => {
+it('limits and topic permissions are exported and imported with definitions', async () => {
   const topic = { exchange: 'amq.topic', write: '^a', read: '^b' };
   await call(server, 'PUT', 'vhosts/moves', { description: 'on the move', tags: 'a,b' });
   await call(server, 'PUT', 'vhost-limits/moves/max-queues', { value: 2 });
@@ -82,7 +82,7 @@ it('both travel in definitions', async () => {
   expect(await get(other, 'topic-permissions')).toEqual([{ user: 'bob', vhost: 'moves', ...topic }]);
   const about = { description: 'on the move', tags: ['a', 'b'] };
   expect(await get(other, 'vhosts/moves')).toMatchObject({ ...about, metadata: about });
-  // What they are of takes them along.
+  // Deleting the virtual host and the user deletes them too.
   await call(other, 'DELETE', 'vhosts/moves');
   await call(other, 'DELETE', 'users/bob');
   for (const path of ['vhost-limits', 'user-limits', 'topic-permissions'])
@@ -91,7 +91,7 @@ it('both travel in definitions', async () => {
   await other.stop();
 });
 
-it('what clients of the API in Go rely on', async () => {
+it('the API behaves as its Go clients expect', async () => {
   const raw = await RawAmqp.open(server.port);
   await raw.exchange('hole.x', 'topic');
   const made = await fetch(
@@ -102,7 +102,7 @@ it('what clients of the API in Go rely on', async () => {
       body: JSON.stringify({ routing_key: '#', arguments: {} }),
     },
   );
-  // The place of the new binding is relative: destination and key.
+  // The location of the new binding is relative: its destination and key.
   expect(made.headers.get('location')).toBe('hole.x/%2523');
   expect(await status('DELETE', 'bindings/%2F/e/amq.topic/e/hole.x/%2523')).toBe(204);
   expect(await get(server, 'bindings/%2F/e/amq.topic/e/hole.x')).toEqual([]);

@@ -41,7 +41,10 @@ const list = async (tag: Tag, path: string): Promise<readonly Record<string, nev
   (await as(tag, 'GET', path)).body as readonly Record<string, never>[];
 const everybody = [...TAGS].sort();
 
-/** Who may ask a route at all, by RabbitMQ's tags; everybody who is in, by `management`. */
+/**
+ * The routes by the weakest RabbitMQ tag that may call them. `management` means every user of the
+ * API.
+ */
 const ROUTES: Readonly<Record<Tag, readonly string[]>> = {
   management: `
     GET overview, GET cluster-name, GET extensions, GET feature-flags, GET deprecated-features, GET deprecated-features/used,
@@ -76,7 +79,7 @@ const ROUTES: Readonly<Record<Tag, readonly string[]>> = {
     .map((route) => route.trim()),
 };
 
-/** Which tags open what the key stands for. */
+/** For each tag, the tags that include its rights. */
 const OPENED_BY: Readonly<Record<Tag, readonly Tag[]>> = {
   management: TAGS,
   monitoring: ['administrator', 'monitoring'],
@@ -88,20 +91,20 @@ const refusal = {
   body: { error: 'not_authorised', reason: 'User not authorised to access object' },
 };
 
-/** A request that fits a route, about something that is not there. */
+/** A request that matches a route, for a resource that does not exist. */
 function pathOf(route: string): readonly [method: string, path: string] {
   const [method = '', path = ''] = route.split(' ');
   return [method, path.replaceAll(/:/g, 'nothing')];
 }
 
 describe("RabbitMQ's tags", () => {
-  it('every route is for somebody', () => {
+  it('the table assigns a tag to every route', () => {
     const routes = allRoutes({ context: { broker: {} }, users: {} } as unknown as Api);
     const known = routes.map(({ method, path }) => `${method} ${path.join('/')}`);
     expect(Object.values(ROUTES).flat().sort()).toEqual(known.sort());
   });
 
-  it('who has none does not come in', async () => {
+  it('a user without a tag is refused', async () => {
     expect(await as('nobody', 'GET', 'overview')).toMatchObject({ status: 401 });
   });
 
@@ -115,7 +118,7 @@ describe("RabbitMQ's tags", () => {
     });
   });
 
-  it('connections, channels and consumers are shown to their own user; all of them to who monitors', async () => {
+  it('users see their own connections, channels and consumers, and monitoring users see all', async () => {
     for (const tag of TAGS) {
       const expected = OPENED_BY.monitoring.includes(tag) ? everybody : [tag];
       for (const path of ['connections', 'vhosts/%2F/connections', 'channels', 'vhosts/%2F/channels']) {
@@ -134,7 +137,7 @@ describe("RabbitMQ's tags", () => {
     }
   });
 
-  it("another user's connection and channel are refused to who does not monitor, and closed by administrators alone", async () => {
+  it("another user's connection and channel need the monitoring tag, and only administrators may close it", async () => {
     const [administrators] = await list('administrator', 'connections/username/administrator');
     const name = encodeURIComponent(String(administrators?.['name']));
     const channel = encodeURIComponent(`${String(administrators?.['name'])} (1)`);
@@ -154,7 +157,7 @@ describe("RabbitMQ's tags", () => {
     expect(await list('administrator', 'connections')).toHaveLength(TAGS.length);
   });
 
-  it('the overview counts what its reader may see, and describes the node to who monitors', async () => {
+  it('the overview counts what the user may see, and describes the node to monitoring users', async () => {
     for (const tag of TAGS) {
       const monitors = OPENED_BY.monitoring.includes(tag);
       const { body } = await as(tag, 'GET', 'overview');

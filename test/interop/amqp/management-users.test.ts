@@ -19,7 +19,9 @@ afterEach(async () => {
 
 const ALL = { configure: '.*', write: '.*', read: '.*' };
 
-/** What the connection of a user hears first: whether they may come in, and declare. */
+/**
+ * Logs in as a user and declares a queue. Returns the first refusal, or the declaration's answer.
+ */
 async function declares(server: AmqpServer, user: string, password: string, vhost = '/'): Promise<string> {
   const raw = await RawAmqp.open(server.port, { user: [user, password], vhost });
   const answer = await raw.declare(`of.${user}`);
@@ -27,7 +29,7 @@ async function declares(server: AmqpServer, user: string, password: string, vhos
   return answer.slice(0, 16);
 }
 
-it('whoever makes the first user goes on: gives permissions, and stays until they are taken away', async () => {
+it('the caller who creates the first user keeps access, can grant permissions, and stays until deleted', async () => {
   const server = await start();
   expect((await call(server, 'PUT', 'users/app', { password: 's', tags: '' })).status).toBe(201);
   expect(await get(server, 'users/without-permissions')).toMatchObject([{ name: 'app' }]);
@@ -42,7 +44,7 @@ it('whoever makes the first user goes on: gives permissions, and stays until the
   expect((await call(server, 'GET', 'overview')).status).toBe(401);
 });
 
-it('that is who asked, by the password they came with', async () => {
+it('that caller is stored with the name and password of the request', async () => {
   const server = await start();
   await call(server, 'PUT', 'users/app', { password: 's', tags: '' }, 'root:secret');
   expect((await call(server, 'GET', 'overview', undefined, 'root:secret')).status).toBe(200);
@@ -50,7 +52,7 @@ it('that is who asked, by the password they came with', async () => {
   expect((await call(server, 'GET', 'overview')).status).toBe(401);
 });
 
-it('without any user, whoever asks is one who may do everything, and may set that down', async () => {
+it('without any user, the caller is listed with all permissions, which can be stored', async () => {
   const server = await start();
   expect(await get(server, 'users')).toMatchObject([{ name: 'guest', tags: ['administrator'] }]);
   expect(await get(server, 'users/guest')).toMatchObject({ name: 'guest' });
@@ -63,7 +65,7 @@ it('without any user, whoever asks is one who may do everything, and may set tha
   expect(await declares(server, 'guest', 'guest')).toBe('CONN 403 ACCESS_');
 });
 
-it('a definitions file without an administrator shuts nobody out who brought it', async () => {
+it('importing definitions without an administrator does not lock the caller out', async () => {
   const server = await start();
   const users = [{ name: 'app', password: 's', tags: '' }];
   const permissions = [{ user: 'app', vhost: '/', ...ALL }];
@@ -72,7 +74,7 @@ it('a definitions file without an administrator shuts nobody out who brought it'
   expect((await call(server, 'GET', 'overview')).status).toBe(200);
 });
 
-it('whoever makes a virtual host may do everything there, until that is changed', async () => {
+it('the creator of a virtual host has all permissions in it until they are changed', async () => {
   const server = await start();
   await call(server, 'PUT', 'users/boss', { password: 'b', tags: 'administrator' });
   const asBoss = (method: string, path: string, input?: unknown) =>

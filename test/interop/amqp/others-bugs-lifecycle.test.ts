@@ -8,7 +8,10 @@ import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { text, until } from './probes/probe.js';
 
-/** What went wrong elsewhere over time, restarts and many deaths; which reports these are says reports.test.ts. */
+/**
+ * Bugs of other brokers that involve time, restarts and repeated dead-lettering. reports.test.ts
+ * lists the reports.
+ */
 let clock: ManualClock;
 let server: AmqpServer;
 let raw: RawAmqp;
@@ -23,7 +26,7 @@ afterEach(async () => {
   expect(server.logged).toEqual([]);
 });
 
-/** The broker stops without a word and starts again from what is stored. */
+/** Stops the broker abruptly and starts a new one from what is stored. */
 async function restarted(): Promise<void> {
   const image = server.journal.image();
   await raw.close();
@@ -43,7 +46,7 @@ async function rejectNext(queue: string): Promise<string> {
   return got;
 }
 
-/** `queue reason count` of each death that is told, and which was the first. */
+/** `queue reason count` for each `x-death` entry, and the first death. */
 function deathsOf(answer: string): readonly string[] {
   const deaths = [...answer.matchAll(/F\[(.*?)\]/g)].map(([, entry = '']) => {
     const field = (name: string): string => new RegExp(`\\b${name}:[lS]"?([\\w.-]+)`).exec(entry)?.[1] ?? '?';
@@ -53,20 +56,20 @@ function deathsOf(answer: string): readonly string[] {
 }
 
 describe('an exclusive consumer', () => {
-  it('holds its queue no longer than its socket lives', async () => {
+  it('releases its queue when its socket closes', async () => {
     await raw.declare('e.q', { durable: true });
-    const owner = await RawAmqp.open(server.port);
-    await owner.consume('e.q', 'owner', { exclusive: true });
+    const holder = await RawAmqp.open(server.port);
+    await holder.consume('e.q', 'owner', { exclusive: true });
     expect(await raw.consume('e.q', 'next')).toMatch(
       /^CH 403 ACCESS_REFUSED - queue 'e.q' .* in exclusive use/,
     );
     await raw.call(1, 'channel.open', { reserved1: '' });
-    await owner.close();
+    await holder.close();
     await expect.poll(() => raw.declare('e.q', { passive: true })).toBe('queue.declare-ok e.q 0 0');
     expect(await raw.consume('e.q', 'next', { exclusive: true })).toBe('basic.consume-ok next');
   });
 
-  it('holds it over no restart', async () => {
+  it('does not hold its queue after a restart', async () => {
     await raw.declare('e.q', { durable: true });
     await raw.consume('e.q', 'owner', { exclusive: true });
     await restarted();
@@ -75,21 +78,21 @@ describe('an exclusive consumer', () => {
 });
 
 describe('a queue that expires', () => {
-  it('begins its time when its last consumer leaves, however long that was there', async () => {
+  it('starts its idle time when its last consumer leaves, however long that consumer stayed', async () => {
     await raw.declare('x.q', { arguments: table({ 'x-expires': 60_000 }) });
     await raw.consume('x.q', 't');
     clock.advance(600_000);
     await raw.call(1, 'basic.cancel', { consumerTag: 't', nowait: false });
     clock.advance(59_000);
-    // Not asked on the wire: a look begins the time anew.
+    // Asks the broker directly, because a passive declaration would restart the idle time.
     expect(server.broker.queues('amqp.')).toEqual(['amqp.default.x.q']);
     clock.advance(2_000);
     await expect.poll(() => server.broker.queues('amqp.')).toEqual([]);
   });
 });
 
-describe('deaths', () => {
-  it('are told apart from delays: a delayed exchange leaves what it delays as it is', async () => {
+describe('x-death entries', () => {
+  it('are not added for a delay in a delayed exchange', async () => {
     await raw.exchange('d.later', 'x-delayed-message', { arguments: table({ 'x-delayed-type': 'direct' }) });
     const dlx = { 'x-dead-letter-exchange': 'd.later', 'x-dead-letter-routing-key': 'd.end' };
     await raw.declare('d.src', { arguments: table(dlx) });
@@ -97,7 +100,7 @@ describe('deaths', () => {
     await raw.bind('d.end', 'd.later', 'd.end');
     const headers = new Map<string, FieldValue>([['x-delay', { tag: 'I', value: 5_000 }]]);
     raw.publish('d.src', 'dies', withHeaders(headers));
-    // What is asked behind it has seen it.
+    // This round trip ensures that the broker has handled the previous command.
     await raw.declare('d.src', { passive: true });
     clock.advance(6_000);
     await rejectNext('d.src');
@@ -108,7 +111,7 @@ describe('deaths', () => {
     expect(got).toMatch(/^get-ok #2 d\.later\/d\.end /);
   });
 
-  it('keep the first one, but start again when a client publishes what it got', async () => {
+  it('keep the first death, but start again when a client republishes the message', async () => {
     await raw.declare('d.end');
     await raw.declare('d.two', { arguments: table(toQueue('d.end')) });
     await raw.declare('d.one', { arguments: table(toQueue('d.two')) });
@@ -137,7 +140,7 @@ describe('deaths', () => {
     expect(deathsOf(await until(raw, 'd.end'))).toEqual(['d.two rejected 1', 'first d.two']);
   });
 
-  it('are replaced when a client put nonsense into them', async () => {
+  it('are replaced when a client sends invalid ones', async () => {
     await raw.declare('d.end');
     await raw.declare('d.odd', { arguments: table(toQueue('d.end')) });
     const entry: FieldValue = {
@@ -152,7 +155,8 @@ describe('deaths', () => {
       ]),
     };
     let headers = new Map<string, FieldValue>([['x-death', { tag: 'A', value: [entry, text('x')] }]]);
-    // Three times, as a client that publishes what it got: the third was what ended queues.
+    // Republish the received message three times. In the reported bug, the third time crashed the
+    // queue.
     for (let death = 1; death <= 3; death++) {
       raw.publish('d.odd', `dies ${String(death)}`, withHeaders(headers));
       await rejectNext('d.odd');
@@ -173,12 +177,12 @@ describe('deaths', () => {
 });
 
 describe('delayed messages', () => {
-  it('come each at its time, however many there are', async () => {
+  it('are each delivered at their own time, however many there are', async () => {
     await raw.exchange('l.x', 'x-delayed-message', { arguments: table({ 'x-delayed-type': 'fanout' }) });
     await raw.declare('l.q');
     await raw.bind('l.q', 'l.x', '');
     const count = 500;
-    // In no order of time: 7 and 500 have no divisor in common.
+    // The delays are shuffled, because 7 and 500 are coprime.
     const delayOf = (i: number): number => 1_000 + ((i * 7) % count) * 10;
     for (let i = 0; i < count; i++) {
       const headers = new Map<string, FieldValue>([['x-delay', { tag: 'I', value: delayOf(i) }]]);
@@ -201,12 +205,13 @@ describe('delayed messages', () => {
 });
 
 describe('heartbeats', () => {
-  it('are whatever octets come: a peer that only publishes is not dead', async () => {
+  it('count any incoming bytes, so a client that only publishes stays connected', async () => {
     const busy = await RawAmqp.open(server.port, { heartbeat: 10 });
     await busy.declare('h.q');
     for (let second = 0; second < 120; second += 5) {
       busy.publish('h.q', 'x');
-      // Behind the publish on the same socket, so it was read.
+      // This follows the publish on the same socket, so its answer proves that the publish was
+      // read.
       let answer = '';
       busy.send(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 0, global: false });
       do answer = await busy.answer();
@@ -217,7 +222,7 @@ describe('heartbeats', () => {
     await busy.close();
   });
 
-  it('are off for ever where both sides say 0', async () => {
+  it('are disabled when both sides choose 0', async () => {
     const silent = await RawAmqp.open(server.port, { heartbeat: 0 });
     clock.advance(86_400_000);
     expect(await silent.rest()).toEqual([]);
@@ -225,7 +230,7 @@ describe('heartbeats', () => {
   });
 });
 
-it('says what it is and in which version, in numbers with dots, and advertises what it does', async () => {
+it('the server announces its product, a dotted version and its capabilities', async () => {
   const connection = await amqplib.connect(server.url);
   const { serverProperties } = connection.connection;
   expect(serverProperties).toMatchObject({

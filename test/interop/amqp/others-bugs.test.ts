@@ -168,7 +168,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** Answers of one kind that came; the others are looked at elsewhere. */
+/** The answers that begin with `start`. The others are checked elsewhere. */
 const only = (answers: readonly string[], start: string): readonly string[] =>
   answers.filter((text) => text.startsWith(start));
 
@@ -183,21 +183,21 @@ beforeEach(async () => {
 afterEach(() => raw.close());
 afterAll(() => server.stop());
 
-describe('what went wrong elsewhere is right here', () => {
+describe('bugs of other brokers do not occur', () => {
   it.each(CASES)('$name', async ({ run, expected }) => {
     expect(await run(raw)).toEqual(expected);
     expect(server.logged).toEqual([]);
   });
 });
 
-it('a consumer that holds much and acknowledges nothing keeps none of its connection waiting', async () => {
+it('a consumer with many unacknowledged messages does not block others on its connection', async () => {
   const qos = (channel: number, prefetchCount: number): void =>
     raw.send(channel, 'basic.qos', { prefetchSize: 0, prefetchCount, global: false });
   await raw.declare('b.slow');
   await raw.declare('b.quick');
   await raw.call(2, 'channel.open', { reserved1: '' });
   for (let i = 0; i < 1000; i++) raw.publish('b.slow', 'x');
-  // What a call gives back is the next answer, whichever it is.
+  // `call` returns the next answer, whichever command it belongs to.
   const answers: string[] = [];
   qos(1, 1000);
   answers.push(await raw.consume('b.slow', 'slow'));
@@ -211,7 +211,7 @@ it('a consumer that holds much and acknowledges nothing keeps none of its connec
   expect(answers.filter((text) => text.includes('/b.slow'))).toHaveLength(1000);
 });
 
-it('a global prefetch that is raised holds for consumers that run', async () => {
+it('raising a global prefetch applies to running consumers', async () => {
   const qos = (prefetchCount: number): Promise<string> =>
     raw.call(1, 'basic.qos', { prefetchSize: 0, prefetchCount, global: true });
   await raw.declare('b.eta');
@@ -219,7 +219,7 @@ it('a global prefetch that is raised holds for consumers that run', async () => 
   await qos(2);
   await raw.consume('b.eta', 'worker');
   expect(only(await raw.rest(), 'deliver')).toHaveLength(2);
-  // Celery does this for each task with a time of its own: it keeps the task, and wants another one.
+  // Celery does this for each task with an ETA: it keeps the task and wants another one.
   for (const [count, more] of [
     [3, 1],
     [5, 2],
@@ -231,31 +231,31 @@ it('a global prefetch that is raised holds for consumers that run', async () => 
   }
 });
 
-it('figures are exact after a rejected requeue, a purge and everything else', async () => {
-  const figures = (): unknown => {
+it('stats are exact after a rejected requeue, a purge and other operations', async () => {
+  const counts = (): unknown => {
     const stats = server.broker.queueStats('amqp.default.b.exact' as ChannelName);
     return { ready: stats?.ready, inFlight: stats?.inFlight, bytes: stats?.bytes === 0 ? 0 : 'some' };
   };
   await raw.declare('b.exact', { arguments: table({ 'x-max-length': 3, 'x-overflow': 'reject-publish' }) });
   for (let i = 0; i < 3; i++) raw.publish('b.exact', 'x'.repeat(1000));
-  // Twice: what was read and given back is neither counted nor lost twice.
+  // Twice, to show that a requeued message is neither counted twice nor lost.
   for (let tag = 1; tag <= 2; tag++) {
     expect(await raw.get('b.exact', false)).toMatch(/\+2 /);
     raw.send(1, 'basic.reject', { deliveryTag: tag, requeue: true });
   }
   expect(await raw.declare('b.exact', { passive: true })).toBe('queue.declare-ok b.exact 3 0');
-  expect(figures()).toEqual({ ready: 3, inFlight: 0, bytes: 'some' });
+  expect(counts()).toEqual({ ready: 3, inFlight: 0, bytes: 'some' });
   await raw.get('b.exact', false);
   expect(await raw.call(1, 'queue.purge', { ticket: 0, queue: 'b.exact', nowait: false })).toBe(
     'queue.purge-ok 2',
   );
-  expect(figures()).toEqual({ ready: 0, inFlight: 1, bytes: 'some' });
+  expect(counts()).toEqual({ ready: 0, inFlight: 1, bytes: 'some' });
   raw.send(1, 'basic.reject', { deliveryTag: 3, requeue: false });
   expect(await raw.get('b.exact')).toBe('basic.get-empty');
-  expect(figures()).toEqual({ ready: 0, inFlight: 0, bytes: 0 });
+  expect(counts()).toEqual({ ready: 0, inFlight: 0, bytes: 0 });
 });
 
-it('the trail of a message that died often, in many queues, fits in the frames of who gets it', async () => {
+it("a long x-death history is trimmed to fit the receiver's frame size", async () => {
   const small = await RawAmqp.open(server.port, { frameMax: 4096 });
   const name = (i: number): string => `b.hop.${String(i)}.${'n'.repeat(200)}`;
   const hops = 30;
@@ -272,10 +272,10 @@ it('the trail of a message that died often, in many queues, fits in the frames o
   }
   expect(got).toContain('"often"');
   expect(small.largestFrame).toBeLessThanOrEqual(4096);
-  // The newest deaths are told, and what was the first.
+  // The newest deaths and the first one are kept.
   expect(got).toContain(`queue:S"${name(hops - 2)}"`);
   expect(got).toContain(`x-first-death-queue:S"${name(0)}"`);
-  // Who has larger frames is told all of it.
+  // A client with larger frames gets the whole history.
   const all = await until(raw, name(0), false);
   expect(all.match(/count:l2/g)).toHaveLength(hops);
   expect(all).not.toContain('count:l1');

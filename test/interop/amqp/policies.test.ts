@@ -35,7 +35,7 @@ async function policy(
   expect([201, 204]).toContain(status);
 }
 
-/** The bodies of what waits in a queue, taken. */
+/** Drains a queue and returns the bodies. */
 async function drained(queue: string): Promise<readonly string[]> {
   const bodies: string[] = [];
   for (;;) {
@@ -51,7 +51,7 @@ const fill = (queue: string, ...bodies: readonly string[]): void => {
 };
 
 describe('a policy acts on queues', () => {
-  it('max-length and overflow: on what is there, on what comes, and not any more when it is gone', async () => {
+  it('max-length and overflow apply to stored and new messages until the policy is deleted', async () => {
     await raw.declare('p.q');
     fill('p.q', 'a', 'b', 'c');
     await raw.declare('other');
@@ -83,14 +83,14 @@ describe('a policy acts on queues', () => {
     expect(await until(raw, 'own')).toContain('"3"');
   });
 
-  it('a dead-letter key alone says nothing', async () => {
+  it('a dead-letter routing key without an exchange has no effect', async () => {
     await policy('p', { 'dead-letter-routing-key': 'dead', 'max-length': 1 });
     expect(await raw.declare('p.q')).toBe('queue.declare-ok p.q 0 0');
     fill('p.q', '1', '2');
     expect(await drained('p.q')).toEqual(['2']);
   });
 
-  it('delivery-limit: on quorum queues, and a policy that says it passes others by', async () => {
+  it('delivery-limit applies to quorum queues, and other queues ignore a policy that has it', async () => {
     await policy('p', { 'delivery-limit': 1, 'max-length': 1 });
     await raw.declare('p.classic');
     fill('p.classic', 'a', 'b');
@@ -132,7 +132,7 @@ describe('a policy acts on queues', () => {
 });
 
 describe('of several policies', () => {
-  it('the strongest holds, bounds are the smaller of policy, operator and argument', async () => {
+  it('the highest priority applies, and each limit is the smallest of policy, operator policy and argument', async () => {
     await raw.declare('p.q', { arguments: table({ 'x-max-length': 7, 'x-overflow': 'reject-publish' }) });
     await policy('weak', { 'max-length': 1 });
     await policy('strong', { 'max-length': 9, overflow: 'drop-head' }, { priority: 3 });
@@ -149,7 +149,7 @@ describe('of several policies', () => {
     expect(settings()).toMatchObject({ maxLength: 2 });
     await call(server, 'DELETE', 'policies/%2F/strong');
     expect(settings()).toMatchObject({ maxLength: 1 });
-    // What was declared is what is compared, whatever policies say.
+    // A redeclaration is compared with the declared arguments, regardless of policies.
     expect(
       await raw.declare('p.q', { arguments: table({ 'x-max-length': 7, 'x-overflow': 'reject-publish' }) }),
     ).toBe('queue.declare-ok p.q 0 0');
@@ -169,7 +169,7 @@ it('message-ttl and expires, by the clock', async () => {
   client.publish('p.q', 'after');
   expect(await client.declare('p.q', { passive: true })).toBe('queue.declare-ok p.q 2 0');
   clock.advance(1001);
-  // As in RabbitMQ: a time to live is a message's from when it comes.
+  // As in RabbitMQ, a message's TTL is fixed when it is enqueued.
   expect(await client.get('p.q')).toContain('"before"');
   expect(await client.get('p.q')).toBe('basic.get-empty');
   await put({ expires: 5000 });
@@ -182,7 +182,7 @@ it('message-ttl and expires, by the clock', async () => {
 });
 
 describe('the API of policies', () => {
-  it('lists, sets, shows and takes away', async () => {
+  it('lists, sets, gets and deletes', async () => {
     const body = { pattern: '^p', definition: { 'max-length': 1 }, priority: 2, 'apply-to': 'queues' };
     const shown = { ...body, vhost: '/', name: 'one' };
     for (const path of ['policies', 'operator-policies']) {
@@ -262,7 +262,7 @@ describe('the API of policies', () => {
     }
   });
 
-  it('parameters: none of plug-ins, global ones of any kind', async () => {
+  it('has no plug-in parameters, and stores any global parameter', async () => {
     expect(await get(server, 'parameters/shovel')).toEqual([]);
     expect(await get(server, 'parameters/shovel/%2F')).toEqual([]);
     expect(await call(server, 'GET', 'parameters/shovel/%2F/x')).toMatchObject({ status: 404 });
@@ -283,7 +283,7 @@ describe('the API of policies', () => {
   });
 });
 
-it('a definitions file brings policies, they survive a restart, and are exported', async () => {
+it('policies from a definitions file survive a restart and are exported', async () => {
   const policies = [
     {
       vhost: '/',

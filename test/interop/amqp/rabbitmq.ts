@@ -68,7 +68,7 @@ export async function startRabbitMq(prefix = SYSTEM_PREFIX): Promise<RabbitMq> {
   const stop = async (): Promise<void> => {
     child.kill('SIGTERM');
     await exited;
-    // The name service that the node started outlives it.
+    // The epmd daemon that the node started outlives it.
     spawnSync('epmd', ['-port', String(mapper), '-kill'], { env });
     folder.remove();
   };

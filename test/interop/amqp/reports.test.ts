@@ -4,15 +4,18 @@ import { describe, expect, it } from 'vitest';
 import { PROBES } from './probes/index.js';
 import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
 
-/** A dialogue that is held with RabbitMQ too (dialect.test.ts), or a test: its file and its title. */
+/**
+ * A probe that was also recorded against RabbitMQ (dialect.test.ts), or a test by its file and
+ * title.
+ */
 type Proof = { readonly probe: string } | { readonly file: string; readonly title: string };
 
 interface Report {
-  /** What is right. */
+  /** The correct behaviour. */
   readonly behaviour: string;
-  /** Where users reported that it was not, of servers and of clients that met one. */
+  /** The reports of servers and clients that got it wrong. */
   readonly reports: string;
-  /** What fails here when it is not. */
+  /** The tests that would fail if Polymq got it wrong. */
   readonly proofs: readonly Proof[];
 }
 
@@ -37,13 +40,13 @@ const about = (behaviour: string, reports: string, ...proofs: readonly Proof[]):
 
 const ROUTING: readonly Report[] = [
   about(
-    '# of a topic pattern is no word, too',
+    '# in a topic pattern also matches zero words',
     'cloudamqp/lavinmq#1607',
     probe('exchanges: direct, fanout, topic, bound to each other'),
     unit('topology/topic-trie', 'match like the reference implementation while many are added and removed'),
   ),
   about(
-    'a weight that is none binds nothing',
+    'an invalid weight binds nothing',
     'cloudamqp/lavinmq#1724',
     probe('consistent-hash: keys that are no weights'),
   ),
@@ -85,25 +88,25 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
     bug('a message that expires behind one that does not, once that one is gone'),
   ),
   about(
-    'the time to live begins anew in the next queue',
+    'the TTL starts again in the next queue',
     'cloudamqp/lavinmq#583, fridujo/rabbitmq-mock#28',
     probe('dead letters: the time to live begins anew in the next queue'),
   ),
   about(
-    'a new key takes CC away',
+    'a dead-letter routing key removes CC',
     'cloudamqp/lavinmq#1990',
     probe('dead letters: a new key takes CC away'),
     probe('dead letters: CC and BCC route again'),
   ),
   about(
-    'delaying is no death',
+    'a delay adds no x-death entry',
     'cloudamqp/lavinmq#576',
-    life('are told apart from delays: a delayed exchange leaves what it delays as it is'),
+    life('are not added for a delay in a delayed exchange'),
   ),
   about(
     'a queue expires after its last consumer, not with it',
     'cloudamqp/lavinmq#924, cloudamqp/lavinmq#363',
-    life('begins its time when its last consumer leaves, however long that was there'),
+    life('starts its idle time when its last consumer leaves, however long that consumer stayed'),
     probe('queues that expire'),
     unit('topology/idle-queues', 'are deleted after their own idle times'),
   ),
@@ -120,19 +123,19 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
   about(
     'the history of deaths starts again when a client republishes, as in RabbitMQ 4',
     'rabbitmq/rabbitmq-server#11331, #10709, #11339, #15385',
-    life('keep the first one, but start again when a client publishes what it got'),
+    life('keep the first death, but start again when a client republishes the message'),
     probe('dead letters: published again and rejected again'),
   ),
   about(
     'an x-death that a client made up ends nothing',
     'rabbitmq/rabbitmq-server#216, #161',
     bug('x-death that a client made up'),
-    life('are replaced when a client put nonsense into them'),
+    life('are replaced when a client sends invalid ones'),
   ),
   about(
     'x-death never outgrows a frame',
     'amqp-node/amqplib#135, #462, postwait/node-amqp#351',
-    bug('the trail of a message that died often, in many queues, fits in the frames of who gets it'),
+    bug("a long x-death history is trimmed to fit the receiver's frame size"),
   ),
 ];
 
@@ -146,8 +149,8 @@ const QUEUES: readonly Report[] = [
   about(
     'an exclusive consumer ends with its connection, and with the server',
     'cloudamqp/lavinmq#1903',
-    life('holds its queue no longer than its socket lives'),
-    life('holds it over no restart'),
+    life('releases its queue when its socket closes'),
+    life('does not hold its queue after a restart'),
     probe('exclusive and single active consumers'),
   ),
   about(
@@ -163,9 +166,9 @@ const QUEUES: readonly Report[] = [
     systemTest('management', 'says when a full queue refused'),
   ),
   about(
-    'figures stay exact',
+    'stats stay exact',
     'cloudamqp/lavinmq#1921, #1957',
-    bug('figures are exact after a rejected requeue, a purge and everything else'),
+    bug('stats are exact after a rejected requeue, a purge and other operations'),
   ),
   about(
     'redelivered is set for redeliveries only, and a rejected message stops nobody',
@@ -178,7 +181,7 @@ const QUEUES: readonly Report[] = [
     probe('auto-delete'),
   ),
   about(
-    'who owns a queue is asked first: 405',
+    'exclusivity is checked first: 405',
     'streadway/amqp#373, rabbitmq/rabbitmq-server#1888',
     probe('redeclare a queue differently'),
   ),
@@ -199,30 +202,30 @@ const DELAYS: readonly Report[] = [
     test('delayed-exchange', 'delivers when the time has come, also after a restart'),
   ),
   about(
-    'a delay of more than 32 bits is not none',
+    'a delay of more than 32 bits does not overflow',
     'cloudamqp/lavinmq#2190, #1781',
     test('delayed-exchange', 'delivers when the time has come, also after a restart'),
   ),
   about(
     'mandatory works with delays, they survive a restart, and many do not drift',
     'rabbitmq/rabbitmq-delayed-message-exchange#7, #72, #133',
-    test('delayed-exchange', 'returns what no queue is bound for when it is published, and says what it is'),
+    test('delayed-exchange', 'returns an unroutable message when it is published, and reports its own type'),
     test('delayed-exchange', 'delivers when the time has come, also after a restart'),
-    life('come each at its time, however many there are'),
+    life('are each delivered at their own time, however many there are'),
   ),
 ];
 
 const CONSUMERS: readonly Report[] = [
-  about('consumers take turns', 'cloudamqp/lavinmq#1992', probe('consumers share fairly')),
+  about('consumers are served round-robin', 'cloudamqp/lavinmq#1992', probe('consumers share fairly')),
   about(
     'a slow consumer keeps none of its connection waiting',
     'cloudamqp/lavinmq#1812',
-    bug('a consumer that holds much and acknowledges nothing keeps none of its connection waiting'),
+    bug('a consumer with many unacknowledged messages does not block others on its connection'),
   ),
   about(
     'a shared prefetch that is raised holds at once',
     'celery/celery#2731, rusty-celery/rusty-celery#45',
-    bug('a global prefetch that is raised holds for consumers that run'),
+    bug('raising a global prefetch applies to running consumers'),
   ),
   about(
     'recover is answered without consumers, too',
@@ -246,10 +249,7 @@ const CONSUMERS: readonly Report[] = [
     'acknowledgements may take for ever, unless a time is set, which holds for what is not acknowledged',
     'amqp-rs/lapin#357, php-amqplib/php-amqplib#925, celery/celery#6760, rabbitmq/rabbitmq-server#9046, #12857, eandersson/amqpstorm#126',
     test('acknowledgements', 'wait for ever by default'),
-    test(
-      'acknowledgements',
-      'have the time of their consumer, of their queue, or of the setting, in this order',
-    ),
+    test('acknowledgements', 'use the timeout of the consumer, the queue or the setting, in this order'),
     unit('channel/ack-timeouts', 'forget what was acknowledged'),
   ),
   about(
@@ -265,12 +265,12 @@ const PUBLISHERS: readonly Report[] = [
   about(
     'connection.blocked is sent where it is advertised',
     'cloudamqp/lavinmq#2186',
-    test('robustness', 'holds publishes, tells the client, and goes on when there is room again'),
+    test('robustness', 'hold publishes, notify the client, and continue when there is room again'),
     test(
       'robustness',
-      'holds publishers at the memory watermark while consumers go on, and lets them go on below it',
+      'block publishers at the memory watermark while consumers continue, and unblock them below it',
     ),
-    life('says what it is and in which version, in numbers with dots, and advertises what it does'),
+    life('the server announces its product, a dotted version and its capabilities'),
   ),
   about(
     'a return comes before its confirm',
@@ -313,8 +313,8 @@ const CONNECTIONS: readonly Report[] = [
   about(
     'heartbeats and limits are what the client said; any octet is a heartbeat',
     'pika/pika#1014, #1093, #1154, Polyconseil/aioamqp#108',
-    life('are whatever octets come: a peer that only publishes is not dead'),
-    life('are off for ever where both sides say 0'),
+    life('count any incoming bytes, so a client that only publishes stays connected'),
+    life('are disabled when both sides choose 0'),
     unit(
       'connection/heartbeat',
       'is sent within one interval of the last write, because some clients wait no longer',
@@ -324,7 +324,7 @@ const CONNECTIONS: readonly Report[] = [
   about(
     'product and version are there, and can be read',
     'majek/puka#16',
-    life('says what it is and in which version, in numbers with dots, and advertises what it does'),
+    life('the server announces its product, a dotted version and its capabilities'),
   ),
   about(
     'the management API tells zeros, too',
@@ -343,7 +343,7 @@ const REPORTS = [
   ...CONNECTIONS,
 ];
 
-describe('what was reported elsewhere would be seen here', () => {
+describe('every reported bug has a test', () => {
   it.each(REPORTS)('$behaviour ($reports)', ({ proofs }) => {
     expect(proofs.length).toBeGreaterThan(0);
     for (const proof of proofs) {
@@ -356,7 +356,8 @@ describe('what was reported elsewhere would be seen here', () => {
         continue;
       }
       const source = readFileSync(join(process.cwd(), proof.file), 'utf8');
-      // As `it('…'` or as the name of a case; nothing that is skipped.
+      // The title must appear as `it('…'` or as the name of a case, so that a skipped test does not
+      // count.
       const stands = ["it('", 'it("', "name: '", 'name: "'].some((start) =>
         source.includes(`${start}${proof.title}`),
       );

@@ -33,7 +33,7 @@ async function works(): Promise<void> {
 }
 
 describe('greeting', () => {
-  it('answers what is no AMQP 0-9-1 with its own header and closes', async () => {
+  it('answers any other protocol header with its own and closes', async () => {
     for (const hello of [
       'GET / HTTP/1.1\r\n\r\n',
       'AMQP\x00\x01\x00\x00',
@@ -60,7 +60,7 @@ describe('greeting', () => {
     }
   });
 
-  it('refuses unknown mechanisms and malformed responses, and says so to clients that understand it', async () => {
+  it('refuses unknown mechanisms and malformed responses, and tells clients that support it', async () => {
     const capabilities = table({ authentication_failure_close: true });
     const attempts: readonly Parameters<RawAmqp['login']>[0][] = [
       { capabilities, mechanism: 'MAGIC' },
@@ -120,7 +120,7 @@ describe('greeting', () => {
 });
 
 describe('bad input', () => {
-  it('gets an error, and never hurts others', async () => {
+  it('gets an error and does not affect other connections', async () => {
     const half = [
       publishTo('q').subarray(0, 9),
       Buffer.concat([publishTo('q'), contentFrames(1, Buffer.alloc(50)).subarray(0, 40)]),
@@ -156,7 +156,7 @@ describe('bad input', () => {
     expect(server.logged).toEqual([]);
   });
 
-  it('of any kind on an open connection ends that connection alone', async () => {
+  it('of any kind closes only its own connection', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (garbage) => {
         const raw = await RawAmqp.open(server.port);
@@ -213,7 +213,7 @@ describe('time', () => {
     const clock = new ManualClock();
     const timed = await startAmqpServer({ clock });
     const raw = await RawAmqp.open(timed.port, { heartbeat: 10 });
-    // The first look finds the handshake's own traffic.
+    // The first check still sees the traffic of the handshake.
     clock.advance(5_000);
     const answers: string[] = [];
     for (let second = 5; second <= 20; second += 5) {
@@ -225,8 +225,8 @@ describe('time', () => {
   });
 });
 
-describe('shortage', () => {
-  it('holds publishes, tells the client, and goes on when there is room again', async () => {
+describe('resource alarms', () => {
+  it('hold publishes, notify the client, and continue when there is room again', async () => {
     const raw = await RawAmqp.open(server.port);
     await raw.declare('held', { durable: true });
     await raw.call(1, 'confirm.select', { nowait: false });
@@ -246,7 +246,7 @@ describe('shortage', () => {
     await other.close();
   });
 
-  it('holds publishers at the memory watermark while consumers go on, and lets them go on below it', async () => {
+  it('block publishers at the memory watermark while consumers continue, and unblock them below it', async () => {
     const few = await startAmqpServer({ limits: { memoryBytesMax: 64 * 1024 } });
     const publisher = await RawAmqp.open(few.port);
     const unaware = await RawAmqp.open(few.port, { capabilities: table({}) });
@@ -254,7 +254,8 @@ describe('shortage', () => {
     await publisher.declare('mem');
     await publisher.call(1, 'confirm.select', { nowait: false });
     const body = 'x'.repeat(1000);
-    // Whoever is blocked is read no further: one at a time, until the watermark holds one back.
+    // A blocked connection is not read, so publish one message at a time until the watermark blocks
+    // one.
     let sent = 0;
     let answer = '';
     do {
@@ -271,7 +272,7 @@ describe('shortage', () => {
     );
     await consumer.consume('mem', 't', { noAck: true });
     const delivered = await consumer.rest(400);
-    // Those that were held, too: taking messages out made room for them.
+    // The held publishes arrive too, because consuming made room for them.
     expect(delivered).toHaveLength(sent + 1);
     expect([...(await publisher.rest())].sort()).toEqual([
       `basic.ack ${String(sent)} false`,
@@ -283,7 +284,7 @@ describe('shortage', () => {
     await few.stop();
   });
 
-  it('does not hand a slow reader more than its socket and a window hold', async () => {
+  it('a slow reader is sent no more than its socket and one window hold', async () => {
     const raw = await RawAmqp.open(server.port);
     await raw.declare('slow');
     const body = 'x'.repeat(60_000);
@@ -303,7 +304,7 @@ describe('shortage', () => {
   });
 });
 
-it('drains: peers are told, what they sent is kept', async () => {
+it('a drain notifies clients and keeps what they sent', async () => {
   const raw = await RawAmqp.open(server.port);
   await raw.declare('drained', { durable: true });
   await raw.consume('drained', 't');
@@ -315,7 +316,7 @@ it('drains: peers are told, what they sent is kept', async () => {
   expect(server.broker.queueStats('amqp.default.drained' as ChannelName)?.ready).toBe(1);
 });
 
-it('says nothing of memory-only queues that go with it when it shuts down', async () => {
+it('a shutdown logs nothing about the transient queues that it cannot delete', async () => {
   const raws = [await RawAmqp.open(server.port), await RawAmqp.open(server.port)];
   for (const raw of raws) {
     await raw.declare('', { exclusive: true });
@@ -323,7 +324,7 @@ it('says nothing of memory-only queues that go with it when it shuts down', asyn
     await raw.declare(left, { autoDelete: true });
     await raw.consume(left, 't');
   }
-  // The broker takes nothing more while its connections are told.
+  // The broker refuses all changes while its connections are being closed.
   server.broker.drain();
   await server.connector.drain(2_000);
   await server.connector.stop();

@@ -27,7 +27,7 @@ afterEach(async () => {
 });
 
 describe('settings', () => {
-  it('say what is offered: channels, frames and heartbeats, and the version', async () => {
+  it('set the offered channels, frame size, heartbeat and version', async () => {
     const server = await start({
       channelMax: 7,
       maxFrameSize: 9000,
@@ -55,7 +55,7 @@ describe('settings', () => {
     expect(server.broker.queues('amqp.')).toEqual(['amqp.main.q']);
   });
 
-  it('bound what a consumer without prefetch holds', async () => {
+  it('limit the unacknowledged messages of a consumer without prefetch', async () => {
     const server = await start({ maxUnacked: 3 });
     const raw = await open(server);
     await raw.declare('many');
@@ -67,7 +67,7 @@ describe('settings', () => {
     expect(await raw.rest()).toEqual([]);
   });
 
-  it('bound what one connection publishes ahead of the store: it is read no further until then', async () => {
+  it('limit the unstored bytes of a connection, which is paused until they are stored', async () => {
     const server = await start({ maxPendingBytes: 65_536 });
     const [ahead, other] = [await open(server), await open(server)];
     await ahead.declare('held', { durable: true });
@@ -83,8 +83,8 @@ describe('settings', () => {
   });
 });
 
-describe('a message whose time is over', () => {
-  it('leaves from behind one that stays', async () => {
+describe('an expired message', () => {
+  it('is removed even behind one that has not expired', async () => {
     const clock = new ManualClock();
     const server = await start({}, { clock });
     const raw = await open(server);

@@ -23,7 +23,7 @@ describe('after a restart', () => {
       exchange: 'kept.x',
       properties: { ...persistent, priority: 5, headers: table({ n: 1 }) },
     });
-    // Seen, and not acknowledged: it comes back marked.
+    // The message is delivered but not acknowledged, so it returns with the redelivered flag.
     expect(await raw.get('kept', false)).toContain('"high"');
     await raw.close();
     await first.stop();
@@ -47,8 +47,8 @@ describe('after a restart', () => {
   });
 });
 
-describe('bounds of nothing', () => {
-  it('hold after a restart', async () => {
+describe('limits of 0', () => {
+  it('still apply after a restart', async () => {
     const first = await startAmqpServer();
     const raw = await RawAmqp.open(first.port);
     const dead = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'dead' };
@@ -174,7 +174,7 @@ describe('seen from other protocols', () => {
 });
 
 describe('names', () => {
-  it('that a channel cannot have are refused, or encoded when that is asked for', async () => {
+  it('that are illegal for a channel are refused, or encoded without strict names', async () => {
     const strict = await startAmqpServer();
     const raw = await RawAmqp.open(strict.port);
     for (const name of ['a:b', 'a b', 'a;b', 'a*', 'a>', 'a.', 'x'.repeat(250)]) {

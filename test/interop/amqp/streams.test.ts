@@ -74,7 +74,7 @@ describe('a stream', () => {
     await second.stop();
   });
 
-  it('is read from a time on, and from so long ago', async () => {
+  it('is read from a timestamp, or from an interval before now', async () => {
     await raw.declare('s', stream());
     await fill(['old']);
     clock.advance(7_200_000);
@@ -85,7 +85,7 @@ describe('a stream', () => {
     expect(await read(server.port, offset({ tag: 'T', value: seconds - 1n }))).toEqual(['new']);
   });
 
-  it('drops what is older or more than it may keep', async () => {
+  it('drops messages beyond its age or size limit', async () => {
     await raw.declare('s', stream({ 'x-max-age': '1h' }));
     await fill(['old']);
     clock.advance(3_700_000);
@@ -98,7 +98,7 @@ describe('a stream', () => {
     expect(await read(server.port, offset(text('first')))).toEqual(['kept']);
   });
 
-  it('refuses what makes no sense', async () => {
+  it('refuses invalid arguments', async () => {
     for (const age of ['soon', '5', '1w']) {
       expect(await raw.declare('s', stream({ 'x-max-age': age }))).toBe(
         "CH 406 PRECONDITION_FAILED - invalid arg 'x-max-age' for queue 's' in vhost '/': invalid_max_age [50.10]",
@@ -113,7 +113,7 @@ describe('a stream', () => {
     }
   });
 
-  it('gives on credit only, to a prefetch that is shared, too, and after a pause', async () => {
+  it('delivers only within its credit, also with a shared prefetch and after a pause', async () => {
     await raw.declare('s', stream());
     await fill(['0', '1', '2', '3', '4', '5']);
     const reader = await RawAmqp.open(server.port);
@@ -132,7 +132,7 @@ describe('a stream', () => {
     await reader.close();
   });
 
-  it('tells its readers when it goes', async () => {
+  it('cancels its consumers when it is deleted', async () => {
     await raw.declare('s', stream());
     const reader = await RawAmqp.open(server.port);
     await reader.call(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 5, global: false });
@@ -155,7 +155,7 @@ describe('a stream', () => {
     expect(await read(server.port, offset(text('first')))).toEqual(['dies']);
   });
 
-  it('takes part in transactions: its messages come with the commit, its deliveries are not given back', async () => {
+  it("stores its messages at a transaction's commit, and never requeues deliveries", async () => {
     await raw.declare('s', stream());
     await raw.declare('q', { durable: true });
     await raw.call(1, 'tx.select', {});
@@ -202,7 +202,7 @@ describe('x-delay to a stream', () => {
 
   beforeEach(() => raw.declare('s', stream()).then(() => undefined));
 
-  it('appends each when it is due, those of one moment in their order', async () => {
+  it('appends each message when it is due, and keeps the order of those due together', async () => {
     await fill([]);
     await delay('late', 9_000);
     for (const body of ['a', 'b', 'c']) await delay(body, 5_000);
@@ -215,7 +215,7 @@ describe('x-delay to a stream', () => {
     expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c', 'late']);
   });
 
-  it('keeps what waits over a restart, also when it became due meanwhile', async () => {
+  it('keeps delayed messages across a restart, even if they became due meanwhile', async () => {
     await fill([]);
     await delay('b', 2_000);
     await delay('a', 1_000);
@@ -250,11 +250,11 @@ describe('x-delay to a stream', () => {
     ]);
   });
 
-  it('syncs what waits whatever its delivery mode, as the stream itself would', async () => {
+  it('syncs a delayed message whatever its delivery mode, as the stream would', async () => {
     await fill([]);
     const append = vi.spyOn(server.journal, 'append');
     await delay('transient', 1_000);
-    expect(append.mock.calls.map(([, forced]) => forced)).toEqual([true]);
+    expect(append.mock.calls.map(([, synced]) => synced)).toEqual([true]);
   });
 
   it('leaves nothing behind a stream that is deleted', async () => {
@@ -264,7 +264,7 @@ describe('x-delay to a stream', () => {
     expect(server.broker.queues('')).toEqual([]);
   });
 
-  it('takes a queue over that somebody made under the name of its place to wait in', async () => {
+  it('takes over an existing queue that has the name of its delay queue', async () => {
     const channel = `${LOG}:delayed` as ChannelName;
     await deleteStream();
     await server.broker.change([{ do: 'create-queue', channel }]);
@@ -275,7 +275,7 @@ describe('x-delay to a stream', () => {
     expect(await read(server.port, first)).toEqual(['a']);
   });
 
-  it('refuses while the place to wait in is missing, which a start makes anew', async () => {
+  it('is refused while the delay queue is missing, which the next start recreates', async () => {
     const channel = `${LOG}:delayed` as ChannelName;
     await server.broker.change([{ do: 'delete-queue', channel }]);
     await fill([]);

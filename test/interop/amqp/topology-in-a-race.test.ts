@@ -31,7 +31,10 @@ function goOn(): void {
   server.journal.commit();
 }
 
-/** Sends it on a connection of its own, and returns that once it was read: its answer is still to come. */
+/**
+ * Sends a method on a new connection, and returns the connection once the broker has read it. The
+ * answer is still pending.
+ */
 async function under<N extends MethodName>(name: N, args: MethodArgs<N>): Promise<RawAmqp> {
   const raw = await open();
   raw.send(1, name, args);
@@ -54,7 +57,7 @@ async function make(
   return raw;
 }
 
-describe('what is bound and deleted at the same time', () => {
+describe('concurrent binding and deletion', () => {
   it('bindings of one exchange share a commit', async () => {
     const queues = Array.from({ length: 10 }, (_, i) => `shared-${String(i)}`);
     await make(['shared'], queues);
@@ -65,11 +68,11 @@ describe('what is bound and deleted at the same time', () => {
     expect(await Promise.all(clients.map((client) => client.answer()))).toEqual(
       queues.map(() => 'queue.bind-ok'),
     );
-    // The first one was on its way when the others came.
+    // The first binding was already being committed when the others arrived.
     expect(server.journal.stats().groups - before).toBeLessThanOrEqual(2);
   });
 
-  it('a binding to an exchange that goes is refused, and an exchange of the same name has none of it', async () => {
+  it('a binding to an exchange that is being deleted is refused, and its successor does not get it', async () => {
     const raw = await make(['goes'], ['stays']);
     server.faults.holdCommits = true;
     const deleting = await under('exchange.delete', {
@@ -87,7 +90,7 @@ describe('what is bound and deleted at the same time', () => {
     expect(await raw.answer()).toContain('basic.return');
   });
 
-  it('a binding to a queue that goes is refused, and a queue of the same name has none of it', async () => {
+  it('a binding to a queue that is being deleted is refused, and its successor does not get it', async () => {
     const raw = await make(['source'], ['gone']);
     server.faults.holdCommits = true;
     const deleting = await under('queue.delete', {
@@ -106,11 +109,11 @@ describe('what is bound and deleted at the same time', () => {
     expect(await raw.answer()).toContain('basic.return');
   });
 
-  it('an auto-delete exchange stays when its last binding goes while it gets another', async () => {
+  it('an auto-delete exchange stays when it loses its last binding while it gains another', async () => {
     const raw = await make(['auto'], ['first', 'second'], true);
     server.faults.holdCommits = true;
     const first = await bind('first', 'auto');
-    // Not known yet is that the exchange will lose a binding with it.
+    // The broker does not know yet that deleting this queue will remove a binding of the exchange.
     const deleting = await under('queue.delete', {
       ticket: 0,
       queue: 'first',
@@ -127,7 +130,7 @@ describe('what is bound and deleted at the same time', () => {
     expect(await raw.get('second')).toBe('get-ok #1 auto/k +0 "m"');
   });
 
-  it('an exchange that goes if unused stays when it gets a binding first', async () => {
+  it('a deletion with if-unused fails when the exchange gains a binding first', async () => {
     const raw = await make(['used'], ['user']);
     server.faults.holdCommits = true;
     const binding = await bind('user', 'used');
@@ -146,7 +149,7 @@ describe('what is bound and deleted at the same time', () => {
     expect(await raw.get('user')).toBe('get-ok #1 used/k +0 "m"');
   });
 
-  it('a queue that goes if empty stays when it gets a message while it waits for its turn', async () => {
+  it('a deletion with if-empty fails when the queue gets a message while the deletion waits', async () => {
     const raw = await make(['before'], ['filled']);
     server.faults.holdCommits = true;
     const binding = await bind('filled', 'before');
@@ -168,7 +171,7 @@ describe('what is bound and deleted at the same time', () => {
   });
 });
 
-describe('who comes while a queue or an exchange goes', () => {
+describe('a client that arrives during a deletion', () => {
   const declaration = {
     ticket: 0,
     passive: false,
@@ -180,7 +183,7 @@ describe('who comes while a queue or an exchange goes', () => {
   };
   const removal = { ticket: 0, ifUnused: false, ifEmpty: false, nowait: false };
 
-  it('declares a queue that its last consumer takes along, and has a new one', async () => {
+  it('redeclares an auto-delete queue whose last consumer left, and gets a new one', async () => {
     const leaving = await open();
     await leaving.declare('again', { durable: true, autoDelete: true });
     await leaving.consume('again', 't');
@@ -195,24 +198,24 @@ describe('who comes while a queue or an exchange goes', () => {
     expect(await coming.rest()).toEqual([]);
   });
 
-  it('declares an exchange that is being deleted, and has a new one', async () => {
-    const raw = await make(['anew'], []);
+  it('redeclares an exchange that is being deleted, and gets a new one', async () => {
+    const raw = await make(['recreated'], []);
     server.faults.holdCommits = true;
-    const deleting = await under('exchange.delete', { ...removal, exchange: 'anew' });
+    const deleting = await under('exchange.delete', { ...removal, exchange: 'recreated' });
     const coming = await under('exchange.declare', {
       ...declaration,
       autoDelete: false,
-      exchange: 'anew',
+      exchange: 'recreated',
       type: 'direct',
       internal: false,
     });
     goOn();
     expect(await deleting.answer()).toBe('exchange.delete-ok');
     expect(await coming.answer()).toBe('exchange.declare-ok');
-    expect(await raw.exchange('anew', 'direct', { passive: true })).toBe('exchange.declare-ok');
+    expect(await raw.exchange('recreated', 'direct', { passive: true })).toBe('exchange.declare-ok');
   });
 
-  it('consumes from no queue that went because nobody did', async () => {
+  it('cannot consume from a queue that is deleted as unused', async () => {
     await make([], ['lonely']);
     server.faults.holdCommits = true;
     const deleting = await under('queue.delete', { ...removal, queue: 'lonely', ifUnused: true });
@@ -232,7 +235,7 @@ describe('who comes while a queue or an exchange goes', () => {
   });
 
   it.each(['before', 'behind'])(
-    'publishes %s a deletion that is for an empty queue only: nothing that was confirmed goes',
+    'publishes %s a deletion with if-empty, and loses no confirmed message',
     async (when) => {
       const queue = `empty-${when}`;
       const raw = await make([], [queue]);
@@ -256,7 +259,7 @@ describe('who comes while a queue or an exchange goes', () => {
     },
   );
 
-  it('publishes to it and to others: that is confirmed, or it would be sent to the others again', async () => {
+  it('gets a confirm for a publish to the deleted queue and others, so that it does not send duplicates', async () => {
     const raw = await make(['both'], ['going', 'staying']);
     for (const queue of ['going', 'staying']) await raw.bind(queue, 'both', 'k');
     await raw.call(1, 'confirm.select', { nowait: false });

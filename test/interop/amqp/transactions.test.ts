@@ -28,7 +28,7 @@ function counts(server: AmqpServer): readonly number[] {
 }
 
 describe('a transaction', () => {
-  it('is all there or not at all after a crash', async () => {
+  it('is stored completely or not at all after a crash', async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);
     server.faults.holdCommits = true;
@@ -77,7 +77,7 @@ describe('a transaction', () => {
     await server.stop();
   });
 
-  it('gives back what it held when its connection ends before the commit is stored', async () => {
+  it('requeues its deliveries when its connection ends before the commit is stored', async () => {
     const server = await startAmqpServer();
     const raw = await committing(server);
     await raw.close();
@@ -87,7 +87,7 @@ describe('a transaction', () => {
     await server.stop();
   });
 
-  it('has a bound', async () => {
+  it('has a size limit', async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);
     await raw.declare('in');

@@ -5,7 +5,7 @@ import { expect } from 'vitest';
 /** RabbitMQ's seven tutorials, each as its programs are: senders and receivers with connections of their own. */
 type Tutorial = (connect: () => Promise<ChannelModel>) => Promise<void>;
 
-/** What a consumer got, and a wait for the next so many. */
+/** Collects a consumer's messages, and waits for a given number of them. */
 class Inbox {
   readonly messages: ConsumeMessage[] = [];
   #wanted: { readonly count: number; readonly resolve: () => void } | undefined;
@@ -197,7 +197,7 @@ function run(tutorial: Tutorial): (port: number) => Promise<void> {
     try {
       await tutorial(connect);
     } finally {
-      // One of them the tutorial itself has closed.
+      // The tutorial has already closed one of them.
       for (const connection of connections) await connection.close().catch(() => undefined);
     }
   };

@@ -19,7 +19,7 @@ afterAll(async () => {
   await server.stop();
 });
 
-/** The first line of the answer to a request that is written as it stands. */
+/** Sends a raw HTTP request and returns the first line of the response. */
 function answerTo(...lines: readonly string[]): Promise<string> {
   const socket = connect(Number(new URL(url).port), '127.0.0.1');
   socket.write(`${lines.join('\r\n')}\r\n\r\n`);
@@ -53,7 +53,7 @@ describe('AMQP over WebSocket', () => {
     expect(server.logged).toEqual([]);
   });
 
-  it('refuses logins, texts and what is no handshake', async () => {
+  it('refuses bad logins, text frames and requests that are not handshakes', async () => {
     const plain = await fetch(url.replace('ws:', 'http:'));
     expect([plain.status, plain.headers.get('upgrade')]).toEqual([426, 'websocket']);
     const upgrade = ['GET / HTTP/1.1', 'Host: x', 'Connection: Upgrade', 'Upgrade: websocket'];
@@ -67,7 +67,7 @@ describe('AMQP over WebSocket', () => {
     expect(server.logged).toEqual([]);
   });
 
-  it('ends what is open when the broker drains', async () => {
+  it('closes open connections when the broker drains', async () => {
     const draining = await startAmqpServer({ config: { webSocketEnable: true, webSocketPort: 0 } });
     const address = `ws://127.0.0.1:${String(draining.ports.get('amqp-websocket'))}`;
     const client = new AMQPWebSocketClient(address, '/', 'guest', 'guest');

@@ -55,7 +55,7 @@ export function collect(
   });
 }
 
-/** Lets the server's time pass until `condition` holds, by `stepMs` at once. */
+/** Advances the server's clock in steps of `stepMs` until `condition` holds. */
 export async function passing(clock: ManualClock, condition: () => boolean, stepMs = 10): Promise<void> {
   await eventually(() => {
     if (condition()) return true;
@@ -64,13 +64,16 @@ export async function passing(clock: ManualClock, condition: () => boolean, step
   });
 }
 
-/** Whatever the server had to do of itself is done: some calls came back from it. */
+/** Makes a few round trips, so that the server's background work has finished. */
 export async function settled({ publisher }: Clients, calls = 5): Promise<void> {
   const request = { project: `projects/${PROJECT}`, pageSize: 1 };
   for (let i = 0; i < calls; i++) await publisher.listTopics(request, { autoPaginate: false });
 }
 
-/** Lets much time pass in steps, as a server takes a peer for gone that is silent all the while. */
+/**
+ * Advances the clock in steps, because the server disconnects a peer that is silent for the whole
+ * time.
+ */
 export async function elapse(clients: Clients, clock: ManualClock, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= ELAPSE_STEP_MS) {
     clock.advance(Math.min(left, ELAPSE_STEP_MS));

@@ -11,7 +11,7 @@ beforeAll(() => {
 afterAll(() => clients.close());
 
 describe("Google's client", () => {
-  it('hears that each acknowledgement was taken, and seeks back to a snapshot', async () => {
+  it('gets a confirmation for each acknowledgement, and seeks back to a snapshot', async () => {
     const [topic] = await clients.pubsub.createTopic('certain');
     const [subscription] = await topic.createSubscription('certain', { enableExactlyOnceDelivery: true });
     await subscription.createSnapshot('certain-start');

@@ -15,10 +15,13 @@ import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsu
 import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
 import type { Random } from '../../support/harness/random.js';
 
-/** Requests of every method, made from its descriptor: values that pass, nearly pass, or mean something else elsewhere; then bent. */
+/**
+ * Generates requests for every method from its descriptor, with valid, nearly valid and misleading
+ * values, and then mutates them.
+ */
 
 const PROJECT = 'projects/p';
-/** Of these there is one each in every collection when the server is new. */
+/** A new server has a resource with each of these ids in every collection. */
 export const IDS = ['aaa', 'bbb'];
 const BAD_IDS = ['ccc', 'a', 'goog-x', 'sub.x', 'a.k.b', 'x'.repeat(256), 'a b', ''];
 const DEPTH_MAX = 3;
@@ -26,7 +29,7 @@ const INT32_MAX = 2 ** 31 - 1;
 
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)] as T;
 
-/** Values that pass, and values that do not or mean something else. */
+/** Valid values, and invalid or misleading ones. */
 type Pool = readonly [good: readonly string[], bad: readonly string[]];
 
 function namesOf(collection: string): Pool {
@@ -42,7 +45,7 @@ const ANY: Pool = [COLLECTIONS.flatMap(([good]) => good), COLLECTIONS.flatMap(([
 const PROJECTS: Pool = [[PROJECT], ANY[1]];
 const REVISIONS: Pool = [[''], ['deadbeef', 'x']];
 
-/** Of strings, by the name of their field. */
+/** The pools for string fields, by field name. */
 const TEXTS: Readonly<Record<string, Pool>> = {
   topic: TOPICS,
   subscription: SUBSCRIPTIONS,
@@ -67,7 +70,7 @@ const TEXTS: Readonly<Record<string, Pool>> = {
       ...['message M {', '[]', '{"type":"array","items":"null"}', '{', ''],
     ],
   ],
-  // Nobody is called: the one that is taken has no listener.
+  // No push arrives anywhere, because nothing listens on the one valid endpoint.
   push_endpoint: [
     ['', '', '', 'http://127.0.0.1:9/x'],
     ['ftp://x', 'http://example.com/', 'x'],
@@ -131,7 +134,7 @@ export class AckIds {
 interface Generator {
   readonly random: Random;
   readonly ackIds: AckIds;
-  /** Some of its values are of the bad ones. */
+  /** Whether some of the values come from the invalid pool. */
   readonly wild: boolean;
 }
 
@@ -143,7 +146,7 @@ function text(field: DescField, generator: Generator): string {
   if (field.name === 'ack_id' || field.name === 'ack_ids' || field.name === 'modify_deadline_ack_ids') {
     return generator.ackIds.one(generator);
   }
-  // A resource's own name: which collection it is of is said by its type.
+  // A resource's own name. The message type determines its collection.
   if (field.name === 'name') {
     const { Topic, Subscription, Snapshot } = {
       Topic: TOPICS,
@@ -158,7 +161,7 @@ function text(field: DescField, generator: Generator): string {
   return valueOf(TEXTS[field.name] ?? OTHERS, generator);
 }
 
-/** Of a pool of names, or one that nothing has yet. */
+/** A name from the pool, or one that no resource has yet. */
 function fresh(pool: Pool, generator: Generator): string {
   const { random } = generator;
   const known = valueOf(pool, generator);
@@ -227,7 +230,7 @@ function fill(target: ReflectMessage, field: DescField, depth: number, generator
   }
 }
 
-/** Fields that most requests have, so that most requests get past the first question. */
+/** Fields that are usually set, so that most requests pass the first validation. */
 const USUAL = [
   ...['name', 'messages', 'ack_ids', 'data', 'type', 'max_messages', 'return_immediately', 'encoding'],
   ...['update_mask', 'stream_ack_deadline_seconds', 'ack_deadline_seconds', 'message'],
@@ -246,7 +249,7 @@ function messageOf(desc: DescMessage, depth: number, generator: Generator) {
   const unusual = generator.wild ? 0.15 : 0.04;
   for (const field of desc.fields) {
     const usual = isUsual(field) ? (isRequest ? 0.95 : 0.6) : unusual;
-    // What a request is about is a message in it.
+    // A request's main resource is a nested message, so it is set more often.
     const chance = isRequest && field.fieldKind === 'message' ? Math.max(usual, 0.5) : usual;
     if (random.chance(chance)) fill(target, field, depth, generator);
   }

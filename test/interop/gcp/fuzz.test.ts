@@ -10,18 +10,24 @@ import { scaled, seedOr } from '../../support/harness/switches.js';
 import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.js';
 
 /*
- * Whatever is asked, the answer is one of the API's: never a failure of the server, never silence, and it serves on.
+ * Every request must get one of the API's answers. The server must never fail internally, hang or
+ * stop serving.
  */
 // Which calls succeed depends on how they interleave. With this many, enough methods succeed in every run.
 const INPUTS = scaled(3000);
 const SEED = seedOr(20261201);
-/** Inputs that one server gets; then another one, for what they store stays in memory. */
+/**
+ * The number of inputs after which the server is replaced, because what they store stays in memory.
+ */
 const ROUND = 20_000;
 const AT_ONCE = 32;
 const RESOURCES_EVERY = 50;
 const TIMEOUT_MS = 60_000 + INPUTS * 20;
 
-/** What nobody who asks can be to blame for; but for bytes that are no message, which gRPC calls INTERNAL. */
+/**
+ * The statuses that no client input may cause. The exception is undecodable bytes, which gRPC
+ * reports as INTERNAL.
+ */
 const FAILURES: ReadonlySet<number> = new Set([status.UNKNOWN, status.INTERNAL, status.DATA_LOSS]);
 const NO_MESSAGE = /^Error deserializing request: /;
 
@@ -36,7 +42,7 @@ async function start(): Promise<void> {
   await makeResources();
 }
 
-/** Those that are there stay as they are; the first subscription has messages out. */
+/** Creates the missing resources. The first subscription gets messages in flight. */
 async function makeResources(): Promise<void> {
   const lane = new RestLane();
   const call = (verb: string, resource: string, body: unknown): Promise<{ text: string }> =>
@@ -63,7 +69,7 @@ async function makeResources(): Promise<void> {
 
 beforeEach(async () => {
   clock = new ManualClock();
-  // Waits that a request asks for are over soon.
+  // Advance the clock quickly, so that the waits of requests end soon.
   time = setInterval(() => clock.advance(1000), 5);
   await start();
 });
@@ -83,7 +89,7 @@ async function tryAll<Lane extends { close(): void }>(
     await Promise.all(
       lanes.map(async (lane) => {
         while (at < end) {
-          // What was deleted or changed beyond use is there again.
+          // Recreate the resources that earlier inputs deleted or broke.
           if (at % RESOURCES_EVERY === 0) await makeResources();
           await tryOne(lane, at++);
         }
@@ -131,7 +137,7 @@ it(
     await tryAll(
       () => new GrpcLane(urlOf(server, 'gcp')),
       async (lane, at) => {
-        // Each in its turn: with few inputs, too, none is left out.
+        // The methods are used round-robin, so that even a short run covers all of them.
         const input = grpcInput(METHODS[at % METHODS.length] as (typeof METHODS)[number], random, ackIds);
         const { code, details } = await lane.call(input.path, input.payloads);
         codes.set(code, (codes.get(code) ?? 0) + 1);
@@ -144,7 +150,7 @@ it(
       },
     );
     console.log(`gRPC, seed ${SEED}:`, Object.fromEntries(codes), `${succeeded.size} methods`);
-    // What nothing ever passes is not tried in earnest.
+    // A method that never succeeds is not really being tested.
     expect(succeeded.size).toBeGreaterThan(METHODS.length * 0.75);
   },
   TIMEOUT_MS,

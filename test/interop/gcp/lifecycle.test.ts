@@ -35,13 +35,13 @@ describe('a restart', () => {
     const after = connectClients(second.address('gcp').port);
     const [{ receivedMessages: rest }] = await after.subscriber.pull(pull);
     expect(rest).toHaveLength(2);
-    // Ids given before the restart still settle.
+    // Ack ids from before the restart are still valid.
     await after.subscriber.modifyAckDeadline({ subscription, ackIds: [ackIds[0]!], ackDeadlineSeconds: 0 });
     await after.subscriber.acknowledge({ subscription, ackIds: [ackIds[1]!] });
     const [{ receivedMessages: back }] = await after.subscriber.pull(pull);
     expect(back).toHaveLength(1);
     expect(back?.[0]?.message?.messageId).toBe(early?.[0]?.message?.messageId);
-    // The fan-out is there again, and ids go on rising.
+    // The fan-out is restored, and message ids keep rising.
     const [{ messageIds: later }] = await after.publisher.publish({
       topic: name,
       messages: [{ data: Buffer.from('d') }],
@@ -56,7 +56,7 @@ describe('a restart', () => {
 });
 
 describe('a shutdown', () => {
-  it('closes streams so that clients go elsewhere', async () => {
+  it('closes streams with a status that makes clients reconnect', async () => {
     // Waiting for streams to end by themselves would take longer than this test may.
     const config = { store: { engine: 'memory' as const }, shutdown: { graceMs: 600_000 } };
     const server = await startServer({ connectors: ['gcp'], config });
@@ -81,7 +81,7 @@ describe('a shutdown', () => {
     await stopped;
   });
 
-  it('ends old streams by age', async () => {
+  it('closes streams that reach their maximum age', async () => {
     const clock = new ManualClock(Date.now());
     const server = await startServer({
       connectors: ['gcp'],

@@ -101,7 +101,7 @@ describe('publish', () => {
     }
   });
 
-  it('keeps what does not match a filter away', async () => {
+  it('does not deliver messages that fail a filter', async () => {
     await pair('filtered', { filter: 'attributes.kind = "b" AND NOT attributes:skip' });
     await publish('filtered', [
       { data: Buffer.from('1'), attributes: { kind: 'a' } },
@@ -112,7 +112,7 @@ describe('publish', () => {
     expect((await pull('filtered')).map(({ message }) => String(message?.data))).toEqual(['2']);
   });
 
-  it('of attributes alone, or of any bytes, is exact', async () => {
+  it('of only attributes, or of arbitrary bytes, is delivered unchanged', async () => {
     await pair('bytes');
     const bytes = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
     await publish('bytes', [{ attributes: { only: '' } }, { data: bytes }]);
@@ -143,14 +143,14 @@ describe('publish', () => {
     ],
     ['more than 10 MiB', [{ data: Buffer.alloc(10 * 1024 * 1024) }]],
     ['12 MB in two', [{ data: Buffer.alloc(6_000_000) }, { data: Buffer.alloc(6_000_000) }]],
-  ])('of %s is refused whole', async (what, messages) => {
+  ])('of %s is refused as a whole', async (what, messages) => {
     const id = `refused-${what.replaceAll(/[^a-z0-9]/g, '-')}`;
     await pair(id);
     await expect(publish(id, messages)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
     expect(await pull(id)).toEqual([]);
   });
 
-  it('of what is just allowed is not', async () => {
+  it('of messages exactly at the limits is accepted', async () => {
     await pair('allowed');
     const attributes = Object.fromEntries(
       Array.from({ length: 99 }, (_, i) => [
@@ -206,7 +206,7 @@ describe('pull', () => {
     expect(await empty).toEqual([]);
   });
 
-  it('that the client gave up leases nothing', async () => {
+  it('that the client cancelled leases nothing', async () => {
     await pair('given-up');
     const request = toBinary(
       PullRequestSchema,
@@ -249,7 +249,7 @@ describe('pull', () => {
     });
   });
 
-  it('takes ack ids of its own subscription only', async () => {
+  it('accepts only the ack ids of its own subscription', async () => {
     await pair('own-a');
     await pair('own-b');
     await publish('own-a', [{ data: Buffer.from('x') }]);
@@ -385,7 +385,7 @@ describe('other protocols', () => {
 });
 
 describe('garbage on the port', () => {
-  it('ends its own connection only', async () => {
+  it('closes only its own connection', async () => {
     const { port } = server().address('gcp');
     for (const bytes of [
       Buffer.alloc(64, 0xff),

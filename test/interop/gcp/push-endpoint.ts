@@ -13,7 +13,10 @@ export interface PushedRequest {
   readonly text: string;
 }
 
-/** A web server that push subscriptions call. `answer` says what each request gets: a status, or nothing at all. */
+/**
+ * A web server for push subscriptions. `answer` decides the status of each request, or that it gets
+ * no response.
+ */
 export class PushEndpoint {
   readonly requests: PushedRequest[] = [];
   readonly #server: Server;

@@ -54,7 +54,7 @@ describe('push', () => {
       topic,
       messages: texts.map((text) => ({ data: Buffer.from(text), ...more })),
     });
-  /** Nothing is left of the subscription: all was acknowledged. */
+  /** Whether the subscription is empty, because everything was acknowledged. */
   const isEmpty = (): boolean => {
     const stats = server().broker.queueStats(channelName(`gcp.sub.push-${id}`));
     return stats?.ready === 0 && stats.inFlight === 0 && stats.delayed === 0;
@@ -78,7 +78,7 @@ describe('push', () => {
     await eventually(isEmpty);
   });
 
-  it.each([102, 200, 201, 202, 204])('takes %i for an acknowledgement', async (code) => {
+  it.each([102, 200, 201, 202, 204])('treats %i as an acknowledgement', async (code) => {
     endpoint.answer = () => code;
     await subscribe({});
     await publish(['x']);
@@ -156,7 +156,7 @@ describe('push', () => {
     });
   });
 
-  it('shows a token that the published keys verify', async () => {
+  it('sends a token that the published keys verify', async () => {
     const serviceAccountEmail = 'push@example.com';
     await subscribe({ oidcToken: { serviceAccountEmail } });
     await publish(['signed']);
@@ -175,20 +175,20 @@ describe('push', () => {
     expect(published.every((key) => !('d' in key))).toBe(true);
   });
 
-  it('counts its attempts, and gives up to the dead-letter topic', async () => {
+  it('counts its attempts, and then forwards to the dead-letter topic', async () => {
     endpoint.answer = () => 500;
-    const letters = topicName(`push-${id}-dead`);
-    await clients.publisher.createTopic({ name: letters });
+    const deadLetterTopic = topicName(`push-${id}-dead`);
+    await clients.publisher.createTopic({ name: deadLetterTopic });
     await clients.subscriber.createSubscription({
       name: subscriptionName(`push-${id}-dead`),
-      topic: letters,
+      topic: deadLetterTopic,
     });
-    await subscribe({}, { deadLetterPolicy: { deadLetterTopic: letters, maxDeliveryAttempts: 5 } });
+    await subscribe({}, { deadLetterPolicy: { deadLetterTopic, maxDeliveryAttempts: 5 } });
     await publish(['hopeless']);
     const collected = collect(clients.pubsub.subscription(`push-${id}-dead`), 1);
     await passing(clock, () => endpoint.requests.length === 5);
-    const [letter] = await collected;
-    expect(String(letter?.data)).toBe('hopeless');
+    const [deadLetter] = await collected;
+    expect(String(deadLetter?.data)).toBe('hopeless');
     expect(endpoint.requests.map(({ json }) => json.deliveryAttempt)).toEqual([1, 2, 3, 4, 5]);
     await clients.pubsub.subscription(`push-${id}-dead`).close();
     expect(isEmpty()).toBe(true);

@@ -40,7 +40,7 @@ function connect(port: number): Stream<object, Answer> & { close(): void } {
 const memory = { store: { engine: 'memory' as const } };
 
 describe('reflection', () => {
-  it('gives every file of every service, whole', async () => {
+  it('returns the complete files of every service', async () => {
     const server = await startServer({
       connectors: ['gcp'],
       config: { ...memory, connectors: { gcp: { enableReflection: true } } },
@@ -60,7 +60,7 @@ describe('reflection', () => {
       'grpc.reflection.v1.ServerReflection',
       'polymq.pubsub.v1.MessageTransformService',
     ]);
-    // What a tool does: the file of each service, then all that it imports.
+    // Like a tool, request the file of each service and then all its imports.
     const seen = new Set<string>();
     const files: FileDescriptorProto[] = [];
     const take = async (request: object): Promise<void> => {

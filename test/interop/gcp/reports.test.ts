@@ -6,16 +6,16 @@ const known = (title: string) => contract('known-problems', title);
 
 const REPORTS: readonly Report[] = [
   [
-    'signs of life are answered, and keep a stream',
+    'keep-alives are answered, and keep a stream open',
     'google-cloud-go 14358, google-cloud-java 14348',
-    wire('streaming-pull', 'answers signs of life'),
-    wire('streaming-pull', 'says the properties first, and with every response'),
+    wire('streaming-pull', 'answers keep-alives'),
+    wire('streaming-pull', "sends the subscription's properties first, and with every response"),
   ],
   [
-    'a sign of life says nothing that only the first request may',
+    'a keep-alive may not repeat the fields of the first request',
     'pekko-connectors 1624, 1625, 1620, 1458; google-cloud-rust 4154',
-    known('take only signs of life without what the first request said'),
-    wire('lifecycle', 'closes streams so that clients go elsewhere'),
+    known('refuse a keep-alive that repeats a field of the first request: %o'),
+    wire('lifecycle', 'closes streams with a status that makes clients reconnect'),
   ],
   [
     'a hundred messages of a key come in order, exactly once',
@@ -25,56 +25,56 @@ const REPORTS: readonly Report[] = [
   [
     'a client hears at once that delivery is exactly once',
     'nodejs-pubsub 1646',
-    known('say at once that delivery is exactly once, and when that changes'),
+    known('report exactly-once delivery at once, and when it changes'),
   ],
   [
     'of several leases only those that are gone are refused',
     'nodejs-pubsub 1547',
-    known('tells of each lease whether it was extended'),
+    known('reports for each lease whether it was extended'),
   ],
   [
     'a lease is extended from now, under the same id',
     'google-cloud-go 8398, 5989',
-    contract('delivery', 'extends from now, under the same id'),
+    contract('delivery', 'extends a lease from now, under the same ack id'),
   ],
   [
     'over HTTP, too, a client learns which ids were no good',
     'fs2-pubsub 466, google-cloud-cpp 9619',
-    wire('rest', 'says which acknowledgements came too late, as gRPC does'),
+    wire('rest', 'reports late acknowledgements, as gRPC does'),
   ],
   [
     'a message belongs to whoever has its lease, and to nobody else',
     'java-pubsub 2555',
-    known('refuses the receipt of a message that came too late, which then belongs to whoever got it'),
+    known('refuses a late receipt, and leaves the message to its new holder'),
   ],
   [
-    'what may be tried again says so as clients look for it',
+    'retryable errors have the form that clients expect',
     'google-cloud-php, its retries of exactly-once delivery',
-    contract('delivery', 'says which acknowledgements came too late, for clients that read either detail'),
-    contract('delivery', 'settles the good ones of a mixed call, and takes them again'),
+    contract('delivery', 'reports late acknowledgements in both error details'),
+    contract('delivery', 'settles the valid ids of a mixed call, and accepts them again on a retry'),
   ],
   [
     'a seek to now ends what is there',
     'firebase-tools 5348',
-    contract('seek', 'now ends everything, leases too'),
+    contract('seek', 'that is now discards all messages, including leased ones'),
   ],
   [
     'every method is served',
     'google-cloud-cpp 4792',
     wire('surface', 'has 38 methods, each of which is served over gRPC'),
-    contract('resources', 'are made, read, listed, changed and deleted'),
-    contract('resources', 'that are detached get nothing, hand out nothing, and can be detached again'),
+    contract('resources', 'are created, read, listed, updated and deleted'),
+    contract('resources', 'that are detached receive and deliver nothing, and can be detached again'),
   ],
   [
     'the name may stand in the path, the body, or both',
     'google-cloud-php 5533; gcloud (Dart) 65, 66',
-    wire('rest', 'takes the name of what changes from the path, the body or both'),
+    wire('rest', 'takes the name of an updated resource from the path, the body or both'),
     ['src/connectors/gcp/rest/request-reader.test.ts', "may repeat the path's name in the body"],
   ],
   [
     'every field that can change is known to a mask',
     'nodejs-pubsub 1029, google-cloud-go 5939',
-    known('know %s (nodejs-pubsub#1029, google-cloud-go#5939)'),
+    known('support the mask path %s (nodejs-pubsub#1029, google-cloud-go#5939)'),
   ],
   [
     'the whole language of filters is read',
@@ -85,17 +85,17 @@ const REPORTS: readonly Report[] = [
   [
     'a filter never changes',
     'floci-gcp 110',
-    known('leave the filter as it is, with a mask and without (floci-gcp#110)'),
+    known('never change the filter, with or without a mask (floci-gcp#110)'),
   ],
   [
     'what is published later comes to a stream that is open',
     'floci-gcp 83',
-    wire('streaming-pull', 'hands out what is published later'),
+    wire('streaming-pull', 'delivers messages that are published later'),
   ],
   [
     'a key goes on when its messages became dead letters',
     'google-cloud-dotnet 11793',
-    contract('delivery', 'let go of their ordering key'),
+    contract('delivery', 'unblock their ordering key'),
   ],
   [
     'a nack does not stall its key',
@@ -105,14 +105,14 @@ const REPORTS: readonly Report[] = [
   [
     'nothing comes again while its lease is extended',
     'google-cloud-dotnet 4881; python-pubsub 30, google-cloud-python 10366',
-    known('give each message once to a slow client that takes one at a time and extends'),
+    known('deliver each message once to a slow client that extends one lease at a time'),
   ],
   [
     'attempts are counted where there is a dead-letter policy, and nowhere else',
     'gcloud-pubsub-emulator 12; java-pubsub 67',
-    contract('delivery', 'are forwarded after their last attempt, with where they come from'),
+    contract('delivery', 'are forwarded after their last attempt, with attributes that name their source'),
     contract('emulator-problems', 'has no delivery attempt without a dead-letter policy'),
-    wire('push', 'counts its attempts, and gives up to the dead-letter topic'),
+    wire('push', 'counts its attempts, and then forwards to the dead-letter topic'),
   ],
   [
     'what is pushed has both spellings, the time and the full name',
@@ -125,24 +125,24 @@ const REPORTS: readonly Report[] = [
     wire('streaming-pull', 'ends NOT_FOUND with its subscription'),
     contract(
       'emulator-problems',
-      'of a former subscription of the name are refused, even of the same moment',
+      'for a deleted subscription are refused by its successor, even in the same millisecond',
     ),
   ],
   [
     'a stream that ended is opened again, and its leases are kept',
     'nodejs-pubsub 979, 1135',
-    known('that end keep their leases, and another one gets the rest'),
+    known('that end keep their leases, and another stream gets the remaining messages'),
   ],
   [
     'an expected end is known by its code and sentence',
     'vector 25151, google-cloud-go 9788',
-    wire('lifecycle', 'ends old streams by age'),
-    wire('lifecycle', 'closes streams so that clients go elsewhere'),
+    wire('lifecycle', 'closes streams that reach their maximum age'),
+    wire('lifecycle', 'closes streams with a status that makes clients reconnect'),
   ],
   [
     'HTTP/1.1 is served on the port of gRPC',
     'vector 15171, cloud-sdk-docker 224',
-    wire('rest', 'is there beside gRPC, and says so'),
+    wire('rest', 'is served on the gRPC port, and answers the root path'),
     wire('rest', 'does what gRPC does, on the same resources'),
   ],
   [
@@ -156,9 +156,9 @@ const REPORTS: readonly Report[] = [
     wire('schemas', 'are created, shown, listed and deleted'),
   ],
   [
-    'streams that rest cost nothing',
+    'idle streams cause no work',
     'firebase-tools 9744',
-    contract('streams', 'cost no work, however many they are'),
+    contract('streams', 'cause no work, however many there are'),
   ],
   [
     'a filter does not disturb the order of a key',
@@ -174,8 +174,8 @@ const REPORTS: readonly Report[] = [
   [
     'what is too large is refused',
     'google-cloud-dotnet 5673',
-    wire('messages', 'of %s is refused whole'),
-    wire('messages', 'of what is just allowed is not'),
+    wire('messages', 'of %s is refused as a whole'),
+    wire('messages', 'of messages exactly at the limits is accepted'),
   ],
   [
     'topics and subscriptions can be there when the server is',

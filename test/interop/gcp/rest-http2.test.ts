@@ -47,7 +47,7 @@ describe('REST over HTTP/2 with prior knowledge', () => {
   };
   const at = (path: string): string => `/v1/projects/${PROJECT}/${path}`;
 
-  it('serves the same calls as over HTTP/1.1, on one connection with each other', async () => {
+  it('serves the same calls as HTTP/1.1, all on one connection', async () => {
     expect(await call('GET', '/')).toMatchObject({ status: 200, text: 'Ok\n' });
     expect((await call('PUT', at('topics/top'), {})).status).toBe(200);
     const topic = `projects/${PROJECT}/topics/top`;
@@ -82,7 +82,7 @@ describe('REST over HTTP/2 with prior knowledge', () => {
     expect(await call('HEAD', '/')).toMatchObject({ status: 200, text: '' });
   });
 
-  it('takes bodies that come in pieces and compressed, and none that are too large', async () => {
+  it('accepts chunked and compressed bodies, and refuses oversized ones', async () => {
     await call('PUT', at('topics/pieces'), {});
     const body = JSON.stringify({
       messages: [{ data: Buffer.alloc(PUBLISH_MAX / 2, 'x').toString('base64') }],
@@ -105,7 +105,7 @@ describe('REST over HTTP/2 with prior knowledge', () => {
     expect((await call('GET', '/')).status).toBe(200);
   });
 
-  it('lets go of a Pull that its client gave up', async () => {
+  it('ends a Pull that its client cancelled', async () => {
     const topic = `projects/${PROJECT}/topics/waiting`;
     await call('PUT', at('topics/waiting'), {});
     await call('PUT', at('subscriptions/waiting'), { topic });
@@ -113,7 +113,7 @@ describe('REST over HTTP/2 with prior knowledge', () => {
     pull.on('error', () => undefined);
     const closed = new Promise((resolve) => pull.on('close', resolve));
     pull.end(JSON.stringify({ maxMessages: 1 }));
-    // It is served before what comes behind it on the connection.
+    // The Pull is served before the next request on the connection.
     await call('GET', '/');
     pull.close(constants.NGHTTP2_CANCEL);
     await closed;

@@ -54,7 +54,7 @@ describe('REST', () => {
     return json;
   };
 
-  it('is there beside gRPC, and says so', async () => {
+  it('is served on the gRPC port, and answers the root path', async () => {
     const response = await raw('GET', '/');
     expect([response.status, await response.text()]).toEqual([200, 'Ok\n']);
   });
@@ -169,7 +169,7 @@ describe('REST', () => {
     expect((await call('POST', '/topics/twice')).json.error).toMatchObject({ code: 404 });
   });
 
-  it('says which acknowledgements came too late, as gRPC does', async () => {
+  it('reports late acknowledgements, as gRPC does', async () => {
     const topic = `projects/${PROJECT}/topics/exact`;
     await ok('PUT', '/topics/exact');
     await ok('PUT', '/subscriptions/exact', { topic, enableExactlyOnceDelivery: true });
@@ -195,7 +195,7 @@ describe('REST', () => {
     expect(await ok('POST', '/subscriptions/exact:acknowledge', { ackIds: [good] })).toEqual({});
   });
 
-  it('takes the name of what changes from the path, the body or both (google-cloud-php#5533)', async () => {
+  it('takes the name of an updated resource from the path, the body or both (google-cloud-php#5533)', async () => {
     const topic = `projects/${PROJECT}/topics/patched`;
     const name = `projects/${PROJECT}/subscriptions/patched`;
     await ok('PUT', '/topics/patched', { name: topic });
@@ -208,7 +208,7 @@ describe('REST', () => {
       };
       expect(await ok('PATCH', '/subscriptions/patched', body)).toMatchObject({ ackDeadlineSeconds });
     }
-    // The path says which it is, whatever the body says.
+    // The name in the path wins over the one in the body.
     const other = { subscription: { name: `${name}-other`, labels: { a: 'b' } }, updateMask: 'labels' };
     expect(await ok('PATCH', '/subscriptions/patched', other)).toMatchObject({ name, labels: { a: 'b' } });
   });
@@ -224,7 +224,7 @@ describe('REST', () => {
     ]);
   });
 
-  it('takes bodies in gzip, and none that is too large', async () => {
+  it('accepts gzip bodies, and refuses oversized ones', async () => {
     await ok('PUT', '/topics/large');
     const path = `/v1/projects/${PROJECT}/topics/large:publish`;
     const body = (bytes: number) =>
@@ -259,7 +259,7 @@ describe('REST', () => {
   });
 });
 
-it('a shutdown answers what was asked and closes the connection', async () => {
+it('a shutdown answers pending requests and closes the connection', async () => {
   const server = await startServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });
   const base = `${urlOf(server, 'gcp')}/v1/projects/${PROJECT}`;
   await fetch(`${base}/topics/last`, { method: 'PUT' });

@@ -89,7 +89,7 @@ describe('schemas', () => {
     const [first] = await create('revised');
     const [second] = await commit('revised', avro(NAME, COUNT));
     expect(second).toMatchObject({ definition: avro(NAME, COUNT), name: schemaName('revised') });
-    // The same again is a revision of its own, as Google's samples have it.
+    // Committing the same definition creates a new revision, as Google's samples expect.
     const [again] = await commit('revised', avro(NAME, COUNT));
     expect(again.revisionId).not.toBe(second.revisionId);
     await schemas.deleteSchemaRevision({ name: `${schemaName('revised')}@${again.revisionId}` });
@@ -148,7 +148,7 @@ describe('schemas', () => {
     ).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
   });
 
-  it('guard a topic', async () => {
+  it('validate the messages of a topic', async () => {
     const schema = await clients.pubsub.createSchema('guard', SchemaTypes.Avro, avro(NAME));
     const first = (await schema.get('FULL')).revisionId!;
     const [topic] = await clients.pubsub.createTopic({
@@ -183,7 +183,7 @@ describe('schemas', () => {
     });
   });
 
-  it('guard a topic within bounds, and refuse settings that make no sense', async () => {
+  it('validate within a revision range, and refuse invalid schema settings', async () => {
     const [first] = await create('bounds');
     const [second] = await commit('bounds', avro(NAME, COUNT));
     const settings = (more: object) => ({ schema: schemaName('bounds'), encoding: 'JSON' as const, ...more });
@@ -215,7 +215,7 @@ describe('schemas', () => {
     );
   });
 
-  it('guard with Protocol Buffers in binary', async () => {
+  it('validate binary Protocol Buffers', async () => {
     await create('binary', 'syntax = "proto3"; message M { string a = 1; }', 'PROTOCOL_BUFFER');
     await clients.publisher.createTopic({
       name: topicName('binary'),

@@ -34,7 +34,7 @@ interface Response {
   readonly subscriptionProperties: unknown;
 }
 
-/** A StreamingPull by hand, with everything it got. */
+/** A raw StreamingPull call that records its responses. */
 class Stream {
   readonly responses: Response[] = [];
   readonly ended: Promise<{ readonly code: number; readonly details: string } | undefined>;
@@ -69,7 +69,10 @@ class Stream {
     this.#call.end();
   }
 
-  /** Nothing more comes on it, also when some time passes: signs of life are answered behind all that was to come. */
+  /**
+   * Checks that nothing more arrives after a second. The answer to a keep-alive follows anything
+   * that was still pending.
+   */
   async quiet(): Promise<void> {
     clock.advance(1000);
     for (let i = 0; i < 3; i++) {
@@ -115,7 +118,7 @@ const acknowledge = (id: string, ackIds: string[]) =>
   clients.subscriber.acknowledge({ subscription: subscriptionName(id), ackIds });
 
 describe('StreamingPull', () => {
-  it('says the properties first, and with every response', async () => {
+  it("sends the subscription's properties first, and with every response", async () => {
     const id = await backlog(0, 2, { enableMessageOrdering: true });
     const stream = open(id);
     await eventually(() => stream.responses.length === 1);
@@ -130,7 +133,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('answers signs of life', async () => {
+  it('answers keep-alives', async () => {
     const id = await backlog(0);
     const stream = open(id, { clientId: 'me', protocolVersion: 1 });
     await eventually(() => stream.responses.length === 1);
@@ -140,7 +143,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('hands out what is published later', async () => {
+  it('delivers messages that are published later', async () => {
     const id = await backlog(0);
     const stream = open(id);
     await eventually(() => stream.responses.length === 1);
@@ -149,7 +152,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('never has more messages out than the client said; room comes back with acks and nacks of any kind', async () => {
+  it('stays within max_outstanding_messages, and regains credit from every kind of ack and nack', async () => {
     const id = await backlog(10);
     const stream = open(id, { maxOutstandingMessages: 2 });
     await eventually(() => stream.messages.length === 2);
@@ -166,7 +169,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('gives room back when leases end', async () => {
+  it('regains credit when leases expire', async () => {
     const id = await backlog(2);
     const stream = open(id, { maxOutstandingMessages: 1 });
     await eventually(() => stream.messages.length === 1);
@@ -177,7 +180,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('counts bytes; one message larger than the bound passes', async () => {
+  it('stays within max_outstanding_bytes, but delivers a single larger message', async () => {
     const id = await backlog(6, 1000);
     const stream = open(id, { maxOutstandingBytes: 2500 });
     await stream.quiet();
@@ -197,7 +200,7 @@ describe('StreamingPull', () => {
     await other.cancel();
   });
 
-  it('has at most a thousand out when the client sets no bound', async () => {
+  it('has at most 1,000 messages outstanding, whatever the client asks for', async () => {
     const id = await backlog(2000);
     const stream = open(id, { maxOutstandingMessages: 5000 });
     await eventually(() => stream.messages.length === 1000);
@@ -208,7 +211,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('keeps responses below what plain gRPC clients take', async () => {
+  it('keeps responses below the size that plain gRPC clients accept', async () => {
     const id = await backlog(20, 1_000_000);
     const stream = open(id);
     await eventually(() => stream.messages.length === 20);
@@ -217,7 +220,7 @@ describe('StreamingPull', () => {
     await stream.cancel();
   });
 
-  it('takes a new deadline for what follows', async () => {
+  it('applies a new deadline to later deliveries', async () => {
     const id = await backlog(1);
     const stream = open(id, { maxOutstandingMessages: 5 });
     await eventually(() => stream.messages.length === 1);
@@ -244,7 +247,7 @@ describe('StreamingPull', () => {
     await Promise.all(streams.map((stream) => stream.cancel()));
   });
 
-  it('leaves leases to run on when it ends; the others get the room', async () => {
+  it('keeps its leases when it ends, and other streams get its share', async () => {
     const id = await backlog(2);
     const stream = open(id);
     await eventually(() => stream.messages.length === 2);
@@ -308,7 +311,7 @@ describe('StreamingPull', () => {
 
   it('does not fill memory when the client does not read', async () => {
     const id = await backlog(64, 1_000_000);
-    // Google's clients read ahead whatever happens, so this one is made by hand.
+    // Google's clients always read ahead, so this test uses a raw HTTP/2 stream.
     const session = connect(`http://127.0.0.1:${server().address('gcp').port}`);
     const call = session.request({
       ':method': 'POST',

@@ -39,13 +39,13 @@ describe('the API', () => {
         call.on('data', () => undefined).on('error', ended);
         call.write(Buffer.alloc(0));
       });
-      // Nothing is asked for, so nearly all say what is missing.
+      // The requests are empty, so nearly all methods report a missing field.
       expect([path, code]).toEqual([path, status.INVALID_ARGUMENT]);
     }
     client.close();
   });
 
-  it('serves each of them over REST, but for the stream', async () => {
+  it('serves each of them over REST, except StreamingPull', async () => {
     const called = new Set<string>();
     for (const { service, rpc, verb, path } of REST_ROUTES) {
       const resource = (template: string): string => template.replaceAll('*', 'missing');
@@ -60,7 +60,7 @@ describe('the API', () => {
     expect(missing.map(([, { name }]) => name)).toEqual(['StreamingPull']);
   });
 
-  it('lets so many Pull calls wait, and says so to others', async () => {
+  it('limits the number of waiting Pull calls, and refuses further ones', async () => {
     const [topic, subscription] = [topicName('polls'), subscriptionName('polls')];
     await clients.publisher.createTopic({ name: topic });
     await clients.subscriber.createSubscription({ name: subscription, topic });

@@ -66,7 +66,7 @@ describe('message transforms', () => {
     expect(waiting('refuse')).toMatchObject({ ready: 0 });
   });
 
-  it('change and filter what a subscription hands out, to pulls and to streams', async () => {
+  it('change and filter what a subscription delivers, for pulls and streams', async () => {
     const tag = udf(
       'tag',
       'if (message.data === "drop") return null; message.data += metadata.message_id; return message;',
@@ -93,7 +93,7 @@ describe('message transforms', () => {
     expect(await received('order', 4)).toEqual(['1k', '2k', '4k', '5k']);
   });
 
-  it('give back what fails in a subscription', async () => {
+  it('requeue a message that fails in a subscription', async () => {
     await create('fail', [], [udf('broken', 'throw new Error("no");')]);
     await publish('fail', ['x']);
     const pull = { subscription: subscriptionName('fail'), maxMessages: 1, returnImmediately: true };

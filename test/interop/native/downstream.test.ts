@@ -33,7 +33,8 @@ describe('Get', () => {
   it('opens a transaction with what is there, without waiting for more', async () => {
     await fill('d.get', 3);
     const stream = client.downstream();
-    // Longer than any test may take: whoever waits for more never answers.
+    // The wait is longer than the test's timeout, so a Get that waited for more would fail the
+    // test.
     const reply = await stream.get('d.get', { MaxItems: 10, WaitTimeout: 3_000_000 });
     expect(reply.IsError).toBe(false);
     expect(reply.TransactionId).toMatch(/^[0-9a-f-]{36}$/);
@@ -42,7 +43,7 @@ describe('Get', () => {
     stream.cancel();
   });
 
-  it('of an empty queue answers on time, complete: a second at least, whatever was asked', async () => {
+  it('of an empty queue completes after its wait, which is at least a second', async () => {
     const clock = new ManualClock();
     const own = await startNativeServer({ clock });
     try {
@@ -61,7 +62,7 @@ describe('Get', () => {
     }
   });
 
-  it('with AutoAck removes what it gives', async () => {
+  it('with AutoAck removes the messages that it returns', async () => {
     await fill('d.auto', 2);
     const stream = client.downstream();
     const reply = await stream.get('d.auto', { AutoAck: true });
@@ -78,7 +79,7 @@ describe('Get', () => {
     stream.end();
   });
 
-  it('waits beside others and beside settlements', async () => {
+  it('waits concurrently with other Gets and settlements', async () => {
     await fill('d.side', 1);
     const stream = client.downstream();
     const held = await stream.get('d.side');
@@ -110,7 +111,7 @@ describe('Get', () => {
 });
 
 describe('settling', () => {
-  it('acks all, ranges, and says what is left', async () => {
+  it('acks all messages or a range, and reports what is left', async () => {
     await fill('d.ack', 5);
     const stream = client.downstream();
     const { TransactionId: id, Messages } = await stream.get('d.ack');
@@ -156,7 +157,7 @@ describe('settling', () => {
     stream.end();
   });
 
-  it('names what is wrong with a range in the words of the contract', async () => {
+  it("reports an invalid range with KubeMQ's texts", async () => {
     await fill('d.words', 1);
     const stream = client.downstream();
     const { TransactionId: id } = await stream.get('d.words');
@@ -165,7 +166,7 @@ describe('settling', () => {
     const unknown = { SequenceRange: [7, 8] };
     expect(await refusal(Downstream.ackRange, unknown)).toBe('invalid ack sequence id 7');
     expect(await refusal(Downstream.nackRange, unknown)).toBe('invalid nack sequence id 7');
-    // The contract's own words for both.
+    // Both texts are KubeMQ's.
     expect(await refusal(Downstream.reQueueRange, unknown)).toBe('invalid ack sequence id 7');
     expect(await refusal(Downstream.ackRange)).toBe('cannot ack empty list of of offsets');
     expect(await refusal(Downstream.nackRange)).toBe('cannot nack empty list of of offsets');
@@ -258,20 +259,23 @@ describe('settling', () => {
 });
 
 describe('the end of a stream', () => {
-  it.each(['end', 'cancel'] as const)('%s gives everything back at once, counted', async (how) => {
-    const channel = `d.over.${how}`;
-    await fill(channel, 3);
-    const stream = client.downstream();
-    await stream.get(channel, { MaxItems: 2 });
-    await stream.get(channel);
-    stream[how]();
-    await stream.ended;
-    await until(() => stats(channel).ready === 3);
-    const again = await client.receive(channel, { max: 10 });
-    expect(again.Messages.map((message) => message.Attributes.ReceiveCount)).toEqual([2, 2, 2]);
-  });
+  it.each(['end', 'cancel'] as const)(
+    '%s requeues everything at once, and the deliveries count',
+    async (how) => {
+      const channel = `d.over.${how}`;
+      await fill(channel, 3);
+      const stream = client.downstream();
+      await stream.get(channel, { MaxItems: 2 });
+      await stream.get(channel);
+      stream[how]();
+      await stream.ended;
+      await until(() => stats(channel).ready === 3);
+      const again = await client.receive(channel, { max: 10 });
+      expect(again.Messages.map((message) => message.Attributes.ReceiveCount)).toEqual([2, 2, 2]);
+    },
+  );
 
-  it('lost connection, likewise', async () => {
+  it('a lost connection requeues everything too', async () => {
     await fill('d.lost', 1);
     const line = await lineTo(server.port);
     const lost = new NativeClient(line.address);
@@ -296,7 +300,7 @@ describe('the end of a stream', () => {
     expect(texts((await client.receive('d.burst', { max: 10 })).Messages)).toEqual(['1']);
   });
 
-  it('CloseByClient gives back one transaction and keeps the others', async () => {
+  it('CloseByClient requeues one transaction and keeps the others', async () => {
     await fill('d.close', 2);
     const stream = client.downstream();
     const one = await stream.get('d.close', { MaxItems: 1 });
@@ -318,8 +322,8 @@ describe('the end of a stream', () => {
   });
 });
 
-describe('families', () => {
-  it('are consumed through their base; their sequences are counted together, so each message can be settled', async () => {
+describe('grouped queues', () => {
+  it('are consumed through their base channel, and share one sequence, so each message can be settled', async () => {
     await server.broker.change([
       { do: 'create-queue', channel: 'f.base' as never, settings: { subChannelMarks: ['.k.'] } },
     ]);

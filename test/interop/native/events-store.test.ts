@@ -185,7 +185,7 @@ describe('durable positions', () => {
     b.cancel();
   });
 
-  it('are held by one live stream: a second one is told so, and takes over when the first has gone', async () => {
+  it('are held by one stream, and a second is refused until the first has ended', async () => {
     await store('e.sole', '1');
     const first = client.subscribe({ Channel: 'e.sole' });
     await first.has(1);
@@ -223,7 +223,7 @@ describe('durable positions', () => {
 });
 
 describe('a slow reader', () => {
-  it('misses nothing, holds no memory at the server, and is not passed by its position', async () => {
+  it('misses nothing, holds no memory on the server, and its position never skips an event', async () => {
     const channel = 'e.slow';
     const body = randomBytes(64 * 1024);
     const slow = client.subscribe({ Channel: channel, EventsStoreTypeData: Start.first });
@@ -249,7 +249,7 @@ describe('a slow reader', () => {
   });
 });
 
-describe('an event channel by another name', () => {
+describe('an alias of an Events Store channel', () => {
   it('is the same log', async () => {
     await store('e.real', '1');
     await server.broker.change([{ do: 'set-alias', alias: 'e.alias' as never, channel: 'e.real' as never }]);

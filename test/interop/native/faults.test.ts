@@ -17,11 +17,11 @@ async function start(options: NativeServerOptions = {}): Promise<MemoryServer> {
   return server;
 }
 
-/** Resolves when a figure stands still while the server answers another client many times. */
-async function still(figure: () => number, client: NativeClient): Promise<void> {
+/** Resolves when a value stays constant while the server answers another client many times. */
+async function untilConstant(value: () => number, client: NativeClient): Promise<void> {
   let before = -1;
-  while (figure() !== before) {
-    before = figure();
+  while (value() !== before) {
+    before = value();
     for (let round = 0; round < 100; round++) await client.queuesInfo('none');
   }
 }
@@ -44,7 +44,7 @@ describe('a crash', () => {
     const reader = client.subscribe({ Channel: 'log' });
     await reader.has(2);
     await until(() => before.connector.status().counters['events_delivered'] === 3);
-    // Positions are written unforced: the next forced entry takes them along.
+    // Positions are written without a sync. The next synced entry makes them durable.
     await client.sendEvent({ Channel: 'log', Body: Buffer.from('4'), Store: true });
     await reader.has(4);
     await client.send({ Channel: 'q', Body: Buffer.from('5') });
@@ -57,14 +57,14 @@ describe('a crash', () => {
     await again.sendEvent({ Channel: 'log', Body: Buffer.from('5'), Store: true });
     const resumed = again.subscribe({ Channel: 'log' });
     const events = await resumed.has(1);
-    // At most the last events come again; none is passed over.
+    // At most the last events are repeated, and none is skipped.
     expect(Number(events[0]!.Sequence)).toBeGreaterThanOrEqual(4);
     expect(Number(events[0]!.Sequence)).toBeLessThanOrEqual(5);
   });
 });
 
 describe('no space', () => {
-  it('refuses sends in a way that clients try again; consuming goes on', async () => {
+  it('refuses sends with a retryable error, while consuming continues', async () => {
     const faults: MemoryFaults = {};
     const server = await start({ faults });
     const client = server.client();
@@ -90,7 +90,7 @@ describe('no space', () => {
 });
 
 describe('a commit that fails', () => {
-  it('is an error to its senders and no message', async () => {
+  it('fails its senders and stores no message', async () => {
     const faults: MemoryFaults = {};
     const server = await start({ faults });
     const client = server.client();
@@ -101,8 +101,8 @@ describe('a commit that fails', () => {
   });
 });
 
-describe('a commit that takes its time', () => {
-  it('a stored event is confirmed when it is on disk, as are a message and a settlement that asks for it', async () => {
+describe('a slow commit', () => {
+  it('delays the confirmation of a stored event, a message and a confirmed settlement until they are on disk', async () => {
     const faults: MemoryFaults = {};
     const server = await start({ faults });
     const client = server.client();
@@ -117,7 +117,7 @@ describe('a commit that takes its time', () => {
       client.send({ Channel: 'q', Body }).then(() => confirmed.push('message')),
       stream.settle(Downstream.ackAll, TransactionId).then(() => confirmed.push('settlement')),
     ];
-    await still(() => confirmed.length, server.client());
+    await untilConstant(() => confirmed.length, server.client());
     expect(confirmed).toEqual([]);
     faults.holdCommits = false;
     server.journal.commit();
@@ -128,7 +128,7 @@ describe('a commit that takes its time', () => {
 });
 
 describe('limits', () => {
-  it('a stream whose sends are not confirmed is not read from', async () => {
+  it('a stream with too many unconfirmed sends is paused', async () => {
     const faults: MemoryFaults = {};
     const server = await start({ faults });
     const client = server.client();
@@ -140,7 +140,7 @@ describe('limits', () => {
     const replies = Array.from({ length: total / Messages.length }, () => stream.request({ Messages }));
     const taken = (): number => server.broker.queueStats('q' as never)?.lastSequence ?? 0;
     await until(() => taken() >= NATIVE_LIMITS.unconfirmedPerStreamMax);
-    await still(taken, server.client());
+    await untilConstant(taken, server.client());
     // Some requests were in the stream's own buffer already.
     expect(taken()).toBeLessThan(NATIVE_LIMITS.unconfirmedPerStreamMax * 1.5);
     faults.holdCommits = false;
@@ -150,7 +150,7 @@ describe('limits', () => {
     expect(await stream.ended).toMatchObject({ code: 0 });
   });
 
-  it('a stream whose events are not confirmed is not read from', async () => {
+  it('a stream with too many unconfirmed events is paused', async () => {
     const faults: MemoryFaults = {};
     const server = await start({ faults });
     const client = server.client();
@@ -160,13 +160,14 @@ describe('limits', () => {
     const total = NATIVE_LIMITS.unconfirmedPerStreamMax * 2;
     const results = Array.from({ length: total }, (_, place) => {
       const result = stream.request({ ClientID, Channel: 'e', Body, Store: true }, 'EventID');
-      // Live ones wait for nothing once they have been read, and so tell how far that is.
+      // Live events are published as soon as they are read, so they show how far the server has
+      // read.
       if (place % 64 === 63) stream.write({ ClientID, Channel: 'live', Body });
       return result;
     });
     const read = (): number => server.broker.live.figures().published * 64;
     await until(() => read() >= NATIVE_LIMITS.unconfirmedPerStreamMax);
-    await still(read, server.client());
+    await untilConstant(read, server.client());
     // Besides what is gathered, the first batch waits for the disk, and some were in the stream's own buffer already.
     expect(read()).toBeLessThan(NATIVE_LIMITS.unconfirmedPerStreamMax * 1.5);
     faults.holdCommits = false;
@@ -177,7 +178,7 @@ describe('limits', () => {
     expect(await stream.ended).toMatchObject({ code: 0 });
   });
 
-  it('so many Gets may wait on a stream; one more is refused and the others go on', async () => {
+  it('a Get beyond the limit of a stream is refused, and the others keep waiting', async () => {
     const server = await start();
     const stream = server.client().downstream();
     const waiting = Array.from({ length: NATIVE_LIMITS.getsPerStreamMax }, () =>
@@ -205,7 +206,7 @@ describe('channels', () => {
     expect(event!.Body.toString()).toBe('event');
   });
 
-  it('a family keeps its order when a message is given back', async () => {
+  it('a grouped queue keeps its order when a message is requeued', async () => {
     const server = await start();
     await server.broker.change([
       { do: 'create-queue', channel: 'sqs.t.fifo' as never, settings: { subChannelMarks: ['.g.'] } },

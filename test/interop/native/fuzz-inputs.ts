@@ -1,11 +1,11 @@
 import * as wire from '../../../src/connectors/native/wire/messages.js';
 import type { Random } from '../../support/harness/random.js';
 
-/** What clients of the native API send, bent: of REST in JSON, of gRPC in bytes. */
+/** Mutated requests of the native API: JSON for REST, and bytes for gRPC. */
 
 const pick = <T>(random: Random, from: readonly T[]): T => from[random.below(from.length)] as T;
 
-/** Fields of all requests, with values that pass, nearly pass, or mean something else elsewhere. */
+/** The fields of all requests, with valid, nearly valid and misleading values. */
 const VALUES: Readonly<Record<string, readonly unknown[]>> = {
   ClientID: ['c', 'c', 'c', '', 'ü', 7],
   Channel: ['q', 'q', 'q', 'r', 'e.a', '', 'a b', 'a.', 'a.*', 'a;b', '>', 'x'.repeat(1025), null],
@@ -90,7 +90,7 @@ function fieldsOf(random: Random, names: readonly string[]): Record<string, unkn
   const made: Record<string, unknown> = {};
   for (const name of names) {
     if (random.chance(0.06)) continue;
-    // Mostly the first value, which passes: else nothing would come far.
+    // Mostly use the first value, which is valid, or few requests would pass validation.
     const value = random.chance(0.6) ? VALUES[name]?.[0] : pick(random, VALUES[name] ?? [null]);
     made[random.chance(0.1) ? otherCase(random, name) : name] = value;
   }
@@ -110,7 +110,7 @@ function anything(random: Random, depth: number): unknown {
   return pick(random, [null, true, 0, -0.5, 1e300, 'text', '', '\ud800', Number.MAX_SAFE_INTEGER]);
 }
 
-/** Brackets in brackets. */
+/** Deeply nested brackets. */
 function nest(random: Random): Buffer {
   const depth = random.below(2000);
   return Buffer.from(`{"Tags":${'['.repeat(depth)}${random.chance(0.5) ? ']'.repeat(depth) : ''}}`);
@@ -139,7 +139,7 @@ const message = (channel: string) => ({
   policy: { delaySeconds: 0, expirationSeconds: 5, maxReceiveCount: 2, maxReceiveQueue: 'dead' },
 });
 
-/** Calls as clients make them, by method. Streams get several of theirs. */
+/** Valid requests by method. A stream gets several. */
 export const CALLS: Readonly<Record<string, readonly Buffer[]>> = {
   Ping: [wire.Empty.encode({})],
   SendEvent: [

@@ -12,16 +12,19 @@ import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inp
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 
 /*
- * Whatever is sent, the answer is one of the contract's: never a failure of the server, never silence, and nothing stays behind.
+ * Every input must get one of the API's answers. The server must never fail internally, hang or
+ * leak resources.
  */
 const INPUTS = scaled(600);
 const SEED = seedOr(20261201);
-/** Inputs that one server gets; then another one, for what they store stays in memory. */
+/**
+ * The number of inputs after which the server is replaced, because what they store stays in memory.
+ */
 const ROUND = 20_000;
 const AT_ONCE = 64;
 const TIMEOUT_MS = 60_000 + INPUTS * 20;
 
-/** What the broker says of its own failures. */
+/** The text of an internal error. */
 const OURS = /internal error/i;
 
 let clock: ManualClock;
@@ -29,7 +32,7 @@ let server: NativeServer;
 let time: NodeJS.Timeout;
 beforeEach(async () => {
   clock = new ManualClock();
-  // Waits that a request asks for are over soon.
+  // Advance the clock quickly, so that the waits of requests end soon.
   time = setInterval(() => clock.advance(500), 1);
   server = await startNativeServer({ clock });
 });
@@ -141,11 +144,14 @@ it(
   TIMEOUT_MS,
 );
 
-/** UNKNOWN is the contract's for an empty batch; a second stream of a position that is taken already exists. */
+/**
+ * KubeMQ answers an empty batch with UNKNOWN, and a second subscriber of a position gets
+ * ALREADY_EXISTS.
+ */
 const CODES: ReadonlySet<number> = new Set([0, 2, 8, 13]);
 
 it(
-  `${INPUTS} calls over gRPC end with a status of the contract (seed ${SEED})`,
+  `${INPUTS} calls over gRPC end with a status of the API (seed ${SEED})`,
   async () => {
     const random = randomFrom(SEED);
     const codes = new Map<number, number>();
@@ -181,7 +187,7 @@ it(
       const bytes = damaged(random, seeds[random.below(seeds.length)] as Buffer);
       const type = types[random.below(types.length)] as MessageType<Fields>;
       try {
-        // What was read can be written, and says the same then.
+        // Whatever decodes must round-trip to the same value.
         const value = type.decode(bytes);
         const again = type.decode(type.encode(value));
         if (at % 16 === 0) expect(again).toEqual(value);

@@ -17,7 +17,7 @@ beforeEach(async () => {
 afterEach(async () => {
   let isStopped = false;
   const stopped = server.stop().finally(() => (isStopped = true));
-  // Streams that are still open are cut when their time is over.
+  // Advance the clock, so that streams that are still open are cut after the grace period.
   while (!isStopped) await pass(clock, 50);
   await stopped;
 });
@@ -69,7 +69,7 @@ describe('known problems', () => {
     expect(stats('q')).toMatchObject({ ready: 0, inFlight: 1 });
   });
 
-  it('a nack may be given back later, so that attempts are not burnt at once (newchat 346)', async () => {
+  it('a nack can delay redelivery, so that attempts are not used up at once (newchat 346)', async () => {
     const Policy = { MaxReceiveCount: 2, MaxReceiveQueue: 'dead' };
     await client.send({ Channel: 'q', Body: text('x'), Policy });
     const stream = client.downstream();
@@ -88,13 +88,13 @@ describe('known problems', () => {
     await pass(clock, 200);
     const second = await stream.get('q');
     expect(second.Messages[0]!.Attributes.ReceiveCount).toBe(2);
-    // The last delivery it may have: the delay holds nothing back from the dead-letter queue.
+    // This is the last allowed delivery, and the delay does not postpone dead-lettering.
     await nack('5000', second.TransactionId);
     expect(stats('q')).toMatchObject({ ready: 0, delayed: 0, inFlight: 0 });
     expect((await stream.get('dead')).Messages).toHaveLength(1);
   });
 
-  it('a queue with a back-off of its own holds back what native clients nack (redpanda connect 2556)', async () => {
+  it("a queue's own back-off delays messages that native clients nack (redpanda connect 2556)", async () => {
     const settings = { backoff: { minMs: 1000, maxMs: 4000 } };
     await server.broker.change([{ do: 'create-queue', channel: 'q' as never, settings }]);
     await client.send({ Channel: 'q', Body: text('x') });
@@ -109,7 +109,7 @@ describe('known problems', () => {
     }
   });
 
-  it('who loses a message by time cannot settle it; who has it now can (bull 308, service bus 589)', async () => {
+  it('only the current holder can settle a message whose lease expired (bull 308, service bus 589)', async () => {
     await client.send({ Channel: 'q', Body: text('x') });
     const slow = client.streamQueueMessage();
     const receive = { StreamRequestTypeData: 1, ClientID: 'c', Channel: 'q', VisibilitySeconds: 5 };
@@ -127,7 +127,7 @@ describe('known problems', () => {
     await until(() => stats('q').inFlight === 0 && stats('q').ready === 0);
   });
 
-  it('names of queues are told exactly (character-set trim)', async () => {
+  it('queue names are reported exactly (character-set trim)', async () => {
     for (const Channel of ['QUEUES_A.S', 'A.S', '._x', 'S_A.Q'])
       await client.send({ Channel, Body: text('x') });
     const { Queues } = await client.queuesInfo('');
@@ -135,7 +135,7 @@ describe('known problems', () => {
     expect((await client.queuesInfo('QUEUES_A.S;._x')).Queues).toHaveLength(2);
   });
 
-  it('a requeued message keeps where it came from, and waits for no delay again', async () => {
+  it('a requeued message keeps its origin and is not delayed again', async () => {
     const Policy = { DelaySeconds: 10, ExpirationSeconds: 600 };
     const sent = await client.send({ Channel: 'q', Body: text('x'), Policy });
     await pass(clock, 10_100);
@@ -196,7 +196,7 @@ describe('known problems', () => {
   });
 });
 
-describe('what tests of the third generation of clients expect', () => {
+describe("what the tests of KubeMQ's version 3 clients expect", () => {
   it('a batch of three is pulled at once; a second pull is empty', async () => {
     await client.sendBatch([1, 2, 3].map((n) => ({ Channel: 'b', Body: text(String(n)) })));
     expect((await client.receive('b', { max: 3 })).MessagesReceived).toBe(3);
@@ -206,19 +206,16 @@ describe('what tests of the third generation of clients expect', () => {
     expect(await empty).toMatchObject({ MessagesReceived: 0, IsError: false });
   });
 
-  it.each([true, false])(
-    'a poll that is closed (nacked: %s) gives its message back at once',
-    async (isNacked) => {
-      await client.send({ Channel: 'c', Body: text('x') });
-      const stream = client.downstream();
-      const { TransactionId } = await stream.get('c', { MaxItems: 1 });
-      if (isNacked) stream.write({ RequestTypeData: Downstream.nackAll, RefTransactionId: TransactionId });
-      stream.write({ RequestTypeData: Downstream.closeByClient, RefTransactionId: TransactionId });
-      stream.end();
-      const again = await client.receive('c');
-      expect(again.Messages[0]!.Attributes.ReceiveCount).toBe(2);
-    },
-  );
+  it.each([true, false])('closing a poll (nacked: %s) requeues its message at once', async (isNacked) => {
+    await client.send({ Channel: 'c', Body: text('x') });
+    const stream = client.downstream();
+    const { TransactionId } = await stream.get('c', { MaxItems: 1 });
+    if (isNacked) stream.write({ RequestTypeData: Downstream.nackAll, RefTransactionId: TransactionId });
+    stream.write({ RequestTypeData: Downstream.closeByClient, RefTransactionId: TransactionId });
+    stream.end();
+    const again = await client.receive('c');
+    expect(again.Messages[0]!.Attributes.ReceiveCount).toBe(2);
+  });
 
   it('a delayed message is not there early, and there when its time has come', async () => {
     await client.send({ Channel: 'd', Body: text('x'), Policy: { DelaySeconds: 3 } });

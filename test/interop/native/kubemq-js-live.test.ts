@@ -50,7 +50,7 @@ describe('kubemq-js events', () => {
 });
 
 describe('kubemq-js commands and queries', () => {
-  it('are carried out or not, and tell why', async () => {
+  it('report success, or failure with its reason', async () => {
     const client = made(new CommandsClient(options('commands')));
     const seen: string[] = [];
     const subscription = await client.subscribe({ channel: 'k.c', group: 'g' }, (error, command) => {
@@ -78,7 +78,7 @@ describe('kubemq-js commands and queries', () => {
     );
   });
 
-  it('give answers, from the cache while it holds them', async () => {
+  it('answer queries, from the cache while it holds the response', async () => {
     const client = made(new QueriesClient(options('queries')));
     const seen: QueriesReceiveMessage[] = [];
     const subscription = await client.subscribe({ channel: 'k.q' }, (error, query) => {

@@ -53,7 +53,7 @@ describe('kubemq-js queues', () => {
     expect(empty).toMatchObject({ isError: false, messagesReceived: 0 });
   });
 
-  it('policies and faults', async () => {
+  it('policies and errors', async () => {
     const delayed = await queues.send({ channel: 'k.p', body: body('x'), policy: { delaySeconds: 60 } });
     expect(delayed.delayedTo).toBeGreaterThan(delayed.sentAt);
     const refused = await queues.send({ channel: 'k.p', body: body('x'), policy: { delaySeconds: 43_201 } });
@@ -160,7 +160,7 @@ describe('kubemq-js Events Store', () => {
     second.unsubscribe();
   });
 
-  it('refused input is the call’s error, in the contract’s words', async () => {
+  it("invalid input fails the call with KubeMQ's text", async () => {
     const sender = client('sender');
     await expect(sender.send({ channel: 'a b', body: body('x') })).rejects.toMatchObject({
       code: 13,

@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 /** A network line to a port that can be cut. */
 export interface Line {
   readonly address: string;
-  /** Both ends lose the connection without a word. */
+  /** Drops the connection at both ends without a close handshake. */
   cut(): void;
 }
 

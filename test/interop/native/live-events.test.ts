@@ -56,7 +56,7 @@ describe('live events', () => {
     await subscribed(4);
   });
 
-  it('on a stream are answered only when they are bad, beside stored ones', async () => {
+  it('on a stream are answered only when invalid, unlike stored events', async () => {
     const subscription = client.listen({ Channel: 's' });
     await subscribed(1);
     const stream = client.eventsStream();
@@ -78,7 +78,7 @@ describe('live events', () => {
     expect(server.broker.logStats('s' as never)).toMatchObject({ events: 1 });
   });
 
-  it('are refused in the words of the contract', async () => {
+  it("are refused with KubeMQ's texts", async () => {
     await expect(client.sendEvent({ Channel: 'a.*', Body })).rejects.toMatchObject({
       code: 13,
       details: TEXTS.wildcards,
@@ -95,7 +95,7 @@ describe('live events', () => {
     expect(await client.listen({ Channel: 'a.>.b' }).ended).toMatchObject({ code: 13 });
   });
 
-  it('that a slow reader does not take are held, and others do not wait for it', async () => {
+  it('are buffered for a slow reader, and others do not wait for it', async () => {
     const slow = client.listen({ Channel: 'd' });
     const quick = server.client().listen({ Channel: 'd' });
     await subscribed(2);

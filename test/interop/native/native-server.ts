@@ -34,7 +34,7 @@ export interface NativeServer {
   stop(): Promise<void>;
 }
 
-/** The native API alone over a broker in memory. */
+/** Only the native API, on an in-memory broker. */
 export interface MemoryServer extends NativeServer {
   readonly broker: OpenBroker;
   readonly journal: MemoryJournal;
@@ -46,7 +46,7 @@ export interface NativeServerOptions extends MemoryJournalOptions {
   readonly clock?: Clock;
 }
 
-/** In a cluster when the tests are to run against one, and ask for nothing that only a server in memory has. */
+/** Starts a cluster if the tests run against one, unless the options need an in-memory server. */
 export function startNativeServer(options: NativeServerOptions = {}): Promise<NativeServer> {
   const fits = Object.keys(options).every((name) => name === 'clock' || name === 'rest');
   return clusterUrl !== undefined && fits ? startInCluster(options) : startMemoryServer(options);
@@ -79,7 +79,7 @@ export async function startMemoryServer(options: NativeServerOptions = {}): Prom
   return { broker, connector, journal, ...reachedAt(bound?.port ?? 0, boundRest?.port ?? 0, stop) };
 }
 
-/** Of a cluster: the node that owns nothing. */
+/** Starts a cluster, and connects to the node that leads no partition. */
 async function startInCluster({ clock, rest }: NativeServerOptions): Promise<NativeServer> {
   // Many tests have a server each: with one replica it starts sooner.
   const config = { rest: { ...rest }, nats: { replicas: 1 } as const };
@@ -124,7 +124,7 @@ function reachedAt(
   };
 }
 
-/** Resolves when `isTrue` says so: for what the server does on its own after a call was sent. */
+/** Polls until `isTrue` holds, for work that the server does in the background. */
 export async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 1));
 }

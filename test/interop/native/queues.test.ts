@@ -16,7 +16,7 @@ afterAll(() => server.stop());
 const Body = Buffer.from('hello');
 
 describe('Ping', () => {
-  it('says who answers, with a version that clients can compare', async () => {
+  it('returns the host, and a version that clients can compare', async () => {
     const reply = await client.call<{ Host: string; Version: string; ServerStartTime: string }>('Ping', {});
     expect(reply.Host).not.toBe('');
     expect(reply.Version).toMatch(/^3\.\d+\.\d+/);
@@ -25,7 +25,7 @@ describe('Ping', () => {
 });
 
 describe('SendQueueMessage and ReceiveQueueMessages', () => {
-  it('carry every part, and all there is to know about a message', async () => {
+  it('carry every field and attribute of a message', async () => {
     const body = randomBytes(3000);
     const Tags = { a: '1', 'b c': 'ü', __proto: 'x' };
     const sent = await client.send({
@@ -108,7 +108,7 @@ describe('SendQueueMessage and ReceiveQueueMessages', () => {
     expect(message!.Attributes.ReceiveCount).toBe(1);
   });
 
-  it('peeks without touching: no count, no lock', async () => {
+  it('peeks without counting a delivery or leasing the message', async () => {
     await client.sendBatch([
       { Channel: 'q.peek', Body },
       { Channel: 'q.peek', Body },
@@ -123,7 +123,7 @@ describe('SendQueueMessage and ReceiveQueueMessages', () => {
     expect(first!.Attributes.ReceiveCount).toBe(1);
   });
 
-  it('keeps large messages whole, several in one answer as far as 4 MiB clients read', async () => {
+  it('keeps large messages whole, and responses within the 4 MiB that clients accept', async () => {
     const body = randomBytes(2 * 1024 * 1024);
     for (let i = 0; i < 3; i++) await client.send({ Channel: 'q.large', Body: body });
     const first = await client.receive('q.large', { max: 10 });
@@ -135,7 +135,7 @@ describe('SendQueueMessage and ReceiveQueueMessages', () => {
   });
 });
 
-describe('faults of sends', () => {
+describe('send errors', () => {
   it.each([
     [{ ClientID: '' }, TEXTS.clientId],
     [{ Channel: 'a.*' }, TEXTS.queueName],
@@ -146,7 +146,7 @@ describe('faults of sends', () => {
     expect(reply).toMatchObject({ IsError: true, Error: text, MessageID: 'm' });
   });
 
-  it('of one message leave the rest of a batch alone', async () => {
+  it('of one message do not affect the rest of a batch', async () => {
     const reply = await client.sendBatch([
       { Channel: 'q.batch', Body: Buffer.from('1') },
       { Channel: 'q.batch.', Body },
@@ -237,7 +237,7 @@ describe('QueuesUpstream', () => {
     expect(await stream.ended).toMatchObject({ code: 0 });
   });
 
-  it('reports faults of single messages in their results only', async () => {
+  it('reports the errors of single messages only in their results', async () => {
     const stream = client.upstream();
     const reply = await stream.request({ Messages: [{ ClientID: 'c', Channel: '', Body }] });
     expect(reply).toMatchObject({ IsError: false, Error: '' });

@@ -7,14 +7,14 @@ const REPORTS: readonly Report[] = [
     'channel management answers at once, whatever it is asked',
     'kubemq-Python 77',
     native('known-problems', 'an unknown management request is answered at once (kubemq-Python 77)'),
-    native('requests', 'answers every fault at once'),
+    native('requests', 'answers every invalid request at once'),
   ],
   [
     'each request of a stream of one message has one answer',
     'kubemq-CSharp 10, 21',
     native('stream-queue-message', 'is acked; the stream ends'),
     native('stream-queue-message', 'when the sequence is wrong, or a second message is asked for'),
-    native('stream-queue-message', 'gives the message back and says so'),
+    native('stream-queue-message', 'requeues the message and tells the client'),
   ],
   [
     'a shutdown ends streams with a status',
@@ -39,7 +39,7 @@ const REPORTS: readonly Report[] = [
     ['src/journal/disk/recovery/repair.test.ts', 'reports a store that was cut off, and its torn tail'],
   ],
   [
-    'who waits and goes away leaves nothing behind',
+    'a client that leaves during a wait leaves nothing behind',
     'nats.go 2103; nats-server 5839',
     native('queues', 'loses nothing when the client goes away while it waits'),
     native('downstream', 'a waiting Get whose stream is cancelled leaves no trace'),
@@ -60,30 +60,30 @@ const REPORTS: readonly Report[] = [
     ),
   ],
   [
-    'a nack may be given back later',
+    'a nack can delay redelivery, so that attempts are not used up at once',
     'newchat 346; redpanda connect 2556',
-    native('known-problems', 'a nack may be given back later, so that attempts are not burnt at once'),
-    native('known-problems', 'a queue with a back-off of its own holds back what native clients nack'),
+    native('known-problems', 'a nack can delay redelivery, so that attempts are not used up at once'),
+    native('known-problems', "a queue's own back-off delays messages that native clients nack"),
   ],
   [
-    'who lost a message by time cannot settle it',
+    'a client whose lease expired cannot settle the message',
     'bull 308; bullmq 439',
-    native('known-problems', 'who loses a message by time cannot settle it; who has it now can'),
+    native('known-problems', 'only the current holder can settle a message whose lease expired'),
   ],
   [
     'a peek touches nothing',
     'azure-service-bus-dotnet 589; azure-sdk-for-js 2154; azure-sdk-for-python 31712',
-    native('queues', 'peeks without touching: no count, no lock'),
+    native('queues', 'peeks without counting a delivery or leasing the message'),
   ],
   [
     'a durable subscription is taken over when its stream has gone',
     'stan.go 208, 241; argo-events 1002',
-    native('events-store', 'are held by one live stream: a second one is told so, and takes over when'),
+    native('events-store', 'are held by one stream, and a second is refused until the first has ended'),
   ],
   [
-    'names of queues are told exactly',
+    'queue names are reported exactly',
     "the community server's character-set trim",
-    native('known-problems', 'names of queues are told exactly (character-set trim)'),
+    native('known-problems', 'queue names are reported exactly (character-set trim)'),
   ],
   [
     'a receive answers with what is there',
@@ -96,14 +96,14 @@ const REPORTS: readonly Report[] = [
     "the community server's dropped events",
     native(
       'events-store',
-      'misses nothing, holds no memory at the server, and is not passed by its position',
+      'misses nothing, holds no memory on the server, and its position never skips an event',
     ),
   ],
   [
     'a requeued message keeps its origin and waits for no delay again; a batch says that it has errors',
     "the community server's requeue and HaveErrors",
-    native('known-problems', 'a requeued message keeps where it came from, and waits for no delay again'),
-    native('queues', 'of one message leave the rest of a batch alone'),
+    native('known-problems', 'a requeued message keeps its origin and is not delayed again'),
+    native('queues', 'of one message do not affect the rest of a batch'),
   ],
   [
     'leases that run out are noticed by themselves',
@@ -112,7 +112,7 @@ const REPORTS: readonly Report[] = [
       'src/core/queue/settle/stalled-leases.test.ts',
       'keeps its lease over a crash, and comes when that ends',
     ],
-    native('stream-queue-message', 'gives the message back and says so'),
+    native('stream-queue-message', 'requeues the message and tells the client'),
   ],
   [
     'secrets are not shown, and the API port asks who changes something',

@@ -38,7 +38,7 @@ async function responder(
 }
 
 describe('queries and commands', () => {
-  it('bring the answer to who asked before they thank who gave it', async () => {
+  it('reach the requester before the responder gets its confirmation', async () => {
     const subscription = client.serve({ Channel: 'q', Group: '' });
     await subscribed(1);
     const order: string[] = [];
@@ -52,7 +52,7 @@ describe('queries and commands', () => {
     expect(order).toEqual(Array.from({ length: 5 }, () => ['answer', 'thanks']).flat());
   });
 
-  it('come and go whole', async () => {
+  it('keep every field in both directions', async () => {
     const answer = {
       Metadata: 'am',
       Body: Buffer.from('answer'),
@@ -68,7 +68,7 @@ describe('queries and commands', () => {
       Body,
       Tags: { a: 'b' },
       Span: Buffer.from('s1'),
-      // What the published client sends; the broker has its own.
+      // The published client sends a reply channel, which the broker replaces with its own.
       ReplyChannel: 'q',
     });
     expect(served.events[0]).toMatchObject({
@@ -94,7 +94,7 @@ describe('queries and commands', () => {
     });
   });
 
-  it('may fail: that is an answer', async () => {
+  it('pass on a response with Executed=false', async () => {
     await responder('q', { Executed: false, Error: 'cannot' });
     expect(await client.ask({ Channel: 'q', Body })).toMatchObject({ Executed: false, Error: 'cannot' });
   });
@@ -142,7 +142,7 @@ describe('queries and commands', () => {
     expect(await client.respond({ ...request!, ReplyChannel: 'anything' })).toEqual({});
   });
 
-  it('of a caller that gave up leave nothing behind', async () => {
+  it('that the caller cancels leave nothing behind', async () => {
     await expect(
       client.call(
         'SendRequest',
@@ -153,8 +153,8 @@ describe('queries and commands', () => {
     await until(() => server.broker.live.figures().pendingRequests === 0);
   });
 
-  it('are refused in the words of the contract', async () => {
-    const fault = async (change: object) => {
+  it("are refused with KubeMQ's texts", async () => {
+    const refusal = async (change: object) => {
       const request = { Channel: 'q', Body, ...change };
       return client.ask(request).then(
         () => undefined,
@@ -164,11 +164,11 @@ describe('queries and commands', () => {
         },
       );
     };
-    expect(await fault({ RequestTypeData: 0 })).toEqual([13, TEXTS.requestType]);
-    expect(await fault({ Timeout: 0 })).toEqual([13, TEXTS.requestTimeoutValue]);
-    expect(await fault({ CacheKey: 'k' })).toEqual([13, TEXTS.cacheTtl]);
-    expect(await fault({ Channel: '>' })).toEqual([13, TEXTS.wildcards]);
-    expect(await fault({ Body: Buffer.alloc(0) })).toEqual([13, TEXTS.requestEmpty]);
+    expect(await refusal({ RequestTypeData: 0 })).toEqual([13, TEXTS.requestType]);
+    expect(await refusal({ Timeout: 0 })).toEqual([13, TEXTS.requestTimeoutValue]);
+    expect(await refusal({ CacheKey: 'k' })).toEqual([13, TEXTS.cacheTtl]);
+    expect(await refusal({ Channel: '>' })).toEqual([13, TEXTS.wildcards]);
+    expect(await refusal({ Body: Buffer.alloc(0) })).toEqual([13, TEXTS.requestEmpty]);
     expect(await client.serve({ Channel: 'a.*' }).ended).toEqual({ code: 13, details: TEXTS.wildcards });
     expect(await client.serve({ Channel: 'a', SubscribeTypeData: 1 }).ended).toEqual({
       code: 13,
@@ -180,7 +180,7 @@ describe('queries and commands', () => {
     });
   });
 
-  it('are cut short by a shutdown, in a way that clients try again', async () => {
+  it('are ended by a shutdown with a retryable status', async () => {
     const asked = client.ask({ Channel: 'q', Body, Timeout: 60_000 });
     asked.catch(() => undefined);
     const serving = client.serve({ Channel: 'other' });
@@ -238,9 +238,9 @@ describe('channel management', () => {
         const tags = { channel_type: type, channel, client_id: 'c' };
         expect(await manage('create-channel', tags)).toMatchObject({ Executed: true, Error: '' });
       }
-      const figures = { messages: 0, volume: 0, responses: 0, waiting: 0, expired: 0, delayed: 0 };
+      const noTraffic = { messages: 0, volume: 0, responses: 0, waiting: 0, expired: 0, delayed: 0 };
       expect(await list(type)).toEqual([
-        { name: channel, type, lastActivity: 0, isActive: false, incoming: figures, outgoing: figures },
+        { name: channel, type, lastActivity: 0, isActive: false, incoming: noTraffic, outgoing: noTraffic },
       ]);
       // A created channel is there after a restart.
       if (server.journal !== undefined) {
@@ -262,7 +262,7 @@ describe('channel management', () => {
     },
   );
 
-  it('lists channels in use, with figures', async () => {
+  it('lists the channels in use, with stats', async () => {
     const subscription = client.listen({ Channel: 'used' });
     await subscribed(1);
     await client.sendEvent({ Channel: 'used', Body });
@@ -308,7 +308,7 @@ describe('channel management', () => {
     await again.stop();
   });
 
-  it('searches by regular expression, or by part when it is none, and within bounds', async () => {
+  it('searches by regular expression or substring, within limits', async () => {
     for (const channel of ['a.1', 'a.2', 'b(1']) await client.send({ Channel: channel, Body });
     const names = async (search: string) => (await list('queues', search)).map(({ name }) => name);
     expect(await names('^a')).toEqual(['a.1', 'a.2']);
@@ -320,25 +320,25 @@ describe('channel management', () => {
     expect(slow).toMatchObject({ Executed: false, Error: OWN_TEXTS.searchTooSlow });
   });
 
-  it('answers every fault at once', async () => {
-    const fault = async (metadata: string, tags: Record<string, string>) => {
+  it('answers every invalid request at once', async () => {
+    const refusal = async (metadata: string, tags: Record<string, string>) => {
       const reply = await manage(metadata, tags);
       expect(reply.Executed).toBe(false);
       return reply.Error;
     };
-    expect(await fault('do-something', {})).toBe(OWN_TEXTS.managementUnknown);
-    expect(await fault('create-channel', { channel: 'a' })).toBe(OWN_TEXTS.channelType);
-    expect(await fault('create-channel', { channel_type: 'queues' })).toBe(TEXTS.queueName);
-    expect(await fault('create-channel', { channel_type: 'events', channel: 'a.*' })).toBe(TEXTS.wildcards);
-    expect(await fault('delete-channel', { channel_type: 'queues', channel: 'sqs.q' })).toBe(
+    expect(await refusal('do-something', {})).toBe(OWN_TEXTS.managementUnknown);
+    expect(await refusal('create-channel', { channel: 'a' })).toBe(OWN_TEXTS.channelType);
+    expect(await refusal('create-channel', { channel_type: 'queues' })).toBe(TEXTS.queueName);
+    expect(await refusal('create-channel', { channel_type: 'events', channel: 'a.*' })).toBe(TEXTS.wildcards);
+    expect(await refusal('delete-channel', { channel_type: 'queues', channel: 'sqs.q' })).toBe(
       OWN_TEXTS.foreignChannel('sqs.q'),
     );
-    // Clients of the first and second generation decode a list without a look at Executed.
-    expect(await fault('list-channels', { channel_type: 'topics' })).toBe(OWN_TEXTS.channelType);
+    // Version 1 and 2 clients decode the list without checking Executed.
+    expect(await refusal('list-channels', { channel_type: 'topics' })).toBe(OWN_TEXTS.channelType);
     expect((await manage('list-channels', { channel_type: 'topics' })).Body.toString()).toBe('[]');
   });
 
-  it('takes away queues and stored events with what they hold', async () => {
+  it('deletes queues and Events Store channels with their contents', async () => {
     await client.send({ Channel: 'gone', Body });
     await client.sendEvent({ Channel: 'gone', Body, Store: true });
     await manage('delete-channel', { channel_type: 'queues', channel: 'gone' });

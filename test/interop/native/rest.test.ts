@@ -41,7 +41,7 @@ const base64 = (text: string): string => Buffer.from(text).toString('base64');
 const message = (change: object = {}) => ({ ClientID: 'c', Channel: 'q', Body: base64('hello'), ...change });
 
 describe('routes', () => {
-  it('say hello, who answers, and what there is', async () => {
+  it('serve the greeting, the ping and the OpenAPI document', async () => {
     expect(await call('/')).toMatchObject({ status: 200, text: 'hi' });
     const ping = await call('/ping');
     expect(ping).toMatchObject({ status: 200, body: { is_error: false, message: 'OK' } });
@@ -70,7 +70,7 @@ describe('routes', () => {
     expect(Object.keys(document.components.schemas['Event']!.properties)).toContain('EventID');
   });
 
-  it('that are none, or take other methods, are answered by the router', async () => {
+  it('that do not exist, or take another method, get a routing error', async () => {
     expect(await call('/nothing')).toMatchObject({
       status: 404,
       body: { error_code: 404, message: 'Not Found' },
@@ -148,7 +148,7 @@ describe('queues', () => {
     expect((await call('/queue/receive', receive)).body.data).toEqual({ RequestID: 'r' });
   });
 
-  /** The contract's own way: a body on a GET, which fetch does not send. */
+  /** KubeMQ's API sends a body with a GET, which fetch cannot do. */
   async function info1(): Promise<Reply> {
     const socket = connect(Number(new URL(server.restUrl).port), '127.0.0.1');
     const body = JSON.stringify({ RequestID: 'i', QueueName: 'q' });
@@ -161,9 +161,9 @@ describe('queues', () => {
     return { body: JSON.parse(text.slice(text.indexOf('\r\n\r\n'))) } as Reply;
   }
 
-  it('report faults of messages in the data, and those of the request in the envelope', async () => {
-    const fault = await call('/queue/send', message({ Channel: 'a b' }));
-    expect(fault).toMatchObject({
+  it('report message errors in the data, and request errors in the envelope', async () => {
+    const refusal = await call('/queue/send', message({ Channel: 'a b' }));
+    expect(refusal).toMatchObject({
       status: 200,
       body: { is_error: false, data: { IsError: true, Error: TEXTS.queueName } },
     });
@@ -183,7 +183,7 @@ describe('queues', () => {
     });
   });
 
-  it('give back what a receiver that went away was to get', async () => {
+  it('keep a message whose receiver has disconnected', async () => {
     const gone = new AbortController();
     const receive = { ClientID: 'c', Channel: 'w', MaxNumberOfMessages: 1, WaitTimeSeconds: 60 };
     const waiting = call('/queue/receive', receive, { signal: gone.signal });
@@ -291,7 +291,7 @@ describe('pages of other origins', () => {
   });
 });
 
-describe('who asks', () => {
+describe('the caller', () => {
   it('is the client of its token, on REST and WebSockets; ping is open', async () => {
     await server.stop();
     const identity: Identity = {
@@ -322,7 +322,7 @@ describe('who asks', () => {
 });
 
 describe('any body', () => {
-  it('is answered with JSON, and never as our fault', async () => {
+  it('is answered with JSON, and never with an internal error', async () => {
     const field = fc.constantFrom(
       'ClientID',
       'Channel',
@@ -342,7 +342,7 @@ describe('any body', () => {
         )
         .map((value) => JSON.stringify(value)),
     );
-    // Not those that wait.
+    // The routes that wait are left out.
     const path = fc.constantFrom(
       '/send/event',
       '/send/response',

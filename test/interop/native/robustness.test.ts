@@ -78,7 +78,7 @@ describe('bad bytes', () => {
     expect(await server.client().send({ Channel: 'r', Body })).toMatchObject({ IsError: false });
   });
 
-  it('in the middle of a stream end it and give back what it held', async () => {
+  it('in the middle of a stream end it and requeue its messages', async () => {
     const client = server.client();
     await client.send({ Channel: 'r.mid', Body });
     const session = connectHttp2(`http://127.0.0.1:${String(server.port)}`);
@@ -142,7 +142,7 @@ describe('drain', () => {
     expect(await receive).toMatchObject({ Messages: [] });
   });
 
-  it('cuts what outlives the grace, and still gives everything back', async () => {
+  it('cuts streams that outlive the grace period, and still requeues their messages', async () => {
     const client = server.client();
     await client.send({ Channel: 'dr.cut', Body });
     const stream = client.downstream();

@@ -106,7 +106,7 @@ describe('reflection', () => {
     client.close();
   });
 
-  it('tells of the files as they are', () => {
+  it('describes the .proto files exactly', () => {
     for (const file of protoFiles()) {
       const definition = loadSync(`${folder}/${file.proto.name}`, { keepCase: true });
       const types = Object.entries(definition).flatMap(([name, each]) =>
@@ -117,7 +117,7 @@ describe('reflection', () => {
       const described = new Map(file.messages.map(({ typeName, proto }) => [typeName, proto.field]));
       expect([...described.keys()].sort()).toEqual(types.map(([name]) => name).sort());
       for (const [name, fields] of types) {
-        // Entries of maps are messages of their own there.
+        // In descriptors, map entries are separate messages.
         const told = (described.get(name) ?? []).map((field) => [field.name, field.number]);
         expect(told).toEqual(fields.map((field) => [field.name, field.number]));
       }

@@ -119,7 +119,7 @@ describe('every request has one answer', () => {
 });
 
 describe('the visibility timer', () => {
-  it('gives the message back and says so', async () => {
+  it('requeues the message and tells the client', async () => {
     const { stream } = await held('s.timer', { VisibilitySeconds: 5 });
     await pass(clock, 4900);
     expect(stats('s.timer').inFlight).toBe(1);
@@ -186,10 +186,14 @@ describe('policies, by the clock', () => {
     const stream = client.streamQueueMessage();
     const { Message } = await ask(stream, Type.receive, { Channel: 's.die' });
     await ask(stream, Type.reject, { RefSequence: Message!.Attributes.Sequence });
-    const [letter] = (await client.receive('s.dead', { isPeek: true })).Messages;
-    expect(letter).toMatchObject({ MessageID: 'letter', Metadata: 'm', Tags: { a: 'b' } });
-    expect(letter!.Policy).toMatchObject({ ExpirationSeconds: 0, MaxReceiveCount: 0, MaxReceiveQueue: '' });
-    expect(letter!.Attributes).toMatchObject({
+    const [deadLetter] = (await client.receive('s.dead', { isPeek: true })).Messages;
+    expect(deadLetter).toMatchObject({ MessageID: 'letter', Metadata: 'm', Tags: { a: 'b' } });
+    expect(deadLetter!.Policy).toMatchObject({
+      ExpirationSeconds: 0,
+      MaxReceiveCount: 0,
+      MaxReceiveQueue: '',
+    });
+    expect(deadLetter!.Attributes).toMatchObject({
       ReRouted: true,
       ReRoutedFromQueue: 's.die',
       ExpirationAt: sent.ExpirationAt,

@@ -15,7 +15,7 @@ const SECRET = 'a secret that is long enough for this algorithm: 0123456789';
 const REFUSED = 'Error 421: authentication verification failed, ';
 /** How far the issuer's clock may be from ours. */
 const TOLERANCE_MS = 5_000;
-/** Of clients that outwait their token. */
+/** The wait of a client that outlasts its token. */
 const PATIENCE_MS = 3_600_000;
 
 let clock: ManualClock;
@@ -48,10 +48,10 @@ async function client(seconds: number): Promise<NativeClient> {
 }
 
 const text = (body: string) => Buffer.from(body);
-const figures = () => server.broker.live.figures();
+const liveStats = () => server.broker.live.figures();
 const openStreams = () => server.connector.status().counters['open_streams'];
 
-describe('when a token ends', () => {
+describe('when a token expires', () => {
   it('subscriptions that began with it end, and others go on', async () => {
     const short = await client(60);
     const long = await client(3600);
@@ -61,7 +61,7 @@ describe('when a token ends', () => {
       short.serve({ Channel: 'q' }),
     ];
     const going = long.listen({ Channel: 'e' });
-    await until(() => figures().subscribers === 3 && openStreams() === 4);
+    await until(() => liveStats().subscribers === 3 && openStreams() === 4);
     await pass(clock, 60_000 + TOLERANCE_MS - 50);
     await long.sendEvent({ Channel: 'e', Body: text('1') });
     await ending[0]!.has(1);
@@ -70,13 +70,13 @@ describe('when a token ends', () => {
     await pass(clock, 50);
     for (const stream of ending) expect(await stream.ended).toEqual({ code: 16, details: REFUSED });
     await until(() => openStreams() === 1);
-    expect(figures().subscribers).toBe(1);
+    expect(liveStats().subscribers).toBe(1);
     await long.sendEvent({ Channel: 'e', Body: text('2') });
     await going.has(2);
     expect(ending[0]!.events).toHaveLength(1);
   });
 
-  it('what a stream holds goes back to its queue', async () => {
+  it('the messages of a stream are requeued', async () => {
     const short = await client(60);
     const long = await client(3600);
     await long.sendBatch(['1', '2'].map((n) => ({ Channel: 'q', Body: text(n) })));
@@ -96,7 +96,7 @@ describe('when a token ends', () => {
     await until(() => openStreams() === 0);
   });
 
-  it('a Get that waits is gone: the next message is for others', async () => {
+  it('a waiting Get ends, and the next message goes to another client', async () => {
     const short = await client(60);
     const long = await client(3600);
     const downstream = short.downstream();
@@ -115,7 +115,7 @@ describe('when a token ends', () => {
     expect((await long.receive('q')).Messages[0]!.Attributes.ReceiveCount).toBe(1);
   });
 
-  it('a call that waits for messages is refused, and the next message is for others', async () => {
+  it('a waiting receive is refused, and the next message goes to another client', async () => {
     const short = await client(60);
     const long = await client(3600);
     const receive = { ClientID: 'c', Channel: 'q', MaxNumberOfMessages: 1, WaitTimeSeconds: 3_000 };
@@ -146,7 +146,7 @@ describe('when a token ends', () => {
     const short = await client(60);
     const long = await client(3600);
     const served = long.serve({ Channel: 'c', SubscribeTypeData: 3 });
-    await until(() => figures().subscribers === 1);
+    await until(() => liveStats().subscribers === 1);
     const ask = { ClientID: 'me', Channel: 'c', RequestTypeData: 1, Body: text('x'), Timeout: 600_000 };
     const asked = short.call('SendRequest', ask, PATIENCE_MS).catch((error: unknown) => error);
     await served.has(1);
@@ -171,18 +171,18 @@ describe('when a token ends', () => {
     socket.on('message', (data: Buffer) => frames.push(JSON.parse(data.toString())));
     const closed = once(socket, 'close');
     await once(socket, 'open');
-    await until(() => figures().subscribers === 1);
+    await until(() => liveStats().subscribers === 1);
     await pass(clock, 60_000 + TOLERANCE_MS);
     expect((await closed)[0]).toBe(1008);
     expect(frames).toEqual([{ is_error: true, message: REFUSED, data: null }]);
-    expect(figures().subscribers).toBe(0);
+    expect(liveStats().subscribers).toBe(0);
   });
 
   it('nothing is left of streams that ended before', async () => {
     const short = await client(60);
     const before = clock.pending;
     const stream = short.listen({ Channel: 'e' });
-    await until(() => figures().subscribers === 1);
+    await until(() => liveStats().subscribers === 1);
     expect(clock.pending).toBeGreaterThan(before);
     stream.cancel();
     await until(() => openStreams() === 0);

@@ -119,7 +119,7 @@ describe('subscriptions', () => {
     ],
     ['/subscribe/requests?subscribe_type=events&client_id=c&channel=e', TEXTS.subscribeType],
     ['/subscribe/requests?subscribe_type=queries&client_id=c&channel=a.*', TEXTS.wildcards],
-  ])('that are no good are refused before they begin: %s', async (path, message) => {
+  ])('that are invalid are refused before the upgrade: %s', async (path, message) => {
     expect(await refusal(path)).toEqual({ status: 400, body: { is_error: true, message, data: null } });
     expect(server.connector.status().counters['open_streams']).toBe(0);
   });
@@ -215,7 +215,7 @@ describe('streams', () => {
     expect(server.broker.queueStats('q' as never)).toMatchObject({ ready: 0, inFlight: 0 });
   });
 
-  it('of a queue give back what a peer that is gone held', async () => {
+  it('of a queue requeue the message of a disconnected peer', async () => {
     await server.client().send({ Channel: 'q', Body: Buffer.from('x') });
     const peer = await new Peer('/queue/stream').opened();
     peer.send({ ClientID: 'c', StreamRequestTypeData: 1, Channel: 'q' });
@@ -226,7 +226,7 @@ describe('streams', () => {
 });
 
 describe('a peer that is silent', () => {
-  it('is asked whether it is there, and cut', async () => {
+  it('is pinged and then disconnected', async () => {
     await server.stop();
     const clock = new ManualClock();
     server = await startNativeServer({ clock });
@@ -237,7 +237,8 @@ describe('a peer that is silent', () => {
     const pinged = once(there.socket, 'ping');
     clock.advance(NATIVE_LIMITS.webSocketPingMs);
     await pinged;
-    // Its answer to the ping is behind that, and before this.
+    // This peer's pong precedes this message on its socket, so the response proves that the pong
+    // was read.
     there.send({ ClientID: 'c', Channel: 'e', Metadata: 'x' });
     await there.has(1);
     clock.advance(NATIVE_LIMITS.webSocketPingMs);

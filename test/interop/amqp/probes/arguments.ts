@@ -23,7 +23,7 @@ const VALUES: readonly FieldValue[] = [
   { tag: 'V', value: null },
 ];
 
-/** Arguments of every type, where none or others are wanted. */
+/** Arguments of every field type, including the wrong ones. */
 export const ARGUMENTS_PROBES: Readonly<Record<string, Probe>> = {
   'queue arguments: each has its type': (one) => {
     const bad = (name: string, value: FieldValue) => () =>

@@ -17,7 +17,10 @@ const toDead = (queue: string, values: Values): { arguments: FieldTable } => ({
 const reasonOf = (answer: string): string =>
   `${/"(.*?)"/.exec(answer)?.[1] ?? answer}: ${/x-first-death-reason:S"(\w+)"/.exec(answer)?.[1] ?? 'none'}`;
 
-/** What becomes of messages that nobody, somebody and somebody busy waits for, and of one that comes back. */
+/**
+ * The fate of a message without a consumer, with an idle one and with a busy one, and of a requeued
+ * message.
+ */
 async function whoGets(one: RawAmqp, queue: string, values: Values): Promise<readonly string[]> {
   await one.declare(`${queue}.dead`);
   await one.declare(queue, toDead(queue, values));
@@ -45,7 +48,7 @@ async function confirmed(one: RawAmqp, queue: string, bodies: readonly string[])
   return answers;
 }
 
-/** Queues that may keep a message for no time, or none at all. */
+/** Queues with a TTL or a length limit of 0. */
 export const BOUNDS_OF_NOTHING_PROBES: Readonly<Record<string, Probe>> = {
   'time to live 0: who gets the message': (one) => whoGets(one, 'p.n.ttl', { 'x-message-ttl': 0 }),
   'max-length 0: who gets the message': (one) => whoGets(one, 'p.n.len', { 'x-max-length': 0 }),

@@ -30,7 +30,8 @@ export const CONSUMERS_PROBES: Readonly<Record<string, Probe>> = {
     // One answer to each of the four, and the first delivery somewhere between them.
     answers.push(await one.answer());
     const served = new Set(answers.filter((answer) => answer.startsWith('deliver')).map(consumerOf));
-    // RabbitMQ picks the next queue at random. Who is not served as long as no queue is empty, would wait for others to be.
+    // RabbitMQ picks the next queue at random. A consumer that is never served while no queue is
+    // empty is being starved.
     for (let tag = 1; tag <= ROUNDS && served.size < 4; tag++) {
       one.send(1, 'basic.ack', { deliveryTag: tag, multiple: false });
       served.add(consumerOf(await one.answer()));
@@ -129,7 +130,7 @@ export const CONSUMERS_PROBES: Readonly<Record<string, Probe>> = {
     const passive = (): Promise<string> => one.declare('p.exp', { passive: true });
     const answers = [await one.declare('p.exp', expires)];
     one.publish('p.exp', 'goes with it');
-    // Every look at the queue begins the time anew.
+    // Every use of the queue restarts its idle time.
     for (let i = 0; i < 3; i++) {
       await wait(600);
       answers.push(
@@ -144,7 +145,7 @@ export const CONSUMERS_PROBES: Readonly<Record<string, Probe>> = {
     await wait(1600);
     answers.push(await passive(), await cancel(one, 't'));
     await wait(600);
-    // A publish is no use.
+    // A publish does not count as a use.
     one.publish('p.exp', 'no use');
     await wait(1200);
     answers.push(await passive());

@@ -3,7 +3,7 @@ import { table } from '../../../support/clients/raw-amqp.js';
 import { headers, list, text, until, wait } from './probe.js';
 import type { Probe } from './probe.js';
 
-/** Where dead letters go, and what is told of them. */
+/** The routing and the headers of dead letters. */
 export const DEAD_LETTERS_PROBES: Readonly<Record<string, Probe>> = {
   'dead letters: CC and BCC route again': async (one) => {
     await one.declare('p.cc.src', { arguments: table({ 'x-dead-letter-exchange': 'amq.direct' }) });

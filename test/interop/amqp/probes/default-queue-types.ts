@@ -9,7 +9,10 @@ type Declaration = Partial<MethodArgs<'queue.declare'>>;
 const durable = (args: Args = {}): Declaration => ({ durable: true, arguments: table(args) });
 const ofType = (type: string): Declaration => durable({ 'x-queue-type': type });
 
-/** A virtual host with a default queue type; 3.10 has a name for it that later versions took for a mistake. */
+/**
+ * Creates a virtual host with a default queue type. RabbitMQ 3.10 has a different name for that
+ * field than later versions.
+ */
 async function vhostOf(type: string, { manage }: ProbeTools): Promise<string> {
   const vhost = `p.dqt.${type}`;
   await manage('PUT', `vhosts/${vhost}`, { default_queue_type: type, defaultqueuetype: type });
@@ -19,7 +22,7 @@ async function vhostOf(type: string, { manage }: ProbeTools): Promise<string> {
 
 const nameless = (answer: string): string => answer.replace(/amq\.gen-\S+/, 'amq.gen');
 
-/** Declarations that name no type, and those that meet what came of them. */
+/** Declarations without a type, and redeclarations of the resulting queues. */
 const declarations: readonly (readonly [queue: string, options: Declaration])[] = [
   ['plain', durable()],
   ['plain', durable()],
@@ -65,7 +68,7 @@ function declared(type: string): Probe {
   };
 }
 
-/** What a queue becomes whose declaration names no type. */
+/** The type of a queue whose declaration names none. */
 export const DEFAULT_QUEUE_TYPES_PROBES: Readonly<Record<string, Probe>> = {
   'default queue type: quorum': declared('quorum'),
   'default queue type: stream': declared('stream'),

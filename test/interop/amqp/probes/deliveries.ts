@@ -1,4 +1,4 @@
-import { alone } from './probe.js';
+import { onOwnConnection } from './probe.js';
 import type { Probe } from './probe.js';
 
 /** Who gets a message, and what becomes of it. */
@@ -21,9 +21,9 @@ export const DELIVERIES_PROBES: Readonly<Record<string, Probe>> = {
     const answers = [await one.get('p.rec', false), await one.get('p.rec', false)];
     answers.push(await one.call(1, 'basic.recover', { requeue: true }));
     answers.push(await one.get('p.rec'), await one.get('p.rec'));
-    answers.push(await alone(port, (two) => two.call(1, 'basic.recover', { requeue: false })));
+    answers.push(await onOwnConnection(port, (two) => two.call(1, 'basic.recover', { requeue: false })));
     answers.push(
-      await alone(port, async (two) => {
+      await onOwnConnection(port, async (two) => {
         two.send(1, 'basic.recover-async', { requeue: false });
         return two.answer();
       }),

@@ -2,7 +2,7 @@ import { table } from '../../../support/clients/raw-amqp.js';
 import { bindTo } from './probe.js';
 import type { Probe } from './probe.js';
 
-/** Where messages go: each type of exchange, copies for other keys, and what has no way. */
+/** Routing by each exchange type, CC and BCC keys, and unroutable messages. */
 export const EXCHANGE_TYPES_PROBES: Readonly<Record<string, Probe>> = {
   'exchanges: direct, fanout, topic, bound to each other': async (one) => {
     await one.declare('p.r1');

@@ -1,7 +1,7 @@
 import { contentFrames, frame, methodFrame, table } from '../../../support/clients/raw-amqp.js';
 import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { alone, bindTo, counted, reopened } from './probe.js';
+import { onOwnConnection, bindTo, counted, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 
 const publishOn = (channel: number, routingKey = 'p.frames'): Buffer =>
@@ -22,19 +22,19 @@ const header = (classId: number, weight: number, size: number): Buffer => {
   return frame(2, 1, payload);
 };
 
-/** What a connection says to these bytes. */
+/** The answer of a new connection to these bytes. */
 const saidTo = (port: number, bytes: Buffer): Promise<string> =>
-  alone(port, (two) => {
+  onOwnConnection(port, (two) => {
     two.write(bytes);
     return two.answer();
   });
 
-/** That nothing came, and the channel is there. */
+/** Checks that no answer is pending and that the channel is still open. */
 async function alive(one: RawAmqp, channel = 1): Promise<string> {
   return one.call(channel, 'basic.qos', { prefetchSize: 0, prefetchCount: 0, global: false });
 }
 
-/** Frames and methods that are legal, and stand where they do not belong; and methods that are not answered. */
+/** Valid frames and methods in the wrong place, and methods that get no answer. */
 export const FRAMES_PROBES: Readonly<Record<string, Probe>> = {
   'content out of order': async (one, { port }) => {
     await one.declare('p.frames');
@@ -59,27 +59,27 @@ export const FRAMES_PROBES: Readonly<Record<string, Probe>> = {
     await saidTo(port, frame(2, 1, Buffer.from([0, 60, 0]))),
   ],
   'answers that nobody waits for': async (_one, { port }) => [
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(1, 'channel.close-ok', {});
       return two.answer(300);
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(1, 'channel.flow-ok', { active: true });
       return two.answer(300);
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(1, 'basic.cancel-ok', { consumerTag: 't' });
       return two.answer(300);
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.open', { virtualHost: '/', reserved1: '', reserved2: false });
       return two.answer(300);
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.tune-ok', { channelMax: 10, frameMax: 131_072, heartbeat: 0 });
       return two.answer(300);
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.secure-ok', { response: Buffer.from('x') });
       return two.answer(300);
     }),

@@ -14,14 +14,16 @@ const closeChannel = (raw: RawAmqp, channel: number): Promise<string> =>
 const ack = (raw: RawAmqp, deliveryTag: number, channel = 1): void =>
   raw.send(channel, 'basic.ack', { deliveryTag, multiple: false });
 
-/** What a passive declaration says of each: the publishes and acknowledgements before it are done. */
+/**
+ * Passively declares each queue, which also waits for the earlier publishes and acknowledgements.
+ */
 async function counts(raw: RawAmqp, ...queues: string[]): Promise<string[]> {
   const answers: string[] = [];
   for (const queue of queues) answers.push(await raw.declare(queue, { passive: true }));
   return answers;
 }
 
-/** From one consumer to the next, and from one queue to several. */
+/** Handing messages over to the next consumer, and from one queue to several. */
 export const HAND_OVER_PROBES: Readonly<Record<string, Probe>> = {
   'single active consumer: its channel closes with messages in hand': async (one, { another }) => {
     const two = await another();
@@ -35,7 +37,7 @@ export const HAND_OVER_PROBES: Readonly<Record<string, Probe>> = {
     await two.close();
     return answers;
   },
-  'single active consumer: what it gives back comes to it again': async (one, { another }) => {
+  'single active consumer: what it requeues comes to it again': async (one, { another }) => {
     const two = await another();
     await one.declare('p.sacn', SINGLE);
     await qos(one, 1);
@@ -56,7 +58,7 @@ export const HAND_OVER_PROBES: Readonly<Record<string, Probe>> = {
     two.socket.destroy();
     answers.push(await three.answer());
     ack(three, 1);
-    // Asked on the channel that acknowledged: what another one sees, or sees after the end of this one, is a matter of time.
+    // Asked on the channel that acknowledged, because what another channel sees depends on timing.
     answers.push(...(await counts(three, 'p.sacb2')));
     await three.close();
     return answers;

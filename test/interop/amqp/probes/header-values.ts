@@ -5,7 +5,7 @@ import type { Probe } from './probe.js';
 
 const five: FieldValue = { tag: 'I', value: 5 };
 
-/** What may be taken for the same, or not. */
+/** Values that a broker may or may not treat as equal. */
 const VALUES: Readonly<Record<string, FieldValue>> = {
   true: { tag: 't', value: true },
   'byte 5': { tag: 'b', value: 5 },

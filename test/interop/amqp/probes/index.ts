@@ -25,7 +25,7 @@ import { REPLIES_PROBES } from './replies.js';
 import { STREAMS_PROBES } from './streams.js';
 import { TRANSACTIONS_PROBES } from './transactions.js';
 
-/** Cases of the AMQP dialect, told as answers on the wire. */
+/** The probes of the AMQP dialect. Each returns the answers that it got on the wire. */
 export const PROBES: Readonly<Record<string, Probe>> = {
   ...REFUSALS_PROBES,
   ...MESSAGES_PROBES,

@@ -21,7 +21,7 @@ const channels = async (raw: RawAmqp, ...numbers: number[]): Promise<string[]> =
   return answers;
 };
 
-/** Bounds that administrators set for virtual hosts and users. */
+/** The limits that administrators set for virtual hosts and users. */
 export const LIMITS_PROBES: Readonly<Record<string, Probe>> = {
   'limits of a virtual host: queues': async (_one, more) => {
     await freshVhost(more, 'p.lq');

@@ -250,7 +250,7 @@ export const MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
     const bad = methodFrame(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 1, global: false });
     bad[bad.length - 1] = 0xcd;
     one.write(bad);
-    // A long text is broken into lines there.
+    // RabbitMQ breaks a long text into lines.
     return [(await one.answer()).replaceAll(/\n */g, '')];
   },
   'unknown virtual host': async (_one, { port }) => {

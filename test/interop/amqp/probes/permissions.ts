@@ -29,7 +29,7 @@ async function published(
 const update = (raw: RawAmqp, secret: string): Promise<string> =>
   raw.call(0, 'connection.update-secret', { newSecret: Buffer.from(secret), reason: 'new' });
 
-/** Who may come in, and what they may do there. */
+/** Logins and permissions. */
 export const PERMISSIONS_PROBES: Readonly<Record<string, Probe>> = {
   'permissions: what each method asks for': async (one, more) => {
     await one.declare('p.other');
@@ -70,7 +70,7 @@ export const PERMISSIONS_PROBES: Readonly<Record<string, Probe>> = {
     const bob = await userWith(more, 'p.bobc', ALL);
     const answers = [await bob.declare('p.chg'), await published(bob, 'p.chg')];
     await more.manage('PUT', 'permissions/%2F/p.bobc', { ...ALL, configure: '' });
-    // What a channel was allowed it is allowed for a while; a new channel is asked.
+    // RabbitMQ caches a channel's permissions for a while, so this uses a new channel.
     await bob.call(2, 'channel.open', { reserved1: '' });
     answers.push(await bob.declare('p.chg2', {}, 2));
     await bob.close();

@@ -30,7 +30,7 @@ export async function each(one: RawAmqp, calls: readonly (() => Promise<string>)
   return answers;
 }
 
-/** What a queue gives once there is something. */
+/** Polls a queue with basic.get until it returns a message. */
 export async function until(one: RawAmqp, queue: string, noAck = true): Promise<string> {
   for (let i = 0; i < 200; i++) {
     const got = await one.get(queue, noAck);
@@ -47,18 +47,24 @@ export const headers = (values: Readonly<Record<string, FieldValue>>) => ({
   properties: { headers: new Map(Object.entries(values)) },
 });
 
-/** An answer on a connection of its own, which the call may end. */
-export async function alone(port: number, act: (two: RawAmqp) => Promise<string> | string): Promise<string> {
+/** Runs `act` on a new connection, which it may cause to close, and returns the answer. */
+export async function onOwnConnection(
+  port: number,
+  act: (two: RawAmqp) => Promise<string> | string,
+): Promise<string> {
   const two = await RawAmqp.open(port);
   const answer = await act(two);
   await two.close();
   return answer;
 }
 
-/** What a passive declare says of a queue, once it counts so many messages: RabbitMQ's count may be a moment behind. */
+/**
+ * The answer to a passive declaration once the queue has `messages` messages. RabbitMQ's count may
+ * lag briefly.
+ */
 export async function counted(raw: RawAmqp, queue: string, messages: number): Promise<string> {
   const says = (): Promise<string> => raw.declare(queue, { passive: true });
   let said = await says();
-  for (let looks = 0; looks < 200 && !said.includes(` ${String(messages)} `); looks++) said = await says();
+  for (let polls = 0; polls < 200 && !said.includes(` ${String(messages)} `); polls++) said = await says();
   return said;
 }

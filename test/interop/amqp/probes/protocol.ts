@@ -1,18 +1,18 @@
 import { contentFrames, frame, methodFrame } from '../../../support/clients/raw-amqp.js';
-import { alone } from './probe.js';
+import { onOwnConnection } from './probe.js';
 import type { Probe } from './probe.js';
 
 /** Channels, methods and frames where they do not belong. */
 export const PROTOCOL_PROBES: Readonly<Record<string, Probe>> = {
   'qos that is not served': async (_one, { port }) => [
-    await alone(port, (two) =>
+    await onOwnConnection(port, (two) =>
       two.call(1, 'basic.qos', { prefetchSize: 10, prefetchCount: 0, global: false }),
     ),
   ],
   'channels: opened twice, never opened, used again': async (one, { port }) => [
-    await alone(port, (two) => two.call(1, 'channel.open', { reserved1: '' })),
-    await alone(port, (two) => two.declare('p.ch', {}, 7)),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, (two) => two.call(1, 'channel.open', { reserved1: '' })),
+    await onOwnConnection(port, (two) => two.declare('p.ch', {}, 7)),
+    await onOwnConnection(port, async (two) => {
       await two.call(1, 'channel.close', {
         replyCode: 200,
         replyText: '',
@@ -21,7 +21,7 @@ export const PROTOCOL_PROBES: Readonly<Record<string, Probe>> = {
       });
       return two.declare('p.ch');
     }),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       await two.call(1, 'channel.close', {
         replyCode: 200,
         replyText: '',
@@ -34,23 +34,23 @@ export const PROTOCOL_PROBES: Readonly<Record<string, Probe>> = {
     await one.call(1, 'channel.flow', { active: true }),
   ],
   'methods where they do not belong': async (_one, { port }) => [
-    await alone(port, (two) => two.call(0, 'channel.open', { reserved1: '' })),
-    await alone(port, (two) =>
+    await onOwnConnection(port, (two) => two.call(0, 'channel.open', { reserved1: '' })),
+    await onOwnConnection(port, (two) =>
       two.call(1, 'connection.open', { virtualHost: '/', reserved1: '', reserved2: false }),
     ),
-    await alone(port, (two) =>
+    await onOwnConnection(port, (two) =>
       two.call(1, 'queue.declare-ok', { queue: 'q', messageCount: 0, consumerCount: 0 }),
     ),
   ],
   'frames that say too little or too much': async (_one, { port }) => [
     (
-      await alone(port, (two) => {
-        // queue.declare that ends behind its name.
+      await onOwnConnection(port, (two) => {
+        // A queue.declare that is truncated after the queue's name.
         two.write(frame(1, 1, Buffer.from('0032000a00000170', 'hex')));
         return two.answer();
       })
     ).slice(0, 26),
-    await alone(port, async (two) => {
+    await onOwnConnection(port, async (two) => {
       await two.declare('p.empty');
       const publish = methodFrame(1, 'basic.publish', {
         ticket: 0,

@@ -2,7 +2,7 @@ import { table } from '../../../support/clients/raw-amqp.js';
 import { until, wait } from './probe.js';
 import type { Probe } from './probe.js';
 
-/** Bounds, priorities and lives of queues. */
+/** The length limits, priorities and lifetimes of queues. */
 export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
   'reject-publish-dlx': async (one) => {
     await one.declare('p.rpd.dead');
@@ -36,7 +36,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     for (const body of ['aaaa', 'bbbb', 'cccc']) one.publish('p.mlb', body);
     return [await one.get('p.mlb'), await one.get('p.mlb'), await one.get('p.mlb')];
   },
-  'given back over max-length': async (one) => {
+  'requeued over max-length': async (one) => {
     const dead = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'p.gb.dead' };
     await one.declare('p.gb.dead');
     await one.declare('p.gb', { arguments: table({ 'x-max-length': 2, ...dead }) });
@@ -48,7 +48,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     for (let i = 0; i < 3; i++) answers.push(await one.get('p.gb'));
     return answers;
   },
-  'given back over max-length to a queue that refuses': async (one) => {
+  'requeued over max-length to a queue that refuses': async (one) => {
     await one.declare('p.gbr', { arguments: table({ 'x-max-length': 1, 'x-overflow': 'reject-publish' }) });
     one.publish('p.gbr', 'a');
     const answers = [await one.get('p.gbr', false)];
@@ -57,7 +57,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     for (let i = 0; i < 3; i++) answers.push(await one.get('p.gbr'));
     return answers;
   },
-  'given back over max-length beside a consumer with room': async (one) => {
+  'requeued over max-length beside a consumer with room': async (one) => {
     await one.declare('p.gbc', { arguments: table({ 'x-max-length': 1 }) });
     await one.call(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 1, global: false });
     const answers = [await one.consume('p.gbc', 't')];
@@ -71,7 +71,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     answers.push(await one.declare('p.gbc', { passive: true }));
     return answers;
   },
-  'given back over max-length-bytes': async (one) => {
+  'requeued over max-length-bytes': async (one) => {
     await one.declare('p.gbb', { arguments: table({ 'x-max-length-bytes': 8 }) });
     for (const body of ['aaaa', 'bbbb']) one.publish('p.gbb', body);
     const answers = [await one.get('p.gbb', false)];

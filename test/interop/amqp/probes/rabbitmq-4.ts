@@ -1,5 +1,5 @@
 import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/clients/raw-amqp.js';
-import { alone, counted, each, headers, list, until } from './probe.js';
+import { onOwnConnection, counted, each, headers, list, until } from './probe.js';
 import type { Probe } from './probe.js';
 
 type Args = Parameters<typeof table>[0];
@@ -69,7 +69,7 @@ export const RABBITMQ_4_PROBES: Readonly<Record<string, Probe>> = {
   'quorum queues: a closed connection counts as a delivery': async (one, { port }) => {
     await one.declare('p.4cc', quorum());
     one.publish('p.4cc', 'x');
-    await alone(port, (two) => until(two, 'p.4cc', false));
+    await onOwnConnection(port, (two) => until(two, 'p.4cc', false));
     return [await until(one, 'p.4cc')];
   },
   'quorum queues: message priorities': async (one) => {

@@ -1,5 +1,5 @@
 import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
-import { alone, bindTo, each, reopened } from './probe.js';
+import { onOwnConnection, bindTo, each, reopened } from './probe.js';
 import type { Probe } from './probe.js';
 
 const REPLY_TO = 'amq.rabbitmq.reply-to';
@@ -7,7 +7,7 @@ const REPLY_TO = 'amq.rabbitmq.reply-to';
 const consumeReplies = (one: RawAmqp, tag = 't'): Promise<string> =>
   one.consume(REPLY_TO, tag, { noAck: true });
 
-/** Sends a request and gives the name replies go to, which the broker made up. */
+/** Sends a request and returns the reply name that the broker generated. */
 async function replyName(one: RawAmqp): Promise<string> {
   await one.declare('p.drt');
   one.publish('p.drt', 'request', { properties: { replyTo: REPLY_TO } });
@@ -15,7 +15,7 @@ async function replyName(one: RawAmqp): Promise<string> {
   return /replyTo=([^,}]+)/.exec(request)?.[1] ?? request;
 }
 
-/** Answers without the made-up names. */
+/** The answers with the generated names masked. */
 function masked(answers: readonly string[]): readonly string[] {
   // RabbitMQ's names are base64 and may hold "/".
   return answers.map((answer) => answer.replaceAll(/(amq\.rabbitmq\.reply-to\.)[^\s,}"']+/g, '$1NAME'));
@@ -96,7 +96,7 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
       (two) => two.consume(queue, 't', { noAck: true }),
     ];
     const answers: string[] = [];
-    for (const call of calls) answers.push(await alone(port, call));
+    for (const call of calls) answers.push(await onOwnConnection(port, call));
     one.publish(queue, 'still there');
     return masked([...answers, await one.answer()]);
   },

@@ -1,12 +1,12 @@
 import { frame, methodFrame, table } from '../../../support/clients/raw-amqp.js';
 import type { RawAmqp } from '../../../support/clients/raw-amqp.js';
-import { alone, bindTo, counted, each, headers, reopened, text } from './probe.js';
+import { onOwnConnection, bindTo, counted, each, headers, reopened, text } from './probe.js';
 import type { Probe } from './probe.js';
 
 const FRAME_MAX = 131_072;
 const passive = (one: RawAmqp, queue: string): Promise<string> => one.declare(queue, { passive: true });
 
-/** The bodies that are in a queue, which is empty then. */
+/** Drains a queue and returns the bodies. */
 async function bodies(one: RawAmqp, queue: string): Promise<string> {
   const all: string[] = [];
   for (let got = await one.get(queue); got.startsWith('get-ok'); got = await one.get(queue)) {
@@ -15,7 +15,7 @@ async function bodies(one: RawAmqp, queue: string): Promise<string> {
   return `${queue}: ${all.join(' ')}`;
 }
 
-/** What other brokers were reported for; see reports.test.ts. */
+/** Bugs that were reported for other brokers. See reports.test.ts. */
 export const REPORTS_PROBES: Readonly<Record<string, Probe>> = {
   'consistent-hash: keys that are no weights': async (one) => {
     await one.exchange('p.weight', 'x-consistent-hash');
@@ -49,13 +49,13 @@ export const REPORTS_PROBES: Readonly<Record<string, Probe>> = {
     );
     answers.push(await one.answer(), ...(await one.rest()));
     await reopened(one);
-    // The acknowledgements were for nobody: it came back.
+    // The acknowledgements were ignored, so the message was requeued.
     return [...answers, await one.get('p.closing')];
   },
   'frames that are too large, of each type': async (_one, { port }) => {
     const answers: string[] = [];
     for (const type of [1, 2, 3]) {
-      const answer = await alone(port, (two) => {
+      const answer = await onOwnConnection(port, (two) => {
         two.write(frame(type, 1, Buffer.alloc(FRAME_MAX + 1000)));
         return two.answer();
       });

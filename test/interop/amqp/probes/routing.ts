@@ -1,6 +1,6 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
 import { table } from '../../../support/clients/raw-amqp.js';
-import { alone, bindTo, each, headers, list, text, wait } from './probe.js';
+import { onOwnConnection, bindTo, each, headers, list, text, wait } from './probe.js';
 import type { Probe } from './probe.js';
 
 /** Exchanges, bindings and their names. */
@@ -72,8 +72,8 @@ export const ROUTING_PROBES: Readonly<Record<string, Probe>> = {
     ]);
   },
   'exchange types and arguments that are wrong': async (one, { port }) => [
-    await alone(port, (two) => two.exchange('p.weird', 'banana')),
-    await alone(port, (two) => two.exchange('p.weird', '')),
+    await onOwnConnection(port, (two) => two.exchange('p.weird', 'banana')),
+    await onOwnConnection(port, (two) => two.exchange('p.weird', '')),
     ...(await each(one, [
       () => one.exchange('p.ae1', 'direct', { arguments: table({ 'alternate-exchange': 7 }) }),
       () => one.exchange('p.aex', 'direct', { arguments: table({ 'alternate-exchange': 'p.aex.to' }) }),

@@ -23,7 +23,8 @@ async function filled(one: RawAmqp, name: string, count: number): Promise<void> 
   await one.call(1, 'confirm.select', { nowait: false });
   for (let i = 0; i < count; i++) {
     one.publish(name, `m${String(i)}`, { properties: { deliveryMode: 2 } });
-    // One chunk a message, else RabbitMQ's `last` begins with the first of them.
+    // Each message gets its own chunk, because RabbitMQ's `last` starts at the first message of the
+    // last chunk.
     await one.answer();
   }
 }

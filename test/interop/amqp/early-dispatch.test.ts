@@ -9,7 +9,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-/** Until the server has the disk again. */
+/** Holds all commits while `run` runs. */
 async function withoutDisk(run: () => Promise<void>): Promise<void> {
   server.faults.holdCommits = true;
   try {
@@ -20,7 +20,7 @@ async function withoutDisk(run: () => Promise<void>): Promise<void> {
   }
 }
 
-it('a message reaches who waits for it before the disk has it, and is confirmed when it does', async () => {
+it('a waiting consumer gets a message before it is on disk, and the confirm follows the write', async () => {
   const publisher = await RawAmqp.open(server.port);
   const consumer = await RawAmqp.open(server.port);
   await publisher.declare('early', { durable: true });
@@ -35,7 +35,7 @@ it('a message reaches who waits for it before the disk has it, and is confirmed 
   for (const raw of [publisher, consumer]) await raw.close();
 });
 
-it('in a transaction, or fetched, it comes when the disk has it', async () => {
+it('in a transaction, or with basic.get, a message is delivered only once it is on disk', async () => {
   const publisher = await RawAmqp.open(server.port);
   const consumer = await RawAmqp.open(server.port);
   await publisher.declare('late', { durable: true });

@@ -15,16 +15,16 @@ afterAll(async () => {
   await server.stop();
 });
 
-it('a virtual host has the messages of its queues', async () => {
+it('a virtual host reports the message counts of its queues', async () => {
   for (const queue of ['f.a', 'f.b']) {
     await raw.declare(queue);
     raw.publish(queue, 'x');
     raw.publish(queue, 'y');
   }
   expect(await raw.get('f.a', false)).toContain('"x"');
-  const figures = { messages: 4, messages_ready: 3, messages_unacknowledged: 1 };
+  const counts = { messages: 4, messages_ready: 3, messages_unacknowledged: 1 };
   const about = {
-    ...figures,
+    ...counts,
     message_stats: { publish: 4 },
     cluster_state: { 'polymq@localhost': 'running' },
   };
@@ -34,7 +34,7 @@ it('a virtual host has the messages of its queues', async () => {
   expect(await get(server, 'vhosts/empty')).toMatchObject({ messages: 0, message_stats: { publish: 0 } });
 });
 
-it('definitions have what is transient, too, and nothing that belongs to a connection', async () => {
+it('exported definitions include transient resources, but no exclusive queues', async () => {
   await call(server, 'PUT', 'vhosts/carried', {});
   const one = await RawAmqp.open(server.port, { vhost: 'carried' });
   await one.exchange('f.x', 'fanout');
@@ -49,7 +49,7 @@ it('definitions have what is transient, too, and nothing that belongs to a conne
   await one.close();
 });
 
-it('of consumers that stand by for each other, it is told which one is served', async () => {
+it('a queue reports its single active or exclusive consumer', async () => {
   await raw.declare('f.single', { arguments: table({ 'x-single-active-consumer': true }) });
   await raw.declare('f.alone');
   await raw.consume('f.single', 'one');

@@ -3,7 +3,7 @@ import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js
 import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
 import type { Placement } from '../../../src/core/ports/placement.js';
 import { World } from './fixture.js';
-import { Stream, turns } from './stream.js';
+import { Stream, ticks } from './stream.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -22,7 +22,7 @@ async function worldWithSubscription(): Promise<World> {
   return world;
 }
 
-/** Another node of the same cluster: it has seen no call. */
+/** Another node of the same cluster, which has not served any call. */
 function otherNode({ services }: World, isHere: boolean): Expiration {
   return new Expiration({
     ...services,
@@ -34,7 +34,7 @@ function otherNode({ services }: World, isHere: boolean): Expiration {
 describe('a subscription of a partition that moves', () => {
   const exists = (world: World): boolean => world.services.catalog.subscription('work') !== undefined;
 
-  it('is expired by its owner only', async () => {
+  it('is expired only by its leader', async () => {
     const world = await worldWithSubscription();
     world.clock.advance(2 * DAY_MS);
     await otherNode(world, false).sweep();
@@ -46,12 +46,12 @@ describe('a subscription of a partition that moves', () => {
   it.each([
     ['after a long rest', DAY_MS - MINUTE_MS],
     ['too soon to be written down', 50 * MINUTE_MS],
-  ])('lives for its whole time from a use at the last owner, %s', async (_, restMs) => {
+  ])('lives for its whole time after a use on the previous leader, %s', async (_, restMs) => {
     const world = await worldWithSubscription();
     new Expiration({ ...world.services, placement: placed(() => true) });
     world.clock.advance(restMs);
     await world.pull('work');
-    await turns();
+    await ticks();
     const next = otherNode(world, true);
     for (const ms of [2 * MINUTE_MS, DAY_MS - 3 * MINUTE_MS]) {
       world.clock.advance(ms);
@@ -63,12 +63,12 @@ describe('a subscription of a partition that moves', () => {
     expect(exists(world)).toBe(false);
   });
 
-  it('is forgotten by the node that it left, and its streams are to be opened again', async () => {
+  it('is dropped by the node that it left, and its streams are told to reconnect', async () => {
     const world = await worldWithSubscription();
     const { subscriptions } = world.services;
     const stream = new Stream(world, 'work');
     await world.publish('orders', 'a');
-    await turns();
+    await ticks();
     subscriptions.placed(placed(() => true));
     expect([subscriptions.heldCount, stream.failure]).toEqual([1, undefined]);
     subscriptions.placed(placed(() => false));

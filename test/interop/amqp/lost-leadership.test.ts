@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import { startAmqpServer } from './amqp-server.js';
 
-it('acknowledgements to a node that owns the journal no more end their connection so that the client comes back', async () => {
+it('an acknowledgement on a node that lost its leadership closes the connection, so that the client reconnects', async () => {
   const leadership = { held: true };
   const server = await startAmqpServer({ leadership });
   const raw = await RawAmqp.open(server.port);
@@ -14,7 +14,7 @@ it('acknowledgements to a node that owns the journal no more end their connectio
   expect(await raw.answer()).toMatch(/^CONN 506 .*is not the leader/);
   raw.send(0, 'connection.close-ok', {});
   expect(await raw.answer()).toBe('EOF');
-  // Another one has it: that is no failure of this one.
+  // Losing the leadership is not an error, so nothing is logged.
   expect(server.logged).toEqual([]);
   leadership.held = true;
   await server.stop();
