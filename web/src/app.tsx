@@ -1,6 +1,7 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { hasStatus } from './api/client.js';
-import type { Kind, Overview } from './api/types.js';
+import type { Kind, Overview, Protocols } from './api/types.js';
+import { setProtocols } from './lib/protocols.js';
 import { useRoute, type Route } from './lib/route.js';
 import { useApi, type Loaded } from './lib/use-api.js';
 import { CapturesPage } from './pages/captures.js';
@@ -27,6 +28,8 @@ export function App() {
   const route = useRoute();
   const overview = useApi<Overview>('overview', OVERVIEW_MS);
   const kinds = useApi<{ kinds: readonly Kind[] }>('resource-kinds', KINDS_MS);
+  const protocols = useApi<Protocols>('protocols', KINDS_MS);
+  if (protocols.data !== undefined) setProtocols(protocols.data);
   const main = useRef<HTMLElement>(null);
   const place = `${route.page}/${route.name}`;
   useEffect(() => {
@@ -44,7 +47,7 @@ export function App() {
         {data?.refuses !== undefined && (
           <Alert tone="error">The broker is rejecting new messages: {data.refuses}</Alert>
         )}
-        <Page key={place} route={route} overview={overview} kinds={kinds} />
+        <Page key={place} route={route} overview={overview} kinds={kinds} protocols={protocols} />
         <Notices />
       </main>
     </div>
@@ -56,9 +59,17 @@ function Page(props: {
   readonly route: Route;
   readonly overview: Loaded<Overview>;
   readonly kinds: Loaded<{ kinds: readonly Kind[] }>;
+  readonly protocols: Loaded<Protocols>;
 }) {
-  const { route, overview } = props;
+  const { route, overview, protocols } = props;
   const { page, name, params } = route;
+  if (page === 'cluster') return <ClusterPage />;
+  if (protocols.data === undefined)
+    return protocols.error === undefined ? (
+      <Loading />
+    ) : (
+      overview.error === undefined && <Failure error={protocols.error} />
+    );
   if (name !== '' && ['queues', 'logs', 'channels'].includes(page)) return <ChannelPage route={route} />;
   const list = LISTS.find((known) => known.page === (page === 'logs' ? 'topics' : page));
   if (list !== undefined || listOf(page) !== undefined) {
@@ -88,8 +99,6 @@ function Page(props: {
       return <LivePage channel={params['channel']} />;
     case 'connections':
       return <ConnectionsPage params={params} />;
-    case 'cluster':
-      return <ClusterPage />;
     default:
       return <PageHeader title="Page not found" about={<a href="#/">Go to the overview</a>} />;
   }

@@ -53,7 +53,7 @@ const publish: ResourceCollection['publish'] = ({ client, senderId, resource, me
     rejectGroups('Lines boxes', message);
     const { body, tags, delayMs = 0 } = message;
     const [outcome] = await client.broker.send([
-      { channel: resource.channel, clientId: senderId, body, tags, delayMs },
+      { channel: resource.channel, clientId: senderId, body, tags, policy: { delayMs } },
     ]);
     if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
     return outcome.id;

@@ -6,6 +6,7 @@ export type {
   MessageEvent as TraceEvent,
   Overview,
   Problem,
+  Protocols,
   ResourceDetail,
   ResourceKind as Kind,
   ResourceSearchPage as ResourceList,
@@ -17,6 +18,8 @@ export type {
 export type Pairs = Readonly<Record<string, string>>;
 export type Related = api.ResourceDetail['related'][number];
 export type Field = api.ResourceKind['fields'][number];
+export type KindPresentation = api.Protocols['protocols'][number]['kinds'][number];
+export type SendOption = NonNullable<KindPresentation['sendOptions']>[number];
 export type HistoryPoint = api.History['points'][number];
 export type TopologyNode = api.Topology['nodes'][number];
 export type TopologyEdge = api.Topology['edges'][number];

@@ -1,3 +1,5 @@
+import { presentationOf } from './protocols.js';
+
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });
 const TENTHS = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
@@ -58,20 +60,16 @@ export function shorten(text: string, max: number): string {
   return text.length > max ? `${text.slice(0, max - 1)}…` : text;
 }
 
-/** Only AMQP's default exchange has no name. An SNS subscription's name ends in its queue's ARN, which is shortened. */
-export function nameOf({ name }: { readonly name: string }): string {
-  return name === '' ? '(default exchange)' : name.replace(/ to arn:aws:sqs:[^:]*:\d*:/, ' to ');
+/** Only a default exchange has no name. */
+export function nameOf({ name, kind }: { readonly name: string; readonly kind?: string }): string {
+  if (name === '') return '(default exchange)';
+  const hidden = presentationOf(kind)?.hiddenInNames;
+  return hidden === undefined ? name : name.replace(new RegExp(hidden), '');
 }
-
-const TYPES: Readonly<Record<string, string>> = {
-  'native-queue': 'Native queue',
-  'native-log': 'Native log',
-  alias: 'Alias',
-};
 
 /** The API calls some types only "queue" or "log", which is unclear beside those of other protocols. */
 export function typeOf({ kind, type }: { readonly kind: string; readonly type: string }): string {
-  return TYPES[kind] ?? type;
+  return presentationOf(kind)?.title ?? type;
 }
 
 /** One word of a shell command. */

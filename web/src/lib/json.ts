@@ -46,3 +46,8 @@ export function textOf(value: unknown): string {
   if (value === undefined || value === null) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
+
+/** The value at a path whose keys are separated by dots. */
+export function valueAt(root: unknown, path: string): unknown {
+  return path.split('.').reduce((outer, key) => (isRecord(outer) ? outer[key] : undefined), root);
+}

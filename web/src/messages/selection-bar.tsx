@@ -75,7 +75,7 @@ export function TargetField({
   readonly required: boolean;
 }) {
   const help = required
-    ? 'The channel name of a queue, such as sqs.orders.'
+    ? "The channel name of a queue, with its protocol's prefix."
     : 'Leave it empty to return each message to the queue that it came from.';
   return (
     <NameField

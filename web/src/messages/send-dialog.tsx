@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.js';
-import type { Pairs, Resource } from '../api/types.js';
+import type { Pairs, Resource, SendOption } from '../api/types.js';
 import { nameOf } from '../lib/format.js';
+import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useDebounced } from '../lib/use-task.js';
 import { FormDialog } from '../ui/dialog.js';
@@ -16,19 +17,12 @@ interface Destination {
   readonly reason?: string;
 }
 
-/** The labels of the optional fields that a resource takes. */
-function optionsOf({ kind, name }: Resource): Pairs {
-  const isFifo = name.endsWith('.fifo');
-  const aws = { groupId: 'Message group id', ...(isFifo && { deduplicationId: 'Deduplication id' }) };
-  const delay = { delay: 'Delay in seconds' };
-  const byKind: Readonly<Record<string, Pairs>> = {
-    'sqs-queue': { ...aws, ...(!isFifo && delay) },
-    'sns-topic': aws,
-    'pubsub-topic': { groupId: 'Ordering key' },
-    'amqp-exchange': { routingKey: 'Routing key' },
-    'native-queue': delay,
-  };
-  return byKind[kind] ?? {};
+/** The optional fields that a resource takes. */
+function optionsOf({ kind, name }: Resource): readonly SendOption[] {
+  return (presentationOf(kind)?.sendOptions ?? []).filter(
+    ({ withSuffix = '', withoutSuffix }) =>
+      name.endsWith(withSuffix) && (withoutSuffix === undefined || !name.endsWith(withoutSuffix)),
+  );
 }
 
 export function SendDialog({ resource, close }: { readonly resource: Resource; readonly close: () => void }) {
@@ -36,7 +30,10 @@ export function SendDialog({ resource, close }: { readonly resource: Resource; r
   const [attributes, setAttributes] = useState<PairList>([]);
   const [options, setOptions] = useState<Pairs>({});
   const path = `${resourcePath(resource)}/publish`;
-  const { delay, ...given } = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== ''));
+  // The user types the delay in seconds.
+  const { delayMs: delay, ...given } = Object.fromEntries(
+    Object.entries(options).filter(([, value]) => value !== ''),
+  );
   const message = {
     body,
     attributes: pairsToObject(attributes),
@@ -55,11 +52,11 @@ export function SendDialog({ resource, close }: { readonly resource: Resource; r
     <FormDialog title={`Send to ${nameOf(resource)}`} isDrawer button="Send" submit={send} close={close}>
       <TextField label="Body" rows={7} value={body} set={setBody} />
       <PairsField
-        label={resource.protocol === 'amqp' ? 'Headers' : 'Attributes'}
+        label={presentationOf(resource.kind)?.attributesLabel ?? 'Attributes'}
         pairs={attributes}
         set={setAttributes}
       />
-      {Object.entries(optionsOf(resource)).map(([key, label]) => (
+      {optionsOf(resource).map(({ field: key, label }) => (
         <TextField
           key={key}
           label={label}

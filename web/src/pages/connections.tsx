@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { api } from '../api/client.js';
 import type { Pairs } from '../api/types.js';
 import { bytes, moment, plural } from '../lib/format.js';
+import { knownProtocols } from '../lib/protocols.js';
 import { query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { FormDialog } from '../ui/dialog.js';
@@ -10,7 +11,6 @@ import { Card, PageHeader, Mark } from '../ui/layout.js';
 import { Alert, Await, Empty, notify } from '../ui/states.js';
 import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
 import { ChannelLink } from '../ui/channel-link.js';
-import { LISTENERS } from './endpoints.js';
 
 const CHANNELS_SHOWN = 3;
 
@@ -45,9 +45,10 @@ const COLUMNS: readonly Column<Connection>[] = [
   },
   {
     title: 'Protocol',
-    show: ({ protocol }) => (
-      <Mark kind={LISTENERS[protocol]?.protocol ?? ''}>{LISTENERS[protocol]?.title ?? protocol}</Mark>
-    ),
+    show: ({ protocol }) => {
+      const listener = knownProtocols().listeners.find(({ name }) => name === protocol);
+      return <Mark of={{ protocol: listener?.protocol ?? '' }}>{listener?.title ?? protocol}</Mark>;
+    },
   },
   {
     title: 'Consumes',

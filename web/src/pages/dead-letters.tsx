@@ -1,5 +1,6 @@
 import type { Topology } from '../api/types.js';
 import { age, count, nameOf, rate } from '../lib/format.js';
+import { knownProtocols } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { deadLetterQueues, type DeadLetterQueue } from '../topology/graph.js';
@@ -38,6 +39,17 @@ const COLUMNS: readonly Column<DeadLetterQueue>[] = [
   { title: 'Oldest', look: 'number', show: ({ queue }) => <Figure text={age(queue.stats.oldestAgeMs)} /> },
 ];
 
+function DeadLetterSettings() {
+  return knownProtocols()
+    .protocols.filter(({ deadLetterSetting }) => deadLetterSetting !== undefined)
+    .map(({ name, title, deadLetterSetting }, index) => (
+      <span key={name}>
+        {index > 0 && ', '}
+        <code>{deadLetterSetting}</code> ({title})
+      </span>
+    ));
+}
+
 export function DeadLettersPage() {
   const topology = useApi<Topology>(`topology?max=${NODES_MAX}`, EVERY_MS);
   return (
@@ -67,9 +79,7 @@ export function DeadLettersPage() {
                 ) : (
                   <Empty icon="deadLetter" title="No dead-letter queues">
                     <p>
-                      Give a <a href="#/queues">queue</a> a <code>RedrivePolicy</code> (SQS), a{' '}
-                      <code>deadLetterPolicy</code> (Pub/Sub) or an <code>x-dead-letter-exchange</code>{' '}
-                      (AMQP).
+                      Give a <a href="#/queues">queue</a> one of these settings: <DeadLetterSettings />.
                     </p>
                   </Empty>
                 )}

@@ -1,24 +1,21 @@
+import { Fragment } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import type { Protocols } from '../api/types.js';
 import { shellWord } from '../lib/format.js';
+import { knownProtocols } from '../lib/protocols.js';
 import { CodeBlock, Copyable } from '../ui/code.js';
 import { Card, Mark } from '../ui/layout.js';
 import { Empty } from '../ui/states.js';
 
-const HTTP = `${location.protocol}//`;
+type Endpoint = Protocols['listeners'][number] & { readonly url: string; readonly port: number };
 
-/** By the name of the listener. */
-export const LISTENERS: Readonly<Record<string, { title: string; protocol: string; scheme: string }>> = {
-  aws: { title: 'SQS and SNS', protocol: 'sqs', scheme: HTTP },
-  gcp: { title: 'Pub/Sub', protocol: 'pubsub', scheme: '' },
-  amqp: { title: 'AMQP', protocol: 'amqp', scheme: 'amqp://' },
-  amqps: { title: 'AMQP over TLS', protocol: 'amqp', scheme: 'amqps://' },
-  'amqp-management': { title: 'RabbitMQ API', protocol: 'amqp', scheme: HTTP },
-  'native-grpc': { title: 'Native gRPC', protocol: 'native', scheme: '' },
-  'native-rest': { title: 'Native REST', protocol: 'native', scheme: HTTP },
-};
+function urlOf(scheme: string, port: number): string {
+  const isSecured = location.protocol === 'https:' && ['http', 'ws'].includes(scheme);
+  return `${scheme === '' ? '' : `${scheme}${isSecured ? 's' : ''}://`}${location.hostname}:${port}`;
+}
 
-/** The addresses of the open listeners by name, with the host that the browser uses. */
-function useEndpoints(): ReadonlyMap<string, string> {
+/** The open listeners, with the host that the browser uses. */
+function useEndpoints(): readonly Endpoint[] {
   const [addresses, setAddresses] = useState<readonly { name: string; port: number }[]>([]);
   useEffect(() => {
     fetch('/ready')
@@ -26,29 +23,52 @@ function useEndpoints(): ReadonlyMap<string, string> {
       .then((ready) => setAddresses(ready.addresses ?? []))
       .catch(() => setAddresses([]));
   }, []);
-  return new Map(
-    addresses.map(({ name, port }) => [name, `${LISTENERS[name]?.scheme ?? ''}${location.hostname}:${port}`]),
-  );
+  return knownProtocols().listeners.flatMap((listener) => {
+    const port = addresses.find(({ name }) => name === listener.name)?.port;
+    return port === undefined ? [] : [{ ...listener, port, url: urlOf(listener.scheme, port) }];
+  });
+}
+
+function examplesOf(endpoints: readonly Endpoint[]): readonly { tool: string; text: string }[] {
+  return endpoints.flatMap(({ example, url, port }) => {
+    if (example === undefined) return [];
+    const text = example.commands
+      .join('\n')
+      .replaceAll('{url}', url)
+      .replaceAll('{host}', location.hostname)
+      .replaceAll('{port}', String(port));
+    return [{ tool: example.tool, text }];
+  });
 }
 
 export function Endpoints() {
   const endpoints = useEndpoints();
+  const examples = examplesOf(endpoints);
   return (
     <Card title="Endpoints">
       <dl class="facts">
-        {Object.entries(LISTENERS)
-          .filter(([name]) => endpoints.has(name))
-          .map(([name, { title, protocol }]) => (
-            <div key={name}>
-              <dt>
-                <Mark kind={protocol}>{title}</Mark>
-              </dt>
-              <dd>
-                <Copyable text={endpoints.get(name) ?? ''} what={`the endpoint of ${title}`} />
-              </dd>
-            </div>
-          ))}
+        {endpoints.map(({ name, title, protocol, url }) => (
+          <div key={name}>
+            <dt>
+              <Mark of={{ protocol }}>{title}</Mark>
+            </dt>
+            <dd>
+              <Copyable text={url} what={`the endpoint of ${title}`} />
+            </dd>
+          </div>
+        ))}
       </dl>
+      {examples.length > 0 && (
+        <details class="card-text examples">
+          <summary>Send a message from a terminal</summary>
+          {examples.map(({ tool, text }) => (
+            <Fragment key={tool}>
+              <p>With {tool}:</p>
+              <CodeBlock text={text} what={`the commands for ${tool}`} />
+            </Fragment>
+          ))}
+        </details>
+      )}
     </Card>
   );
 }
@@ -60,19 +80,15 @@ export function SendCommand({ channel, to }: { readonly channel: string; readonl
 
 /** What a page shows while the broker is empty. */
 export function FirstMessage({ title }: { readonly title: string }) {
-  const aws = useEndpoints().get('aws');
-  const sqs = `aws --endpoint-url ${aws ?? ''} sqs`;
+  const [example] = examplesOf(useEndpoints());
   return (
     <Empty icon="send" title={title}>
       <p>Send your first message from a terminal. The queue is created for you.</p>
       <SendCommand channel="orders" />
-      {aws !== undefined && (
+      {example !== undefined && (
         <>
-          <p>Or use the AWS CLI:</p>
-          <CodeBlock
-            text={`url=$(${sqs} create-queue --queue-name orders --output text)\n${sqs} send-message --queue-url "$url" --message-body 'Hello'`}
-            what="the AWS commands"
-          />
+          <p>Or use {example.tool}:</p>
+          <CodeBlock text={example.text} what={`the commands for ${example.tool}`} />
         </>
       )}
     </Empty>

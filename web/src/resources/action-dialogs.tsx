@@ -88,7 +88,7 @@ export function MoveDialog({ resource, close }: Props) {
     <FormDialog title="Move all ready messages" button="Move" submit={move} close={close}>
       <NameField
         label="Target queue or topic"
-        help="Its channel name, such as sqs.orders."
+        help="Its channel name, with its protocol's prefix."
         filter={{ role: 'queue,topic' }}
         use="channel"
         required

@@ -2,6 +2,7 @@ import { resourcePath } from '../api/client.js';
 import type { Field, HistoryPoint, Related, ResourceDetail } from '../api/types.js';
 import { age, bytes, count, duration, nameOf, rate } from '../lib/format.js';
 import { isRecord, textOf } from '../lib/json.js';
+import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { Chart, CHARTS } from '../ui/chart.js';
@@ -110,7 +111,7 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
         ['Consumers', count(stats.consumers)],
       ]
     : [
-        [kind === 'amqp-exchange' ? 'Bindings' : 'Subscriptions', count(subscriptions)],
+        [presentationOf(kind)?.subscribe?.countLabel ?? 'Subscriptions', count(subscriptions)],
         ['Published', rate(stats.inRate)],
         ['Stored messages', stats.events === undefined ? undefined : count(stats.events)],
       ];
@@ -130,7 +131,8 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
 }
 
 function Links({ resource: { kind, id, related, relatedTotal } }: { readonly resource: ResourceDetail }) {
-  const isOnMap = kind !== 'sns-subscription' && kind !== 'amqp-binding';
+  // The other routes are edges of the map, which cannot be focused.
+  const isOnMap = kind === 'alias' || listOf(kind)?.page !== 'routing';
   return (
     <Card
       title="Linked resources"

@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.js';
 import type { Kind, Resource } from '../api/types.js';
 import { nameOf, typeOf } from '../lib/format.js';
-import { textOf } from '../lib/json.js';
 import { linkTo } from '../lib/route.js';
 import { FormDialog } from '../ui/dialog.js';
 import { TypeMark } from '../ui/layout.js';
@@ -86,24 +85,3 @@ export function EditDialog({
     </FormDialog>
   );
 }
-
-interface SubscriberType {
-  readonly kind: string;
-  readonly button: string;
-  readonly initial: (topic: Resource) => Changes;
-}
-
-/** What receives the messages of each kind of topic. */
-export const SUBSCRIBERS: Readonly<Record<string, SubscriberType>> = {
-  'sns-topic': { kind: 'sns-subscription', button: 'Subscribe', initial: ({ id }) => ({ topic: id }) },
-  'pubsub-topic': {
-    kind: 'pubsub-subscription',
-    button: 'Subscribe',
-    initial: ({ addresses, name }) => ({ topic: addresses?.name ?? name }),
-  },
-  'amqp-exchange': {
-    kind: 'amqp-binding',
-    button: 'Bind',
-    initial: ({ name, definition }) => ({ source: name, vhost: textOf(definition['vhost']) }),
-  },
-};

@@ -1,5 +1,6 @@
 import type { Field, Kind } from '../api/types.js';
 import { isRecord, textOf } from '../lib/json.js';
+import { presentationOf } from '../lib/protocols.js';
 import { pairsToObject, type PairList } from '../ui/inputs.js';
 
 export type FormValue = string | PairList;
@@ -24,9 +25,7 @@ export function formValueOf(field: Field, definition: unknown): FormValue {
 
 function requestValueOf(kind: Kind, field: Field, value: FormValue): unknown {
   if (typeof value !== 'string') return pairsToObject(value);
-  // SQS and SNS attributes are text, and an empty text removes one.
-  const isAttribute = ['sqs', 'sns'].includes(kind.protocol) && field.path[0] === 'attributes';
-  if (isAttribute) return value;
+  if (field.path[0] === presentationOf(kind.kind)?.form?.textStructure) return value;
   if (value === '') return null;
   if (field.type === 'text' || field.type === 'choice') return value;
   if (field.type === 'number') return Number(value);
@@ -47,17 +46,18 @@ export function definitionOf(kind: Kind, changes: Changes): Record<string, unkno
     for (const key of field.path.slice(0, -1)) parent = (parent[key] ??= {}) as Record<string, unknown>;
     parent[field.path.at(-1) ?? ''] = requestValueOf(kind, field, value);
   }
-  // A Pub/Sub dead-letter policy cannot exist without its topic.
-  if (changes['deadLetterPolicy.deadLetterTopic'] === '') definition['deadLetterPolicy'] = null;
+  for (const key of presentationOf(kind.kind)?.form?.essentialFields ?? [])
+    if (changes[key] === '') definition[key.split('.', 1).join()] = null;
   return definition;
 }
 
-/** The fields of the edit form. SQS's `deadLetter` only sets a redrive policy, so an existing policy is edited in its place. */
-export function editableFields({ fields }: Kind, definition: unknown): readonly Field[] {
-  const policy = fields.find((field) => keyOf(field) === 'attributes.RedrivePolicy');
+/** The fields of the edit form. A shorthand only sets another field, so an existing value of that field is edited in its place. */
+export function editableFields({ kind, fields }: Kind, definition: unknown): readonly Field[] {
+  const shorthand = presentationOf(kind)?.form?.shorthand;
+  const full = fields.find((field) => keyOf(field) === shorthand?.sets);
   const editable = fields.filter(({ fixed }) => fixed !== true);
-  if (policy === undefined || formValueOf(policy, definition) === '') return editable;
+  if (full === undefined || formValueOf(full, definition) === '') return editable;
   return editable
-    .filter(({ path }) => path[0] !== 'deadLetter')
-    .map((field) => (field === policy ? { ...field, advanced: false } : field));
+    .filter(({ path }) => path[0] !== shorthand?.structure)
+    .map((field) => (field === full ? { ...field, advanced: false } : field));
 }

@@ -10,7 +10,7 @@ import { Card, PageHeader, Tabs } from '../ui/layout.js';
 import { Await, Empty } from '../ui/states.js';
 import { offsetOf, PAGE_SIZE, Pager, Table } from '../ui/table.js';
 import { CreateDialog } from './form-dialogs.js';
-import { LISTS, type List } from './lists.js';
+import { LISTS, tabsOf, type List } from './lists.js';
 
 function totalOf(kinds: readonly string[], counts: ResourceList['counts']): number {
   return kinds.reduce((sum, kind) => sum + (counts[kind] ?? 0), 0);
@@ -27,7 +27,7 @@ export function ListPage({
 }) {
   const { search = '', kind = '', sort = 'name', order = 'asc', page } = params;
   const offset = offsetOf(page);
-  const all = Object.keys(list.kinds);
+  const all = Object.keys(tabsOf(list));
   const loaded = useApi<ResourceList>(
     `resources${query({ kind: kind === '' ? all.join() : kind, search, sort, order, offset, max: PAGE_SIZE })}`,
   );
@@ -41,7 +41,7 @@ export function ListPage({
     key === kind ||
     creatable.some((one) => one.kind === key) ||
     (loaded.data?.counts[key] ?? 0) > 0;
-  const tabs = Object.entries({ '': 'All', ...list.kinds })
+  const tabs = Object.entries({ '': 'All', ...tabsOf(list) })
     .filter(([key]) => hasTab(key))
     .map(([key, title]) => ({
       title,
@@ -104,7 +104,7 @@ function Nothing({
         </p>
       </Empty>
     );
-  const elsewhere = LISTS.filter(({ kinds }) => totalOf(Object.keys(kinds), counts) > 0);
+  const elsewhere = LISTS.filter((other) => totalOf(Object.keys(tabsOf(other)), counts) > 0);
   return (
     <Empty icon="search" title="No matches">
       <p>No name in this list contains “{search}”.</p>

@@ -1,6 +1,7 @@
 import type { Resource, Stats } from '../api/types.js';
 import { age, count, nameOf, rate, shorten } from '../lib/format.js';
-import { isRecord, textOf } from '../lib/json.js';
+import { textOf, valueAt } from '../lib/json.js';
+import { allKinds, presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { TypeMark } from '../ui/layout.js';
 import { Figure, type Column } from '../ui/table.js';
@@ -11,8 +12,6 @@ export interface List {
   readonly page: string;
   readonly title: string;
   readonly about: string;
-  /** The title of each kind's tab. */
-  readonly kinds: Readonly<Record<string, string>>;
   readonly columns: readonly Column<Resource>[];
 }
 
@@ -48,14 +47,22 @@ function scopeOf({ id, definition: { vhost } }: Resource): string {
   return /^@(.+)\//.exec(id)?.[1] ?? '';
 }
 
-/** One end of a route. Each kind has its own field for it. */
-function endColumn(title: string, relation: string, fields: readonly string[]): Column<Resource> {
+/** A part of a route. Each kind has its own fields for it. */
+function partOf({ kind, definition }: Resource, part: 'from' | 'to' | 'filter'): string {
+  return textOf(
+    presentationOf(kind)
+      ?.[part]?.map((path) => valueAt(definition, path))
+      .find(Boolean),
+  );
+}
+
+function endColumn(title: string, relation: string, end: 'from' | 'to'): Column<Resource> {
   return {
     title,
     look: 'text',
-    show: ({ links, definition }) => {
-      const link = links.find((candidate) => candidate.relation === relation);
-      const name = textOf(fields.map((field) => definition[field]).find(Boolean));
+    show: (route) => {
+      const link = route.links.find((candidate) => candidate.relation === relation);
+      const name = partOf(route, end);
       return link ? <a href={linkTo(link.kind, link.id)}>{name === '' ? link.id : name}</a> : name;
     },
   };
@@ -64,8 +71,8 @@ function endColumn(title: string, relation: string, fields: readonly string[]): 
 const FILTER: Column<Resource> = {
   title: 'Filter',
   look: 'text',
-  show: ({ definition: { routingKey, attributes } }) => {
-    const filter = textOf(isRecord(attributes) ? attributes['FilterPolicy'] : routingKey);
+  show: (route) => {
+    const filter = partOf(route, 'filter');
     return filter && <code>{shorten(filter, FILTER_CHARACTERS)}</code>;
   },
 };
@@ -77,13 +84,6 @@ export const LISTS: readonly List[] = [
     page: 'queues',
     title: 'Queues',
     about: 'Everything that holds messages for consumers, in all protocols.',
-    kinds: {
-      'sqs-queue': 'SQS',
-      'pubsub-subscription': 'Pub/Sub',
-      'amqp-queue': 'AMQP',
-      'native-queue': 'Native',
-      'stray-queue': 'Stray',
-    },
     columns: [
       NAME,
       TYPE,
@@ -100,7 +100,6 @@ export const LISTS: readonly List[] = [
     page: 'topics',
     title: 'Topics',
     about: 'Topics, exchanges and logs: everything that passes a message on to many receivers.',
-    kinds: { 'sns-topic': 'SNS', 'pubsub-topic': 'Pub/Sub', 'amqp-exchange': 'AMQP', 'native-log': 'Native' },
     columns: [
       NAME,
       TYPE,
@@ -116,18 +115,18 @@ export const LISTS: readonly List[] = [
   {
     page: 'routing',
     title: 'Routing',
-    about: 'SNS subscriptions, AMQP bindings, and aliases that share a queue between protocols.',
-    kinds: { 'sns-subscription': 'Subscriptions', 'amqp-binding': 'Bindings', alias: 'Aliases' },
-    columns: [
-      NAME,
-      TYPE,
-      endColumn('From', 'source', ['topic', 'source', 'alias']),
-      endColumn('To', 'target', ['queue', 'url', 'function', 'endpoint', 'destination', 'channel']),
-      FILTER,
-    ],
+    about: 'Subscriptions, bindings, and aliases that share a queue between protocols.',
+    columns: [NAME, TYPE, endColumn('From', 'source', 'from'), endColumn('To', 'target', 'to'), FILTER],
   },
 ];
 
 export function listOf(kind: string): List | undefined {
-  return LISTS.find(({ kinds }) => Object.hasOwn(kinds, kind));
+  return LISTS.find(({ page }) => page === presentationOf(kind)?.list);
+}
+
+/** The kinds in a list, each with the title of its tab. */
+export function tabsOf({ page }: List): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    allKinds().flatMap(({ kind, list, tab }) => (list === page ? [[kind, tab]] : [])),
+  );
 }

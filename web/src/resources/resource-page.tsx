@@ -2,6 +2,8 @@ import { useState } from 'preact/hooks';
 import { hasStatus, resourcePath } from '../api/client.js';
 import type { Kind, Pairs, ResourceDetail } from '../api/types.js';
 import { count, nameOf } from '../lib/format.js';
+import { textOf, valueAt } from '../lib/json.js';
+import { presentationOf } from '../lib/protocols.js';
 import { linkTo, linkWith, setParams } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { MessageBrowser } from '../messages/browser.js';
@@ -13,7 +15,7 @@ import { Card, PageHeader, Tabs, TypeMark } from '../ui/layout.js';
 import { Alert, Await } from '../ui/states.js';
 import { DeleteDialog, MoveDialog, PurgeDialog } from './action-dialogs.js';
 import { Details } from './details.js';
-import { CreateDialog, EditDialog, SUBSCRIBERS } from './form-dialogs.js';
+import { CreateDialog, EditDialog } from './form-dialogs.js';
 import { listOf } from './lists.js';
 
 const ACTIONS = [
@@ -94,16 +96,19 @@ function SubscribeButton({
   readonly kinds: readonly Kind[];
 }) {
   const [isOpen, setOpen] = useState(false);
-  const subscriber = SUBSCRIBERS[topic.kind];
-  // AMQP's default exchange takes no bindings.
-  if (subscriber === undefined || topic.name === '') return null;
+  const subscriber = presentationOf(topic.kind)?.subscribe;
+  // A default exchange takes no bindings.
+  if (!subscriber || topic.name === '') return null;
+  const initial = Object.entries(subscriber.fields).map(
+    ([key, path]) => [key, textOf(valueAt(topic, path))] as const,
+  );
   return (
     <>
       <button onClick={() => setOpen(true)}>{subscriber.button}</button>
       {isOpen && (
         <CreateDialog
           kinds={kinds.filter(({ kind }) => kind === subscriber.kind)}
-          initial={subscriber.initial(topic)}
+          initial={Object.fromEntries(initial)}
           close={() => setOpen(false)}
         />
       )}

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
 import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.js';
+import { colorStyle, presentationOf } from '../lib/protocols.js';
 import { linkWith } from '../lib/route.js';
 import { Icon } from '../ui/icon.js';
 import { Facts, TypeMark } from '../ui/layout.js';
@@ -175,7 +176,7 @@ function Node(props: {
   return (
     <g
       class={classes.filter(Boolean).join(' ')}
-      data-protocol={node.protocol}
+      style={colorStyle({ protocol: node.protocol })}
       transform={`translate(${at.x} ${at.y})`}
       onClick={() => select(isSelected ? '' : node.id)}
     >
@@ -188,7 +189,7 @@ function Node(props: {
         {shorten(nameOf(node), NAME_CHARACTERS)}
       </text>
       <text x="11" y="39">
-        {typeOf(node).replace('Pub/Sub subscription', 'Subscription')}
+        {presentationOf(node.kind)?.shortTitle ?? typeOf(node)}
       </text>
       <text class="figures-text" x={NODE_WIDTH - 10} y="39">
         {figuresOf(node)}

@@ -41,7 +41,7 @@ function LaneView({
   return (
     <li>
       <div class="lane" style={{ '--depth': String(Math.min(lane.depth, INDENT_LEVELS_MAX)) }}>
-        <Mark kind={lane.resource}>
+        <Mark of={{ channel: lane.resource }}>
           <ResourceLink events={lane.events} />
         </Mark>
         <small>{lane.messageId}</small>

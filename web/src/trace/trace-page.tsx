@@ -34,7 +34,7 @@ const COLUMNS: readonly Column<TraceEvent>[] = [
     title: 'Resource',
     look: 'text',
     show: (event) => (
-      <Mark kind={event.resource}>
+      <Mark of={{ channel: event.resource }}>
         <ResourceLink events={[event]} />
       </Mark>
     ),

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { typeOf } from '../lib/format.js';
+import { colorStyle, type ProtocolKey } from '../lib/protocols.js';
 
 export function PageHeader(props: {
   readonly title: string;
@@ -92,13 +93,13 @@ export function Tabs(props: {
 
 /** A resource's type with its protocol's colour. */
 export function TypeMark({ of }: { readonly of: { readonly kind: string; readonly type: string } }) {
-  return <Mark kind={of.kind}>{typeOf(of)}</Mark>;
+  return <Mark of={{ kind: of.kind }}>{typeOf(of)}</Mark>;
 }
 
-/** Puts a protocol's colour before a text. `kind` is a resource kind or a channel name, which start with the protocol. */
-export function Mark({ kind, children }: { readonly kind: string; readonly children: ComponentChildren }) {
+/** Puts a protocol's colour before a text. */
+export function Mark({ of, children }: { readonly of: ProtocolKey; readonly children: ComponentChildren }) {
   return (
-    <span class="mark" data-protocol={kind.split(/[-.]/)[0]}>
+    <span class="mark" style={colorStyle(of)}>
       {children}
     </span>
   );

@@ -259,7 +259,7 @@ export type Message = {
   /** `body` is only the beginning. */ readonly truncated?: boolean;
   /** Attributes, headers or tags. */ readonly attributes: Readonly<Record<string, string>>;
   /** Other fields, under the protocol's names. */ readonly properties: Readonly<Record<string, string>>;
-  /** In a whole message: the format of the queue, which is `aws`, `gcp`, `amqp` or `native`. */ readonly protocol?: string;
+  /** In a whole message: the format of the queue, which is the name of its connector. */ readonly protocol?: string;
   /** In a whole SQS message: the data type of each attribute. */ readonly attributeTypes?: Readonly<Record<string, string>>;
   /** In a whole AMQP message: its property list as on the wire, in base64. */ readonly encodedProperties?: string;
   /** The message group or ordering key. */ readonly groupId?: string;
