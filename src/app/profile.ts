@@ -2,7 +2,7 @@ import { asBoolean, asText } from '../connectors/kit/files/scalars.js';
 import type { Environment } from '../connectors/kit/files/variables.js';
 import type { DevVariable } from '../connectors/kit/schemas/settings.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
-import { SETTINGS, type Config } from './settings.js';
+import { CONNECTOR_SWITCHES, SETTINGS, type Config } from './settings.js';
 
 /** What the profile that `given` selects adds: other products' variables, then its defaults. Both rank below `given`. */
 export function profileSources(given: readonly Source[], environment: Environment): readonly Source[] {
@@ -13,6 +13,7 @@ export function profileSources(given: readonly Source[], environment: Environmen
   if (asText(givenValue('profile'))?.trim().toLowerCase() !== 'dev') return [];
 
   const defaults = new Map(SETTINGS.map(({ key, devDefault }) => [key, devDefault]));
+  for (const key of CONNECTOR_SWITCHES) defaults.set(key, true);
   if (givenValue('store.path') !== undefined || asBoolean(environment['PERSISTENCE']) === true)
     defaults.set('store.engine', 'disk');
   return [devVariableSource(environment), valuesSource('dev profile', defaults)];

@@ -27,7 +27,7 @@ export function connectionsCommand(program: Command, terminal: Terminal): void {
     .description('list or close the client connections of a running broker');
   const list = addApi(group.command('list [search]', { isDefault: true }), terminal)
     .description('list connections, optionally only those whose peer, user, name or queues contain [search]')
-    .option('--protocol <name>', 'only aws, gcp, amqp, native-grpc or native-rest')
+    .option('--protocol <protocols>', 'only these protocols, separated by commas')
     .option('--offset <count>', 'skip this many connections', '0')
     .option('--json', 'print one JSON object per line')
     .action(async (search?: string) => {

@@ -12,7 +12,7 @@ const PRECONDITION_FAILED = 412;
 /** `polymq queues delete <queue>`. */
 export function deleteQueueCommand(queues: Command, terminal: Terminal): void {
   const command = addApi(queues.command('delete <queue>'), terminal)
-    .description('delete a queue that does not belong to SQS, SNS, Pub/Sub or AMQP')
+    .description('delete a queue of the native API, or a stray one; `resources delete` deletes the others')
     .option('-y, --yes', 'delete the queue even if it has messages or consumers')
     .option('--json', 'print the result as JSON')
     .action(async (queue: string) => {

@@ -22,7 +22,7 @@ export function addImportOptions(command: Command): Command {
   return command
     .option(
       '--stage <name>',
-      'Serverless stage or GoAws environment to import (environment: POLYMQ_IMPORT_STAGE)',
+      'the stage or environment to import from a file that has several (environment: POLYMQ_IMPORT_STAGE)',
     )
     .option(
       '--parameter <name=value>',

@@ -58,7 +58,7 @@ export function listCommands(program: Command, terminal: Terminal): void {
 
   const logs = program
     .command('logs')
-    .description('list the logs (Pub/Sub topics, AMQP streams, Events Store channels)');
+    .description('list the logs: the topics, streams and Events Store channels that keep their messages');
   const logsList = list(logs, 'logs').action(async (prefix: string = '') => {
     const answer = await new ApiClient(logsList).get(
       v.object({ logs: v.array(log), ...more }),

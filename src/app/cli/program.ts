@@ -41,6 +41,8 @@ const MODULES: readonly CommandModule[] = [
   { names: ['cluster'], load: async () => (await import('./cluster.js')).clusterCommand },
 ];
 
+const HELP_WORDS: readonly string[] = ['-h', '--help', 'help'];
+
 /** What a command line needs: the command that it names alone, as what is loaded stays; all for the help, and to say what there is. */
 function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {
   const named = MODULES.filter(({ names }) => names.includes(first));
@@ -51,14 +53,14 @@ function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {
 export async function runProgram(argv: readonly string[], outputs: Terminal): Promise<number> {
   const terminal = escaping(outputs);
   const program = new Command('polymq')
-    .description(
-      'One durable message broker for SQS + SNS, Google Pub/Sub, RabbitMQ (AMQP 0-9-1) and native clients.',
-    )
     .version(VERSION, '-v, --version')
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.error })
     .showHelpAfterError('(Add --help to see the available commands and options.)');
-  for (const { load } of modulesFor(argv)) (await load())(program, terminal);
+  const modules = modulesFor(argv);
+  for (const { load } of modules) (await load())(program, terminal);
+  if (modules === MODULES || argv.some((word) => HELP_WORDS.includes(word)))
+    (await import('./protocol-help.js')).addProtocolsToHelp(program);
   const ending = await failureOf(program.parseAsync([...argv], { from: 'user' }));
   const output = await failureOf(written(terminal));
   // A command that stopped because of its output has the same lines twice.

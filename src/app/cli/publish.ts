@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { SystemIds } from '../../base/ids.js';
 import { percentEncode } from '../../base/percent.js';
 import { inPath, type ApiClient } from './api-client.js';
+import { channelOptionsOf } from './channel-options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { readSavedMessage, type SavedMessage } from './saved-message.js';
@@ -25,12 +26,15 @@ const routed = v.looseObject({
 });
 
 /** Whether a send has an option that only the resource's own protocol can carry out. */
-export function needsProtocol(
+export async function needsProtocol(
   channel: string,
   { to, dryRun, jsonl, routingKey, group, dedupId }: SendOptions,
-): boolean {
-  const isSqsGroup = to === 'queue' && channel.startsWith('sqs.') && (group ?? dedupId) !== undefined;
-  return to === 'exchange' || isSqsGroup || (dryRun ?? jsonl ?? routingKey) !== undefined;
+): Promise<boolean> {
+  if (to === 'exchange' || (dryRun ?? jsonl ?? routingKey) !== undefined) return true;
+  if (to !== 'queue' || (group ?? dedupId) === undefined) return false;
+  // The route for batches takes these two options only for topics.
+  const { isQueue = false, fields = [] } = (await channelOptionsOf(channel)) ?? {};
+  return isQueue && (fields.includes('groupId') || fields.includes('deduplicationId'));
 }
 
 /** Publishes one message at a time to a resource that exists, or shows where each would go. */
@@ -40,12 +44,14 @@ export async function publish(
   { channel, message, options }: { channel: string; message: string | undefined; options: SendOptions },
 ): Promise<void> {
   const path = pathOf(channel, options);
+  const deduplicates =
+    options.jsonl === true && (await channelOptionsOf(channel))?.fields.includes('deduplicationId') === true;
   const progress = new Progress(terminal, 'sent');
   const warnings = new Warnings(terminal);
   const ids: string[] = [];
   try {
     for await (const given of messagesOf(terminal, message, options, warnings)) {
-      const request = requestOf(given, channel, options);
+      const request = requestOf(given, deduplicates, options);
       if (options.dryRun === true) {
         printRoutes(terminal, await api.post(routed, path, { ...request, dryRun: true }), options);
         continue;
@@ -87,7 +93,7 @@ async function* messagesOf(
 function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): string {
   if ((metadata ?? expire) !== undefined || to === 'log' || to === 'events')
     throw new CommandFailure(EXIT.usage, [
-      '--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, an exchange or an SQS message group.',
+      "--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, an exchange or a queue's message group.",
     ]);
   if (to === 'queue') return `queues/${inPath(channel)}/publish`;
   return `resources/amqp-exchange/${inPath(`${percentEncode(vhost)}/${percentEncode(channel)}`)}/publish`;
@@ -96,7 +102,7 @@ function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): 
 /** Options take precedence over what was saved with a message. */
 function requestOf(
   { body, bodyEncoding, saved, ...given }: SavedMessage,
-  channel: string,
+  deduplicates: boolean,
   { to, tag, group, dedupId, routingKey, delay }: SendOptions,
 ): object {
   const isLong = bodyEncoding === 'text' && body.length > TEXT_LENGTH_MAX;
@@ -108,8 +114,7 @@ function requestOf(
     saved,
     groupId: group ?? given.groupId,
     // For a saved message whose own deduplication id could get it dropped as a duplicate of itself.
-    deduplicationId:
-      dedupId ?? (saved && /^s[qn]s\..*\.fifo$/.test(channel) ? new SystemIds().uuid() : undefined),
+    deduplicationId: dedupId ?? (saved && deduplicates ? new SystemIds().uuid() : undefined),
     routingKey: routingKey ?? (to === 'exchange' ? given.routingKey : undefined),
     delayMs: delay === undefined ? undefined : Math.round(delay * 1000),
   };

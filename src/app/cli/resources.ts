@@ -55,7 +55,7 @@ function readingCommands(define: Define, terminal: Terminal): void {
 
   const list = define('list [search]', 'list resources, optionally only those whose names contain [search]')
     .option('--kind <kinds>', 'only these kinds, separated by commas')
-    .option('--protocol <protocols>', 'only these protocols: sqs, sns, pubsub, amqp, native')
+    .option('--protocol <protocols>', 'only these protocols, separated by commas')
     .addOption(
       new Option('--sort <key>', 'sort by name, or by a figure, largest first')
         .choices(SORT_KEYS)

@@ -57,8 +57,8 @@ export function sendCommand(program: Command, terminal: Terminal): void {
       'queues only: discard the message if it is not received within this time',
       seconds,
     )
-    .option('--group <id>', 'SQS or SNS message group id, or Pub/Sub ordering key')
-    .option('--dedup-id <id>', 'SQS and SNS FIFO only: message deduplication id')
+    .option('--group <id>', 'the group in which the message keeps its order')
+    .option('--dedup-id <id>', 'drop the message if it repeats this id')
     .option('--routing-key <key>', 'with --to exchange: the routing key')
     .option('--vhost <name>', 'with --to exchange: the virtual host', '/')
     .option(
@@ -75,7 +75,7 @@ export function sendCommand(program: Command, terminal: Terminal): void {
         throw new CommandFailure(EXIT.usage, [
           '--dedup-id cannot be used with --lines or --jsonl: every line after the first would be dropped as a duplicate.',
         ]);
-      await (needsProtocol(channel, options) ? publish : send)(new ApiClient(command), terminal, {
+      await ((await needsProtocol(channel, options)) ? publish : send)(new ApiClient(command), terminal, {
         channel,
         message,
         options,

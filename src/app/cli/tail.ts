@@ -34,7 +34,9 @@ interface TailOptions {
 /** `polymq tail <channel>`. */
 export function tailCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('tail <channel>'), terminal)
-    .description('print the last events of a log, such as a Pub/Sub topic, or watch live events')
+    .description(
+      'print the last events of a log, such as a topic that keeps its messages, or watch live events',
+    )
     .option(
       '-n, --lines <count>',
       `number of events to print (default: ${LINES}, at most ${CALL_MESSAGES_MAX})`,

@@ -29,7 +29,7 @@ const topology = v.object({
 export function topologyCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('topology [search]'), terminal)
     .description('show where messages flow and what is probably wrong, optionally only around [search]')
-    .option('--focus <node>', 'show only the neighbourhood of one node, such as sqs-queue:orders')
+    .option('--focus <node>', 'show only the neighbourhood of one node, given as KIND:ID')
     .option('--depth <edges>', 'the size of the neighbourhood')
     .option('-n, --max <count>', 'the most nodes to show, up to 2000', '500')
     .option('--json', 'print the nodes and edges as one JSON object')

@@ -7,18 +7,33 @@ import { enabledConnectors } from '../serving/connectors.js';
 /** A listener on all addresses is reached from its own machine by this name. */
 const ALL_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];
 
-/** How a client on this machine reaches the console and every enabled connector. */
-export function clientSetup(
-  { config, addresses }: RunningBroker,
-  environment: Environment,
-): Required<ClientSetup> {
+/** The URL of a listener for clients on this machine, or undefined if it is not open. */
+function urlFinder({
+  config,
+  addresses,
+}: RunningBroker): (listener: string, scheme?: string) => string | undefined {
   const name = ALL_ADDRESSES.includes(config.host) ? 'localhost' : config.host;
   const host = name.includes(':') ? `[${name}]` : name;
-  const http = hasTls(config.security) && !config.security.allowPlain ? 'https' : 'http';
-  const urlOf = (listener: string, scheme: string = http): string | undefined => {
+  const needsTls = hasTls(config.security) && !config.security.allowPlain;
+  return (listener, scheme = 'http') => {
     const port = addresses.find((address) => address.name === listener)?.port;
-    return port === undefined ? undefined : `${scheme === '' ? '' : `${scheme}://`}${host}:${port}`;
+    const secured = needsTls && ['http', 'ws'].includes(scheme) ? `${scheme}s` : scheme;
+    return port === undefined ? undefined : `${scheme === '' ? '' : `${secured}://`}${host}:${port}`;
   };
+}
+
+/** The URLs of the open listeners, by name. */
+export function listenerUrls(running: RunningBroker): Environment {
+  const urlOf = urlFinder(running);
+  const listeners = enabledConnectors(running.config).flatMap((one) => one.listeners(running.config));
+  const schemeOf = (name: string): string | undefined => listeners.find((one) => one.name === name)?.scheme;
+  return Object.fromEntries(running.addresses.map(({ name }) => [name, urlOf(name, schemeOf(name))]));
+}
+
+/** How a client on this machine reaches the console and every enabled connector. */
+export function clientSetup(running: RunningBroker, environment: Environment): Required<ClientSetup> {
+  const { config } = running;
+  const urlOf = urlFinder(running);
   const setups: readonly ClientSetup[] = [
     { endpoints: { Console: urlOf('api') }, variables: { POLYMQ_API: urlOf('api') } },
     ...enabledConnectors(config).map((one) => one.clientSetup(config, urlOf, environment)),

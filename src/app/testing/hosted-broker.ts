@@ -10,18 +10,20 @@ import { structure } from '../../connectors/kit/schemas/shapes.js';
 import { valuesSource } from '../../ops/config/source.js';
 import { yamlSource } from '../../ops/config/yaml-source.js';
 import { warningsOf } from '../../ops/trace/warnings.js';
-import { clientSetup } from '../dev/client-setup.js';
+import { clientSetup, listenerUrls } from '../dev/client-setup.js';
 import { started } from '../instance.js';
 import { configOfSources } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
 import { SingleNodeRoot } from '../single-node-root.js';
+import { DESCRIPTORS, protocolCatalog } from '../serving/connectors.js';
 import { explainListenFailure } from '../serving/listen-failure.js';
 
 /** Long enough to say goodbye to connected clients, which some of them need in order not to throw. */
 const STOP_GRACE_MS = 1_000;
 
-/** Cloud SDKs look for credentials at their metadata servers, which costs seconds outside a cloud. */
-const NO_METADATA = { AWS_EC2_METADATA_DISABLED: 'true', METADATA_SERVER_DETECTION: 'none' };
+const TEST_VARIABLES: Environment = Object.fromEntries(
+  DESCRIPTORS.flatMap(({ testVariables = {} }) => Object.entries(testVariables)),
+);
 
 const TRUNCATED = 'The message has more events or copies than one trace can hold, so some are left out.';
 
@@ -29,6 +31,7 @@ const optionsShape = structure({
   config: v.optional(
     v.union([v.string(), v.custom(isTable)], 'must be settings, or the path of a file with settings'),
   ),
+  protocols: v.optional(v.array(v.string('must be the name of a protocol'), 'must be a list of protocols')),
 });
 
 export type HostedBroker = Awaited<ReturnType<typeof startHostedBroker>>;
@@ -42,9 +45,10 @@ export async function startHostedBroker(options: unknown) {
   });
   const api = started(root.testApi);
   const { variables, secrets } = clientSetup(root, {});
-  const env: Environment = { ...NO_METADATA, ...variables, ...secrets };
+  const env: Environment = { ...TEST_VARIABLES, ...variables, ...secrets };
   return {
     env,
+    endpoints: listenerUrls(root),
     ports: Object.fromEntries(root.addresses.map(({ name, port }) => [name, port])),
     methods: {
       waitForMessage: (input: unknown) => api.waitForMessage(input),
@@ -78,16 +82,34 @@ function configOf(options: unknown): Config {
   const read = readShape(optionsShape, options);
   if (!('value' in read))
     throw new TypeError(`startTestBroker: ${[...read.problems[0].path, read.problems[0].text].join(' ')}`);
-  const { config = {} } = read.value;
+  const { config = {}, protocols } = read.value;
   const given =
     typeof config === 'string'
       ? yamlSource(config, readTextFile('config', config), SETTINGS)
       : yamlSource('config', stringifyExactJson(config), SETTINGS);
   const ports = SETTINGS.filter(({ key }) => /(\.p|P)ort$/.test(key)).map(({ key }) => [key, 0] as const);
-  const defaults = { host: '127.0.0.1', 'shutdown.graceMs': STOP_GRACE_MS, ...Object.fromEntries(ports) };
+  const defaults = {
+    host: '127.0.0.1',
+    'shutdown.graceMs': STOP_GRACE_MS,
+    ...Object.fromEntries(ports),
+    ...(protocols && switchesFor(protocols)),
+  };
   return configOfSources([
     valuesSource('flag', new Map(Object.entries({ profile: 'dev', 'testApi.enable': true }))),
     given,
     valuesSource('default', new Map(Object.entries(defaults))),
   ]);
+}
+
+/** Turns on the connectors of these protocols, and turns off the others. */
+function switchesFor(words: readonly string[]): Readonly<Record<string, boolean>> {
+  const catalog = protocolCatalog(configOfSources([]));
+  const chosen = words.map((word) => {
+    const selection = catalog.select(word);
+    if (selection === undefined) throw new TypeError(`startTestBroker: ${catalog.problemWith(word)}`);
+    return selection.connector;
+  });
+  return Object.fromEntries(
+    DESCRIPTORS.flatMap(({ name, switches }) => switches.map((key) => [key, chosen.includes(name)])),
+  );
 }

@@ -11,7 +11,7 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = ((Symbol as { asyncDispose?: s
 export const startTestBroker: StartTestBroker = async (options = {}) => {
   const connection = new Connection();
   const started = await connection
-    .call<Pick<TestBroker, 'env' | 'ports'>>('start', options)
+    .call<Pick<TestBroker, 'env' | 'endpoints' | 'ports'>>('start', options)
     .catch(async (error: unknown) => {
       await connection.close();
       throw error;

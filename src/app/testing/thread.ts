@@ -21,7 +21,7 @@ parentPort?.on('message', (port: MessagePort) => {
   const run = async ({ method, input }: Call): Promise<unknown> => {
     if (method !== 'start') return broker?.methods[method](input);
     broker = await startHostedBroker(input);
-    return { env: broker.env, ports: broker.ports };
+    return { env: broker.env, endpoints: broker.endpoints, ports: broker.ports };
   };
   port.on('message', (text: string) => {
     const call = parseExactJson(text) as Call;

@@ -13,6 +13,8 @@ declare global {
 export interface TestBrokerOptions {
   /** Settings in the shape of polymq.yaml, or the path of such a file. An unknown key is an error. */
   readonly config?: TestBrokerConfig | string | undefined;
+  /** The protocols to serve, in the words of `--protocol`, such as `['sqs', 'amqp']`. Default: all. An `enable` in `config` ranks above it. */
+  readonly protocols?: readonly string[] | undefined;
 }
 
 export type MessageEventKind =
@@ -114,7 +116,9 @@ export interface TestEnvironment extends Readonly<Record<string, string>> {
 
 export interface TestBroker {
   readonly env: TestEnvironment;
-  /** By listener: `api`, `aws`, `gcp`, `amqp`, `amqp-management`, `native-grpc` and `native-rest`. */
+  /** The URL of each open listener, such as `api`, `aws` or `amqp`. It is `host:port` where clients take no scheme. */
+  readonly endpoints: Readonly<Record<string, string>>;
+  /** The port of each open listener, by the same names. */
   readonly ports: Readonly<Record<string, number>>;
   /** Resolves with the first matching event since the start or the last reset, or waits for one. It consumes nothing. */
   waitForMessage<Json = unknown>(query?: MessageQuery): Promise<FoundMessage<Json>>;
