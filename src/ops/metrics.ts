@@ -79,7 +79,7 @@ function brokerMetrics(metrics: MetricSet, figures: () => BrokerStats): void {
   );
   metrics.gauge(
     'logs',
-    'Number of logs (Pub/Sub topics, AMQP streams and Events Store channels).',
+    'Number of logs: topics, streams and Events Store channels that keep their messages.',
     () => figures().logs,
   );
   metrics.gauge(

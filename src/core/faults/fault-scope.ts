@@ -50,10 +50,7 @@ export class FaultScope {
     };
     const candidates = this.#candidates(channel);
     if (kind === 'reorder' && candidates.every(({ ordered }) => ordered))
-      refuse(
-        'it delivers in order. Only standard SQS queues, standard SNS topics and Pub/Sub messages without an ordering key ' +
-          'can be reordered',
-      );
+      refuse('it delivers in order. Only messages whose protocol promises no order can be reordered');
     if (kind === 'duplicate' && candidates.every(({ exactlyOnce }) => exactlyOnce))
       refuse(
         'it never delivers an acknowledged message again. To test redelivery, add an error fault for the operation ack',

@@ -15,7 +15,7 @@ export function plainDataProblem(value: unknown): string | undefined {
 
 /** Like `plainDataProblem`, but also refuses undefined. JSON would drop such a condition, and what remains matches other messages. */
 export function queryProblem(query: unknown): string | undefined {
-  if (query === null) return 'The conditions are null. Give an object, such as { channel: "sqs.orders" }.';
+  if (query === null) return 'The conditions are null. Give an object, such as { channel: "orders" }.';
   return faultIn(
     query,
     [],

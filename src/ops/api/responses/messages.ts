@@ -11,7 +11,7 @@ export const Message = object({
   attributes: map(text(), 'Attributes, headers or tags.'),
   properties: map(v.optional(text()), "Other fields, under the protocol's names."),
   protocol: v.optional(
-    text('In a whole message: the format of the queue, which is `aws`, `gcp`, `amqp` or `native`.'),
+    text('In a whole message: the format of the queue, which is the name of its connector.'),
   ),
   attributeTypes: v.optional(map(text(), 'In a whole SQS message: the data type of each attribute.')),
   encodedProperties: v.optional(
