@@ -203,7 +203,7 @@ export class WebhookSender {
     return {
       kind: 'dead-letter',
       message: deadLetter,
-      onStored: () => void counters.deadLettered++,
+      onStored: () => counters.deadLettered++,
       onRefused: (error) =>
         this.#log('warn', 'Failed to dead-letter an SNS HTTP delivery; the delivery will be retried', {
           message: BrokerError.from(error).message,

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { silentLog } from '../../../base/log.js';
 import { openBroker, type OpenBroker } from '../../../core/broker.js';
@@ -381,12 +381,12 @@ describe('a consumer source', () => {
 
   it('does not prepare again once it has drained', async () => {
     const rig = await Rig.with([]);
-    let calls = 0;
-    const loop = await rig.consume({ prepare: () => Promise.resolve(void calls++) });
+    const calls: string[] = [];
+    const loop = await rig.consume({ prepare: () => Promise.resolve(void calls.push('prepare')) });
     await rig.broker.change([{ do: 'delete-queue', channel: QUEUE }]);
     await loop.drain();
     await rig.advance(RECOVERY_MS);
-    expect(calls).toBe(1);
+    expect(calls).toEqual(['prepare']);
   });
 });
 
@@ -448,7 +448,9 @@ describe('a batch source', () => {
     await rig.broker.change([{ do: 'create-queue', channel: QUEUE }]);
     source.queueExists();
     await rig.send('new');
+    const settle = vi.spyOn(rig.broker, 'settle');
     await rig.end(0, DONE);
+    expect(settle).not.toHaveBeenCalled();
     expect(rig.labels).toEqual(['old#1', 'new#1']);
     expect(rig.broker.queueStats(QUEUE)).toMatchObject({ inFlight: 1 });
   });
