@@ -140,7 +140,7 @@ export class SendTemplate {
     this.batch = offsets.length;
   }
 
-  /** Bodies with these numbers, signed: with what is known of the batch that begins with the first, else anew. */
+  /** Writes these sequence numbers into the bodies and signs the request. Reuses the `known` signatures of the batch if it can. */
   prepare(numbers: readonly number[], known?: Signatures): void {
     for (let i = 0; i < this.#offsets.length; i++)
       writeSequence(this.request, this.#offsets[i] ?? 0, numbers[i] ?? 0);

@@ -8,7 +8,7 @@ import { sleep, type Load } from './job.js';
 
 const QUEUES = 10;
 const TOPIC_BINDINGS = 10_000;
-/** Coprime to the number of bindings: every one has its turn, none behind its neighbour. */
+/** Coprime to the number of bindings, so that every binding is used once per cycle, and never right after the adjacent one. */
 const TOPIC_STEP = 7919;
 
 const indices = (count: number): number[] => Array.from({ length: count }, (_, at) => at);

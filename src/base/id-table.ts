@@ -9,8 +9,8 @@ interface Page<T> {
 }
 
 /**
- * Things by small whole numbers that are handed out in turn: what a Map does, with two steps instead of a hash and a chain.
- * Pages that became empty go, so ids that are never used again cost next to nothing. Ids are below 2^32.
+ * A map for small integer ids that are allocated in sequence. A lookup is two array accesses, with no hashing. Empty pages are
+ * freed, so ids that are never reused cost almost nothing. Ids must be below 2^32.
  */
 export class IdTable<T extends object> {
   readonly #pages: (Page<T> | undefined)[] = [];

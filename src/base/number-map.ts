@@ -7,8 +7,9 @@ const SPREAD = 0x9e3779b1;
 const NONE: never[] = [];
 
 /**
- * Values by safe integers ≥ 0: open addressing with linear probing. For keys that come and go all the time: a Map builds its table
- * anew whenever half of it was deleted, and the table it leaves behind keeps its values alive (ADR-0020).
+ * A hash map for non-negative safe integers, using open addressing with linear probing. It suits keys that are constantly added
+ * and deleted: a Map rebuilds its table whenever half of the entries were deleted, and the old table keeps its values alive
+ * (ADR-0020).
  */
 export class NumberMap<V> implements Iterable<[number, V]> {
   // In parallel; made with the first key.

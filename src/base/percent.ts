@@ -1,6 +1,6 @@
 const KEEP = /^[A-Za-z0-9_-]*$/;
 
-/** Percent-encodes every UTF-8 byte outside `[a-zA-Z0-9_-]`, upper-case hex: the sub-channel grammar of the channel mappings. */
+/** Percent-encodes every UTF-8 byte outside `[a-zA-Z0-9_-]` in upper-case hex, as channel names encode a message group. */
 export function percentEncode(text: string): string {
   if (KEEP.test(text)) return text;
   let out = '';

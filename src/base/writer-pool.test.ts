@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { WriterPool } from './writer-pool.js';
 
-it('a pool hands out again, empty, a few of the writers that stayed small', () => {
+it('a pool reuses a few of the writers that stayed small, and empties them first', () => {
   const pool = new WriterPool(8, 16);
   const take = () => Array.from({ length: 10 }, () => pool.take());
   const first = take();

@@ -249,7 +249,7 @@ describe('changes', () => {
 });
 
 describe('a broker', () => {
-  it('gives every message of a family an id of its own, whatever sub-channels come and go', async () => {
+  it('gives every message of a grouped queue a unique id while message groups are created and removed', async () => {
     let world = await open();
     const groupedQueue = { do: 'create-queue', settings: { subChannelMarks: ['.g.'] } } as const;
     await world.broker.change([{ ...groupedQueue, channel: queue }]);
@@ -288,7 +288,7 @@ describe('a broker', () => {
     expect(world.broker.queueStats(on('dead'))?.ready).toBe(1);
   });
 
-  it('gives back its deliveries, moves and purges as its records say', async () => {
+  it('restores its deliveries, moves and purges from its records', async () => {
     let world = await open();
     const { broker } = world;
     await broker.change([

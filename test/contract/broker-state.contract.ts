@@ -4,7 +4,7 @@ import { dead, log, message, on, queue, text } from './broker-fixture.js';
 
 /** Logs, the registry, and what a crash leaves of everything. */
 export function stateContract(f: Fixture): void {
-  it('keeps delays shortened over a crash, in ordered sub-channels only', async () => {
+  it('keeps shortened delays after a crash, in ordered message groups only', async () => {
     const delayed = (body: string, channel = on('orders.g.a')) =>
       message(body, { channel, policy: { delayMs: 60_000 } });
     await f.create(queue, { subChannelMarks: ['.g.'] });
@@ -149,7 +149,7 @@ export function stateContract(f: Fixture): void {
       ]);
     });
 
-    it('makes two names one channel, sub-channels included', async () => {
+    it('makes two names one channel, message groups included', async () => {
       await f.create(queue, { subChannelMarks: ['.g.'] });
       await f.broker.change([{ do: 'set-alias', alias: on('other'), channel: queue }]);
       expect(f.broker.resolve(on('other.g.x'))).toBe('orders.g.x');
@@ -211,7 +211,7 @@ export function stateContract(f: Fixture): void {
       ]);
     });
 
-    it('gives back leases without an end, counted', async () => {
+    it('requeues messages whose leases have no expiry, and counts the delivery', async () => {
       await f.create(queue);
       await f.send('1');
       await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 0 } });

@@ -11,7 +11,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
     const f = new Fixture(factory);
 
     describe('queues', () => {
-      it('gives back what was sent, in order, whole', async () => {
+      it('returns the sent messages complete and in order', async () => {
         await f.create(queue);
         const tags = new Map([
           ['__proto__', 'x'],
@@ -454,7 +454,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
     describe('families', () => {
       const subChannelMarks = ['.g.'];
 
-      it('hands sub-channels out in turn, each in order and to one holder at a time', async () => {
+      it('dispatches message groups round-robin, each in order and to one consumer at a time', async () => {
         await f.create(queue, { subChannelMarks });
         const to = (group: string, body: string): OutgoingMessage =>
           message(body, { channel: on(`orders.g.${group}`) });
@@ -470,7 +470,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(f.broker.queueStats(queue)?.subChannels).toBe(0);
       });
 
-      it('holds a sub-channel back while one of its messages is set aside', async () => {
+      it('blocks a message group while one of its messages is requeued with a delay', async () => {
         await f.create(queue, { subChannelMarks });
         const channel = on('orders.g.a');
         await f.broker.send([message('1', { channel }), message('2', { channel })]);

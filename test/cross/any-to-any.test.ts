@@ -96,7 +96,7 @@ describe.each(cells)('%s to %s', (from, to) => {
       expect(first.wasBase64).toBe(false);
       expect(first.receiveCount ?? deliveries()).toBe(1);
       expect(first.isRedelivered ?? false).toBe(false);
-      await first.giveBack();
+      await first.requeue();
       const second = await consumer.receive();
       check(second, message, from, to);
       expect(second.id).toBe(first.id);
@@ -135,8 +135,8 @@ describe('one message, four consumers', () => {
         expect(received.receiveCount ?? index + 1).toBe(index + 1);
         expect(received.isRedelivered ?? index > 0).toBe(index > 0);
         if (index < CONSUMERS.length - 1) {
-          // Given back by its end, as a program that stops does.
-          if (name === 'SQS') await received.giveBack();
+          // Closing the consumer requeues the message, as when a program stops. SQS needs an explicit requeue.
+          if (name === 'SQS') await received.requeue();
         } else await received.accept();
       });
       await until(() => stats().inFlight === 0);

@@ -30,7 +30,7 @@ class Owner {
   /** Positions that were reported lost, and whether something behind them was committed since. */
   readonly lost = new Set<Position>();
   readonly voided = new Set<Position>();
-  deposed = false;
+  fenced = false;
   replayed: [Position, string][] = [];
   journal: Journal | undefined;
   readonly connection: SimulatedConnection;
@@ -49,7 +49,7 @@ class Owner {
     this.#clock = clock;
   }
 
-  /** As a node does, it begins anew when what servers show does not fit together, or another's mark is behind its own. */
+  /** Like a node, tries again when the servers' answers are inconsistent or another leader's fencing record follows its own. */
   async open(claim: number): Promise<void> {
     for (let tries = 1; ; tries++) {
       this.replayed = [];
@@ -79,7 +79,7 @@ class Owner {
       clock: this.#clock,
       monotonicMs: () => this.#clock.now(),
       log: silentLog,
-      onDeposed: () => (this.deposed = true),
+      onDeposed: () => (this.fenced = true),
     });
     await journal.replay(0, (position, payload) => {
       this.replayed.push([position, Buffer.from(payload).toString()]);

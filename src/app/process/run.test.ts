@@ -94,7 +94,7 @@ describe('a run', () => {
     expect([run.outcome, run.made.length]).toEqual(['stopped', 1]);
   });
 
-  it('begins anew, patiently, when it is the owner no longer', async () => {
+  it('restarts in patient mode when the node loses leadership', async () => {
     const run = new Run();
     expect(run.last.isPatient).toBe(false);
     await run.serve();
@@ -108,7 +108,7 @@ describe('a run', () => {
     expect([run.ready, run.outcome]).toEqual([2, 'runs']);
   });
 
-  it('begins anew, after a pause, when it could not take over', async () => {
+  it('tries again after a pause when it could not acquire leadership', async () => {
     const run = new Run();
     for (let i = 1; i <= 3; i++) {
       await run.fail(silence);

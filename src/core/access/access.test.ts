@@ -176,7 +176,7 @@ describe('a client behind a policy', () => {
     expect(broker.queueStats(name('jobs'))).toBeUndefined();
   });
 
-  it('a sub-channel is its queue, and an alias gives no right', async () => {
+  it('a message group has the rights of its queue, and an alias grants none', async () => {
     const { broker, client } = await gate();
     await broker.change([
       { do: 'create-queue', channel: name('f'), settings: { subChannelMarks: ['.g.'] } },

@@ -16,7 +16,7 @@ export class AllowedWaits {
     this.#client = client;
   }
 
-  /** What was handed out before the right went is its receiver's. */
+  /** Messages that were delivered before access was revoked stay with their receiver. */
   async receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const { channel, signal } = request;
     let refusal: AccessDenied | undefined;

@@ -200,7 +200,7 @@ export class GatedClient implements Client {
     return this.#gate.track(this, { requirement, end });
   }
 
-  /** Rules are about real channels: an alias gives no right, and a sub-channel is its queue. */
+  /** Rules apply to real channels: an alias grants no rights, and a message group has the rights of its queue. */
   #grantsOn(channel: ChannelName): number {
     const gate = this.#gate;
     if (this.#policy !== gate.policy) {

@@ -11,7 +11,7 @@ export interface AccessRule {
   readonly accesses: readonly Access[];
 }
 
-/** Channels whose grants one client remembers; then it starts anew. */
+/** Number of channels whose grants are cached for one client. A full cache is cleared. */
 const REMEMBERED_CHANNELS_MAX = 10_000;
 /** Clients whose rules a policy remembers; the oldest goes first. */
 const REMEMBERED_CLIENTS_MAX = 10_000;

@@ -60,7 +60,7 @@ describe('requests', () => {
     expect(live.activity('queries')).toEqual([expect.objectContaining({ channel: 'nobody', timedOut: 1 })]);
   });
 
-  it('whose caller gave up are not handed out any more', async () => {
+  it('are no longer delivered once their caller has cancelled', async () => {
     const { live } = service();
     const inbox = new Inbox<LiveRequest>();
     inbox.open = false;

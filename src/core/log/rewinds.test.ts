@@ -68,7 +68,7 @@ describe('rewinding a queue', () => {
     await Promise.all([late, rewound]);
     await world.restart();
     const [one] = await world.receive();
-    // Given back, it keeps its place before its successors.
+    // A requeued message keeps its place ahead of its successors.
     await world.broker.settle({ tokens: [one!], settlement: { kind: 'nack', to: 'origin' } });
     expect(await world.drain()).toEqual(['1a', '2a', '3a']);
     // What was acknowledged under its new number is gone after the next start, too.

@@ -100,7 +100,7 @@ describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_,
 });
 
 describe('the target', () => {
-  it('takes a batch once that comes twice at a time, and again from a deposed owner', async () => {
+  it('accepts a batch once when it arrives twice concurrently, and again from a fenced leader', async () => {
     const p = await waiting();
     let late: Uint8Array | undefined;
     p.link = async (arrive, { bytes }) => {
@@ -143,7 +143,7 @@ describe('the target', () => {
 });
 
 describe('the source', () => {
-  it('delivers nothing while its tenure is not held', async () => {
+  it('delivers nothing while it does not hold leadership', async () => {
     const p = await waiting();
     p.owner(1).leadership.held = false;
     p.link = WORKING;

@@ -5,7 +5,7 @@ import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } fro
 const GROUPS = { subChannelMarks: ['.g.'] };
 const REJECT = { settlement: { kind: 'reject' }, durable: true } as const;
 
-function buriedIn(target: string | DeadLetterTarget): Partial<QueueSettings> {
+function deadLettersTo(target: string | DeadLetterTarget): Partial<QueueSettings> {
   const reasons = ['rejected', 'expired', 'overflow'] as const;
   return {
     deadLetter: { target: typeof target === 'string' ? { channel: named(target) } : target, reasons },
@@ -25,7 +25,7 @@ describe.each([
 ] as const)('a message that leaves by $how, durable: $durable', ({ durable, how }) => {
   async function arrived(target: number): Promise<unknown[]> {
     const p = await Partitions.open();
-    await p.queue('q', 1, { ...GROUPS, ...buriedIn('alias'), durable, maxPriority: 3 });
+    await p.queue('q', 1, { ...GROUPS, ...deadLettersTo('alias'), durable, maxPriority: 3 });
     await p.queue('next', target, { ...GROUPS, maxPriority: 9 });
     p.aliases.set('alias', 'next');
     const policy = { expirationMs: 5000, maxReceiveCount: 4 };
@@ -50,7 +50,7 @@ describe.each([
 describe('dead letters for other partitions', () => {
   it('go by a route to queues and logs, in order, also when they are read from the disk', async () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
-    await p.queue('q', 1, buriedIn({ route: 'r:' }));
+    await p.queue('q', 1, deadLettersTo({ route: 'r:' }));
     await Promise.all([p.queue('far', 2), p.queue('near', 1), p.log('log', 0), p.queue('sub', 0)]);
     p.at(0).setFanOut(named('log'), [{ queue: named('sub') }]);
     p.at(1).registerRouter('r', () => [
@@ -75,7 +75,7 @@ describe('dead letters for other partitions', () => {
 
     async function routedTo(
       target: Partial<QueueSettings>,
-      source = buriedIn({ route: 'r:' }),
+      source = deadLettersTo({ route: 'r:' }),
     ): Promise<Partitions> {
       const p = await Partitions.open();
       await Promise.all([p.queue('q', 1, source), p.queue('far', 2, target), p.queue('overflow', 0)]);
@@ -87,7 +87,11 @@ describe('dead letters for other partitions', () => {
       [FULL_AT_TWO, ['a', 'b'], []],
       [{ maxLengthBytes: 2, overflow: 'reject' }, ['a', 'b'], []],
       [{ maxLength: 2, overflow: 'drop-head' }, ['c', 'd'], []],
-      [{ maxLength: 2, overflow: 'reject-dead-letter', ...buriedIn('overflow') }, ['a', 'b'], ['c', 'd']],
+      [
+        { maxLength: 2, overflow: 'reject-dead-letter', ...deadLettersTo('overflow') },
+        ['a', 'b'],
+        ['c', 'd'],
+      ],
     ] as const)('respect %j', async (limit, kept, passedOn) => {
       const p = await routedTo(limit);
       await reject(p, 'q', 'a', 'b', 'c', 'd');
@@ -121,7 +125,7 @@ describe('dead letters for other partitions', () => {
 
   it('are waited for by `lettersDelivered` while they are still being read', async () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
-    await Promise.all([p.queue('q', 1, buriedIn({ route: 'r:' })), p.log('log', 2)]);
+    await Promise.all([p.queue('q', 1, deadLettersTo({ route: 'r:' })), p.log('log', 2)]);
     p.at(1).registerRouter('r', () => [{ channel: named('log'), toLog: true }]);
     await p.at(1).send([message('q', 'a')]);
     void p.at(1).settle({ tokens: await p.take('q'), settlement: { kind: 'reject' } });
@@ -131,8 +135,8 @@ describe('dead letters for other partitions', () => {
 
   it('come of refusals at the door, of overflow and of the clock', async () => {
     const p = await Partitions.open();
-    await p.queue('door', 1, { ...buriedIn('dead'), maxLength: 1, overflow: 'reject-dead-letter' });
-    await p.queue('head', 1, { ...buriedIn('dead'), maxLength: 1, messageTtlMs: 100 });
+    await p.queue('door', 1, { ...deadLettersTo('dead'), maxLength: 1, overflow: 'reject-dead-letter' });
+    await p.queue('head', 1, { ...deadLettersTo('dead'), maxLength: 1, messageTtlMs: 100 });
     await p.queue('dead', 2);
     await p.at(1).send([message('door', 'stays'), message('door', 'refused')]);
     expect(await p.bodies('dead')).toEqual(['refused']);
@@ -144,17 +148,20 @@ describe('dead letters for other partitions', () => {
     expect(await p.bodies('dead')).toEqual(['refused', 'expired']);
   });
 
-  it.each([0, 1])('have a queue that exists nowhere made at home, from partition %i', async (from) => {
-    const p = await Partitions.open();
-    await p.queue('q', from, buriedIn('dead'));
-    await reject(p, 'q', 'a', 'b');
-    expect([p.queues.get('dead')?.partition, await p.bodies('dead')]).toEqual([0, ['a', 'b']]);
-    expect(p.at(1).queues('dead')).toEqual([]);
-  });
+  it.each([0, 1])(
+    'create a missing target queue on the controller partition, from partition %i',
+    async (from) => {
+      const p = await Partitions.open();
+      await p.queue('q', from, deadLettersTo('dead'));
+      await reject(p, 'q', 'a', 'b');
+      expect([p.queues.get('dead')?.partition, await p.bodies('dead')]).toEqual([0, ['a', 'b']]);
+      expect(p.at(1).queues('dead')).toEqual([]);
+    },
+  );
 
   it('follow the catalog, not a queue that is still here; a move to a deleted one is refused', async () => {
     const p = await Partitions.open();
-    await Promise.all([p.queue('q', 1, buriedIn('dead')), p.queue('dead', 1)]);
+    await Promise.all([p.queue('q', 1, deadLettersTo('dead')), p.queue('dead', 1)]);
     p.queues.delete('dead');
     await p.at(1).send([message('q', 'a')]);
     const tokens = await p.take('q');
@@ -167,7 +174,7 @@ describe('dead letters for other partitions', () => {
 
   it('wait for a queue that is placed here and not made yet, and are not overtaken', async () => {
     const p = await Partitions.open();
-    await p.queue('q', 1, buriedIn('dead'));
+    await p.queue('q', 1, deadLettersTo('dead'));
     p.queues.set('dead', { partition: 1, settings: DEFAULT_QUEUE_SETTINGS });
     void reject(p, 'q', 'a');
     await p.pass(300);
@@ -198,7 +205,7 @@ describe('a letter whose channel has changed on its way', () => {
 
   it('is passed on to home when its queue is to be made', async () => {
     const p = await Partitions.open();
-    await p.queue('q', 1, buriedIn('dead'));
+    await p.queue('q', 1, deadLettersTo('dead'));
     p.queues.set('dead', { partition: 1, settings: DEFAULT_QUEUE_SETTINGS });
     void reject(p, 'q', 'a');
     await p.pass();

@@ -6,7 +6,7 @@ import { openBroker } from '../broker.js';
 import { channelName } from '../channel-name.js';
 
 it.each([3, 100])(
-  'the first sequence is the lowest that is ready in any of %i sub-channels',
+  'the first sequence is the lowest that is ready in any of %i message groups',
   async (count) => {
     const broker = await openBroker({
       journal: new MemoryJournal(),

@@ -76,7 +76,7 @@ describe('a checkpoint', () => {
     },
   );
 
-  it('knows how far queues that went had counted: what was handed out there is nothing in one of the same name', async () => {
+  it('keeps the sequence numbers of deleted queues, so that an old lease is invalid in a new queue of the same name', async () => {
     const clock = new ManualClock();
     const journal = createMemoryJournal({});
     const lease = { kind: 'lease', leaseMs: 60_000 } as const;

@@ -79,7 +79,7 @@ describe('bytes that something refers to', () => {
   });
 });
 
-describe('what was handed out before a crash', () => {
+describe('messages dispatched before a crash', () => {
   const dispatchMode = { kind: 'lease', leaseMs: 60_000 } as const;
   const request = { channel, max: 10, waitMs: 0, dispatchMode };
 
@@ -109,7 +109,7 @@ describe('what was handed out before a crash', () => {
   );
 });
 
-describe('the id of a sub-channel that went', () => {
+describe('the id of a removed message group', () => {
   const dispatchMode = { kind: 'auto' } as const;
   const [first, second, log] = ['first', 'second', 'log'] as ChannelName[];
   const message = (name: string) => ({ channel: name as ChannelName, body: Buffer.from('x') });

@@ -259,7 +259,7 @@ describe('security', () => {
     return { security: await openSecurity({ config, clock, log }), clock, logged };
   }
 
-  it('looks at its files from time to time, and keeps the old policy when the new one is no good', async () => {
+  it('polls its files, and keeps the old policy when the new one is invalid', async () => {
     const { security, clock, logged } = await secured(JSON.stringify([rule({})]));
     const client = security.gateOf(broker).clientOf('c');
     const may = (): boolean => client.sees('queue', 'q' as ChannelName);
@@ -317,7 +317,7 @@ describe('security', () => {
     await expect(secured('')).rejects.toThrow(/the policy is empty/);
   });
 
-  it('refuses to start with a policy that is no good', async () => {
+  it('refuses to start with an invalid policy', async () => {
     await expect(secured('[1]')).rejects.toThrow(/rule 1/);
   });
 });

@@ -28,7 +28,7 @@ interface Loaded {
   readonly readPolicy: typeof readPolicy | undefined;
 }
 
-/** Reads everything. Rejects with an error that names the setting when something is no good. */
+/** Reads the keys, the policy and the TLS files. If one is invalid, rejects with an error that names its setting. */
 export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { authentication, authorization } = parts.config;
   const tokens = authentication.enable ? await import('./token-verifier.js') : undefined;
@@ -43,7 +43,7 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
 interface Part {
   readonly name: string;
   readonly everySeconds: number;
-  /** True when it is another one now; throws when it is no good. */
+  /** Reads the files again and returns true if they changed. Throws if they are invalid. */
   readonly refresh: () => boolean;
 }
 
@@ -136,7 +136,7 @@ export class Security {
     this.#timers.clear();
   }
 
-  /** Reads all files again now. What is no good is logged, and the old one stays in force. */
+  /** Reads all files again now. An invalid file is logged, and its previous content stays in force. */
   reload(): void {
     for (const part of this.#parts) this.#refresh(part);
   }

@@ -10,7 +10,7 @@ export function hasTls(config: SecurityConfig): boolean {
   return isGiven({ data: config.certData, file: config.certFilename });
 }
 
-/** The TLS settings with the files they name, read anew at `refresh`. */
+/** The TLS settings and the files that they name. `refresh` reads the files again. */
 export class TlsSettings implements TlsSource {
   readonly clientCertificate: 'required' | 'optional';
   readonly allowPlain: boolean;
@@ -42,7 +42,7 @@ export class TlsSettings implements TlsSource {
     return () => void this.#listeners.delete(changed);
   }
 
-  /** Reads the files again; true when something else stands there now. Throws, and keeps what it has, when they are no good. */
+  /** Reads the files again and returns true if they changed. If they are invalid, throws and keeps the current credentials. */
   refresh(): boolean {
     const fresh = readCredentials(this.#config);
     const { certificate, key, authority } = this.#credentials;

@@ -33,7 +33,7 @@ export class TokenVerifier implements Identity {
   readonly #clock: Clock;
   readonly #known = new Map<string, Known>();
   readonly #watches = new Set<Watch>();
-  /** Tokens that were no good, since the start. */
+  /** Number of tokens rejected since the start. */
   refused = 0;
   #keys: readonly KeyObject[];
 

@@ -127,8 +127,8 @@ describe('AWS accounts and regions as namespaces', () => {
     await expect(users[0].topics.publish(TopicArn, 'other region')).rejects.toThrow(
       'Invalid parameter: TopicArn',
     );
-    const neighbour = user('eu-north-1');
-    await neighbour.topics.publish(TopicArn, 'hi');
+    const otherRegion = user('eu-north-1');
+    await otherRegion.topics.publish(TopicArn, 'hi');
     for (const url of urls) {
       const bodies = await users[0].bodies(url);
       expect(bodies.map((body) => JSON.parse(body) as unknown)).toMatchObject([{ TopicArn, Message: 'hi' }]);
@@ -137,7 +137,7 @@ describe('AWS accounts and regions as namespaces', () => {
     expect((await owner.sns.send(new ListSubscriptionsCommand())).Subscriptions).toHaveLength(3);
     expect((await users[0].sns.send(new ListTopicsCommand())).Topics).toEqual([]);
     expect((await users[0].sns.send(new ListSubscriptionsCommand())).Subscriptions).toEqual([]);
-    const { Attributes } = await neighbour.sns.send(new GetTopicAttributesCommand({ TopicArn }));
+    const { Attributes } = await otherRegion.sns.send(new GetTopicAttributesCommand({ TopicArn }));
     expect(Attributes).toMatchObject({ TopicArn, Owner: '444455556666' });
   });
 

@@ -63,6 +63,6 @@ function received(channel: Channel, message: ConsumeMessage): Received {
     receiveCount: undefined,
     isRedelivered: message.fields.redelivered,
     accept: async () => channel.ack(message),
-    giveBack: async () => channel.nack(message, false, true),
+    requeue: async () => channel.nack(message, false, true),
   };
 }

@@ -118,7 +118,7 @@ function received(sqs: SQSClient, QueueUrl: string, message: SqsMessage): Receiv
     accept: async () => {
       await sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }));
     },
-    giveBack: async () => {
+    requeue: async () => {
       await sqs.send(new ChangeMessageVisibilityCommand({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 }));
     },
   };

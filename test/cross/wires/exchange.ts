@@ -2,8 +2,8 @@ import { expectedAttribute, expectedMetadata } from './expected.js';
 import type { Consumer, Message, Producer, Received } from './wire.js';
 
 /**
- * One message from a producer to a consumer: received, given back, received again, accepted. Returns what was not as it should
- * be; rejects when something does not happen at all.
+ * Passes one message from a producer to a consumer, which receives it, requeues it, receives it again and accepts it. Returns the
+ * problems found. Rejects if a step does not happen at all.
  */
 export async function exchange(
   producer: Producer,
@@ -16,10 +16,10 @@ export async function exchange(
   const faults = [...faultsOf(first, producer, consumer, message)];
   if ((first.receiveCount ?? 1) !== 1 || first.isRedelivered === true)
     faults.push('the first delivery was not the first');
-  await first.giveBack();
-  const second = await within(timeoutMs, 'given back, it did not come again', consumer.receive());
+  await first.requeue();
+  const second = await within(timeoutMs, 'the requeued message was not redelivered', consumer.receive());
   faults.push(...faultsOf(second, producer, consumer, message).map((fault) => `again: ${fault}`));
-  if (second.id !== first.id) faults.push('another message came instead of the one given back');
+  if (second.id !== first.id) faults.push('another message arrived instead of the requeued one');
   if ((second.receiveCount ?? 2) !== 2 || second.isRedelivered === false)
     faults.push('the second delivery was not marked');
   await second.accept();

@@ -44,7 +44,7 @@ export async function nativeConsumer(endpoints: Endpoints, queue: string): Promi
           receiveCount: message.Attributes.ReceiveCount,
           isRedelivered: message.Attributes.ReceiveCount > 1,
           accept: () => settle(Downstream.ackAll),
-          giveBack: () => settle(Downstream.nackAll),
+          requeue: () => settle(Downstream.nackAll),
         };
       }
     },

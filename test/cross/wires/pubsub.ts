@@ -61,7 +61,7 @@ export async function pubsubConsumer(endpoints: Endpoints, queue: string): Promi
         receiveCount: message.deliveryAttempt,
         isRedelivered: undefined,
         accept: async () => message.ack(),
-        giveBack: async () => message.nack(),
+        requeue: async () => message.nack(),
       };
     },
     close: async () => {

@@ -40,7 +40,7 @@ export interface Received {
   readonly isRedelivered: boolean | undefined;
   accept(): Promise<void>;
   /** Not done: to be delivered again. */
-  giveBack(): Promise<void>;
+  requeue(): Promise<void>;
 }
 
 /** A program that consumes with the SDK of its protocol, unmodified. */

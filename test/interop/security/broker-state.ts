@@ -20,7 +20,7 @@ export function watchState({ broker }: RunningBroker): StateWatch {
       queues: broker.queues('').map((name) => {
         const { settings, ready, delayed, inFlight, ...counts } = broker.queueStats(name) as QueueStats;
         const { bytes, consumers, sent, delivered, acknowledged, expired, deadLettered } = counts;
-        // A refusal may end a channel, which gives back what it held.
+        // A refusal may close a channel, which requeues its unacknowledged messages.
         const waiting = ready + inFlight;
         const moved = { sent, delivered, acknowledged, expired, deadLettered };
         return { name, settings, waiting, delayed, bytes, consumers, ...moved };

@@ -205,7 +205,7 @@ const MESSAGES: readonly PolicyCase[] = [
   }),
 ];
 
-/** What names nothing, or gives back what a client has. */
+/** Methods that name no resource, or that release something the client already holds. */
 const FREE: readonly PolicyCase[] = [
   row('access.request', none, () =>
     amqp.call('access.request', {

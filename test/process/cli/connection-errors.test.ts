@@ -98,7 +98,7 @@ describe('polymq', () => {
     expect(await list('http://127.0.0.1:1')).toEqual(refused(/ECONNREFUSED/, /broker is running/));
   });
 
-  it('says that a token is needed, or no good', async () => {
+  it('says that a token is missing or invalid', async () => {
     expect(await list(url.tokens)).toEqual({
       code: 1,
       lines: ['polymq: An authentication token is required. Pass a token with --token or POLYMQ_TOKEN.'],

@@ -85,8 +85,8 @@ describe('polymq backup', () => {
       expect(await bodiesIn(restored.broker, 'sqs.news-inbox')).toEqual(['hello']);
       // A receipt from after the backup must not match a new message.
       const [after] = await send(server, 'after the backup');
-      const [anew] = await send(restored, 'after the restore');
-      expect((anew as { sequence: number }).sequence).toBeGreaterThan(
+      const [sentAfter] = await send(restored, 'after the restore');
+      expect((sentAfter as { sequence: number }).sequence).toBeGreaterThan(
         (after as { sequence: number }).sequence,
       );
     },

@@ -20,8 +20,8 @@ export interface Token {
 }
 
 /**
- * Applies what was handed out to the model, one by one, and checks that each was next. Then what is too much in a queue
- * leaves it; that may go where it is handed out once more. Gives the tokens.
+ * Applies the deliveries to the model one by one, and checks that each was next in order. Then removes each queue's overflow,
+ * which may move to another queue and be delivered there. Returns the lease tokens.
  */
 export function takeHanded(model: QueueModel, all: readonly Handed[], now: number): Token[] {
   const tokens: Token[] = [];
@@ -49,9 +49,9 @@ function takeReady(model: QueueModel, all: readonly Handed[], now: number): Toke
   for (const { delivery, leaseMs, batch } of handed) {
     const text = textOf(delivery.message.body);
     const m = model.messages.get(text);
-    if (m?.state !== 'ready') expect.fail(`${text} was handed out and is ${m?.state ?? 'gone'}`);
+    if (m?.state !== 'ready') expect.fail(`${text} was delivered and is ${m?.state ?? 'gone'}`);
     if (model.locked(m.channel) && lockedBy.get(m.channel) !== batch) {
-      expect.fail(`${text} was handed out while ${m.channel} has something out`);
+      expect.fail(`${text} was delivered while ${m.channel} has a message in flight`);
     }
     lockedBy.set(m.channel, batch);
     const before = model.in(m.channel).filter((o) => o.state === 'ready' && o.priority >= m.priority);
@@ -59,7 +59,7 @@ function takeReady(model: QueueModel, all: readonly Handed[], now: number): Toke
       const better = other.priority > m.priority && !together.has(other.text);
       const overtaken =
         better || (isSub(m.channel) && other.sequence > 0 && other.sequence < delivery.sequence);
-      if (overtaken) expect.fail(`${text} was handed out before ${other.text}`);
+      if (overtaken) expect.fail(`${text} was delivered before ${other.text}`);
     }
     if (m.sequence > 0) expect(delivery.sequence).toBe(m.sequence);
     m.count++;

@@ -41,7 +41,7 @@ interface Reader {
   reading: boolean;
 }
 
-/** Events whose text says so have a copy in the target queue, on a sub-channel of their own kind. */
+/** The first letter of an event's text decides whether it is copied to the target queue, and to which message group. */
 function targetOf(text: string): ChannelName | undefined {
   const kind = text.at(0);
   if (kind === 'a') return TARGET;

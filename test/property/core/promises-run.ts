@@ -71,9 +71,9 @@ export interface PromiseStep {
 }
 
 /**
- * Does whatever may be done with messages that are handed out before they are durable, in any order, and knows no more than what the
- * broker promised: what was confirmed is there once until somebody ends it, what ended for good never comes again, new messages come in
- * their order, and everybody has an answer once the disk works.
+ * Applies every possible operation, in any order, to messages that are dispatched before they are durable. It checks only the
+ * broker's guarantees: a confirmed message exists exactly once until it is removed, a durably removed message never returns, new
+ * messages arrive in order, and every call is answered once the disk works.
  */
 export class PromisesRun {
   readonly #promises = new Promises();
@@ -85,7 +85,7 @@ export class PromisesRun {
   /** Of this life of the broker. */
   #life = {};
   #deliveries: Delivery[] = [];
-  /** What was handed out before the last starts: its holders may still be there. */
+  /** Deliveries from before the recent restarts. Their consumers may still try to settle them. */
   readonly #former: Delivery[] = [];
   #consumers: Consumer[] = [];
   #outstanding = new Set<string>();
@@ -251,7 +251,7 @@ export class PromisesRun {
     if (flag) this.#settle({ do: 'ack', pick, count, flag });
   }
 
-  /** Copies go on a sub-channel or the queue itself. */
+  /** Appends events whose copies go to a message group or to the queue itself. */
   #append({ pick, count }: PromiseStep): void {
     const life = this.#life;
     const texts = Array.from({ length: count }, () => `e${String(++this.#serial)}`);

@@ -54,7 +54,7 @@ async function check(all: readonly PromiseStep[]): Promise<void> {
 }
 
 it(
-  `what is handed out early is promised like all else, whatever becomes of it (seed ${SEED})`,
+  `messages dispatched early keep every delivery guarantee (seed ${SEED})`,
   { timeout: TIME_BUDGET_MS * 2 },
   async () => {
     await fc.assert(fc.asyncProperty(steps, check), assertParameters);

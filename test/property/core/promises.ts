@@ -9,7 +9,7 @@ interface Said {
   confirmed: boolean;
   /** `maybe`: somebody asked for its end, or had it for good. `surely`: and was told that it is so. */
   gone: 'no' | 'maybe' | 'surely';
-  /** Where it was handed out last. */
+  /** The channel from which the message was last delivered. */
   at?: ChannelName;
   /** Nobody may have it earlier. */
   readonly notBefore: number;
@@ -58,7 +58,8 @@ export class Promises {
     const isOf = (at: string | undefined): boolean =>
       at === channel || at?.startsWith(`${channel}.g.`) === true;
     for (const one of seen) if (isOf(one.channel)) this.ending(one.text);
-    // Where it was handed out it may still be: of one that has to be written again there is no more to see.
+    // A message may still be in the channel that last delivered it, and it is not visible there while it waits to be written
+    // again.
     for (const [text, { at }] of this.#said) if (isOf(at)) this.ending(text);
   }
 
@@ -87,7 +88,7 @@ export class Promises {
       const isNew = delivery.receiveCount === 1 && delivery.reRoutedFrom === '' && delivery.delayedTo === 0;
       if (!isNew || delivery.channel === 'short') continue;
       if (delivery.sequence < (newest.get(delivery.channel) ?? 0))
-        this.#faults.push(`${text} was handed out behind a younger one of ${delivery.channel}`);
+        this.#faults.push(`${text} was delivered after a newer message of ${delivery.channel}`);
       newest.set(delivery.channel, delivery.sequence);
     }
   }

@@ -20,7 +20,7 @@ export interface ModelMessage {
   reRoutedFrom: string;
   /** Learnt from the broker: the rules do not say which numbers, only that they rise. 0 = not seen yet. */
   sequence: number;
-  /** It was out before: a sub-channel waits for it while it is delayed. */
+  /** The message was delivered before, so its message group is blocked while it is delayed. */
   wasOut: boolean;
   /** Somebody has it, and the disk has not. */
   early?: boolean;
@@ -77,11 +77,11 @@ export class QueueModel {
   arriving: ModelMessage[] = [];
   /** Channels that took messages: they may be over their bounds. */
   readonly #grown = new Set<string>();
-  /** Text of what is or was ready in bounded channels, in the order of hand-out, since `startStep`. */
+  /** The texts of the messages that have been ready in bounded channels since `startStep`, in dispatch order. */
   readonly #lines = new Map<string, string[]>();
   /** By family, then id: when it was first accepted. */
   readonly dedup = new Map<string, Map<string, { at: number; text: string }>>();
-  /** Text of what is ready in a channel, in the order of hand-out: as last seen in the broker. Overflow drops from its front. */
+  /** The texts of a channel's ready messages in dispatch order, as last seen in the broker. Overflow drops from the front. */
   order: (channel: string) => readonly string[] = () => [];
 
   constructor(now: number) {
@@ -212,7 +212,7 @@ export class QueueModel {
     }
   }
 
-  /** A message on its way is handed out: it was as good as ready. */
+  /** Marks a message as ready because it was dispatched while it was still being enqueued. */
   landEarly(text: string): void {
     const m = this.messages.get(text);
     if (m?.state !== 'arriving') return;
@@ -416,7 +416,7 @@ export class QueueModel {
     this.trim();
   }
 
-  /** Whether a channel may hand out anything now: an ordered one only when nothing of it is out. */
+  /** Whether a channel is blocked: an ordered message group dispatches nothing while one of its messages is outstanding. */
   locked(channel: string): boolean {
     if (!isSub(channel)) return false;
     return this.in(channel).some((m) => m.state === 'inFlight' || (m.state === 'delayed' && m.wasOut));

@@ -37,7 +37,7 @@ export interface Consuming {
   gone: boolean;
 }
 
-/** A broker beside its model: how both begin, end and begin anew, and how they are compared. */
+/** A broker and its model: starts, stops, restarts and compares both. */
 export abstract class QueueRig {
   protected clock = new ManualClock();
   protected journal = new WatchedJournal({ extentBytes: EXTENT_BYTES });
@@ -198,7 +198,7 @@ export abstract class QueueRig {
     model.arriving = [];
     for (const [name, settings] of [...model.queues]) if (!settings.durable) model.drop(name);
     for (const name of Object.keys(QUEUES)) {
-      // A dead letter may have made it anew as the broker opened.
+      // A dead letter may have recreated the queue while the broker opened.
       const stats = this.broker.queueStats(name as ChannelName);
       if (stats !== undefined && !model.queues.has(name)) model.create(name, stats.settings);
     }
@@ -212,7 +212,7 @@ export abstract class QueueRig {
       ids.clear();
       for (const [id, { at }] of found) ids.set(id, { at, text: '' });
     }
-    // A transfer that was on its way starts anew; numbers may be used again that nobody ever saw.
+    // An unfinished transfer starts again, and may reuse sequence numbers that no client has seen.
     this.highest.clear();
     // Of a sequence that was lost with the power nothing may be said.
     this.tokens = this.tokens.filter(({ text }) => model.messages.has(text));
@@ -230,7 +230,7 @@ export abstract class QueueRig {
     );
   }
 
-  /** Channels of a place that have something to hand out now. */
+  /** Whether a queue or a message group has a message to dispatch now. */
   protected available(channel: string): boolean {
     const inPlace = isSub(channel) ? this.model.in(channel) : this.model.inFamily(channel);
     const now = this.clock.now();

@@ -152,12 +152,12 @@ export class QueueRun extends QueueRig {
     }
   }
 
-  /** What was handed out while a send was called is not durable yet, unless it needs no disk. */
+  /** A message that was dispatched during the send call is not durable yet, unless it needs no disk. */
   protected handedEarly(handed: readonly Handed[], sentEarly: boolean): void {
     for (const { delivery, early } of handed) {
       const both = sentEarly && early === true;
       if (!both && this.isDurable(delivery.channel))
-        expect.fail(`${textOf(delivery.message.body)} was handed out before it was durable`);
+        expect.fail(`${textOf(delivery.message.body)} was delivered before it was durable`);
       if (both) this.model.landEarly(textOf(delivery.message.body));
     }
   }
@@ -342,7 +342,7 @@ export class QueueRun extends QueueRig {
     if (fail) this.journal.faults.failNextGroup = new BrokerError('unavailable', 'no space');
     this.journal.memory.commit();
     this.journal.faults.failNextGroup = undefined;
-    // What was handed out early is written again; its sender waits for that.
+    // Messages that were dispatched early are written again, and their senders wait for that.
     if (fail) await this.writeAgain();
     const held = this.heldSends;
     this.heldSends = [];

@@ -57,7 +57,7 @@ export interface Seen {
 
 export interface Inside {
   readonly messages: readonly Seen[];
-  /** Ready messages in the order of their hand-out: highest priority first. By channel. */
+  /** The ready messages of each channel in dispatch order, highest priority first. */
   readonly ready: ReadonlyMap<string, readonly Seen[]>;
   readonly dedup: ReadonlyMap<
     string,
@@ -182,7 +182,7 @@ function checkFamily(
     if (member.arriving < arriving)
       faults.push(`${name}.arriving is ${member.arriving}, counted ${arriving}`);
     if (member.isGroup && member.empty) faults.push(`${name} is empty and still there`);
-    if (member.eligible && !member.inRing) faults.push(`${name} may hand out and is not in the rotation`);
+    if (member.eligible && !member.inRing) faults.push(`${name} can dispatch but is not in the rotation`);
     same(`${name} by id`, store.byId.get(member.id), member);
     same(`${name} by name`, store.byName.get(name), member);
     ready += readySlots.length;

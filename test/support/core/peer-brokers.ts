@@ -37,7 +37,7 @@ interface Options {
   readonly peekBytesMax?: number;
 }
 
-/** Three brokers on journals in memory that are each other's neighbours, with a catalog that tests write as they like. */
+/** Three peer partitions on in-memory journals, with a catalog that tests can edit freely. */
 export class Partitions {
   readonly clock = new ManualClock();
   readonly events = new MessageEvents();

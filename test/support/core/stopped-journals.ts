@@ -90,7 +90,7 @@ export class StoppedJournals {
 
 const SYSTEM = new SystemClock();
 
-/** The neighbours of a partition that reaches none of them. */
+/** The peers of a partition that can reach none of them. */
 export function cutOff(catalog: Catalog, partition: number): PeerPartitions {
   const away = (): Promise<void> => Promise.reject(new BrokerError('unavailable', 'away'));
   return {

@@ -19,7 +19,9 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   /** The messages of one frame that the handler has not taken yet, and the size of the first if it was inflated. */
   #waiting: (Buffer | Compressed)[] = [];
   #inflatedBytes = 0;
-  /** What came behind them, not yet cut into messages. Its room in the windows is given back when all of it is taken. */
+  /**
+   * Bytes received after those messages and not yet parsed. Their flow-control credit is returned once all of them are consumed.
+   */
   #unread: GrowingBuffer | undefined;
   #unreadFrom = 0;
   #waitingFlowBytes = 0;
@@ -98,7 +100,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     this.#unread = undefined;
   }
 
-  /** Hands out what came, until the handler wants no more. */
+  /** Delivers the received messages until the handler pauses the stream. */
   #deliver(): void {
     if (this.#isDelivering) return;
     this.#isDelivering = true;

@@ -108,7 +108,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
   /** Frees the requests that the handler has not been given. */
   protected abstract dropRequests(): void;
 
-  /** Feeds the body to the reader; ends the call when that is no good. */
+  /** Feeds a piece of the body to the message reader, and fails the call if it is invalid. */
   protected read(piece: Buffer): void {
     try {
       this.reader.push(piece);

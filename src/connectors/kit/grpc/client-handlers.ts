@@ -110,7 +110,10 @@ class ClientHandlers {
     };
   }
 
-  /** Calls `then` with the client id that is shown, now or later (true); refuses the call when it is no good. */
+  /**
+   * Calls `then` with the authenticated client id, or refuses the call if its credentials are invalid. Returns true if the check
+   * finishes asynchronously.
+   */
   #identify(call: AnyCall, then: (shown: string | undefined) => void): boolean {
     const { identity } = this.#options;
     const fail = (caught: unknown): void => call.fail(this.#options.refusal(caught));

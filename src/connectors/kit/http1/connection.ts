@@ -30,8 +30,8 @@ export interface ConnectionHost {
 }
 
 /**
- * One HTTP/1.1 connection: requests are handed out as they come, several at a time when they are pipelined, and
- * answered in their order. Answers of one turn go out in one write.
+ * One HTTP/1.1 connection. Requests are dispatched as they arrive, concurrently if they are pipelined, and answered in order. The
+ * responses of one event-loop tick are sent in one write.
  */
 export class Http1Connection implements ExchangeConnection, BodySender {
   readonly #socket: Socket;

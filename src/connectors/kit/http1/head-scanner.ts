@@ -99,7 +99,7 @@ export class HeadScanner {
     throw new HttpRefusal(431, 'the fields are too large');
   }
 
-  /** The whole head at `bytes[from]`; the scanner starts anew. */
+  /** Returns the complete head at `bytes[from]` and resets the scanner. */
   finish(bytes: Buffer, from: number): RequestHead {
     const text = bytes.toString('latin1', from, from + this.#at);
     const head = new RequestHead({

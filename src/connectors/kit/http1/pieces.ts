@@ -3,7 +3,7 @@
  * become strings.
  */
 export class Pieces {
-  /** Text that is not yet a piece: neighbours are joined. */
+  /** Text that is not yet in `#pieces`. Consecutive strings are joined into one piece. */
   #text = '';
   readonly #pieces: (string | Uint8Array)[] = [];
   #size = 0;

@@ -151,7 +151,7 @@ describe('request parser', () => {
     );
   });
 
-  it('gives back bodies of any bytes, in either form', () => {
+  it('returns bodies of arbitrary bytes unchanged, chunked or not', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 90 }), { maxLength: 10 }), (parts) => {
         const body = Buffer.concat(parts);

@@ -13,7 +13,7 @@ import {
 
 /** Who serves a stream. */
 export interface StreamServer {
-  /** A piece of the body; a view, valid during the call. `flowBytes` must be given back by `stream.consumed`. */
+  /** Receives a piece of the body, as a view that is valid during the call. Return `flowBytes` with `stream.consumed`. */
   onData(piece: Buffer, flowBytes: number): void;
   /** The peer sends nothing more. */
   onEnd(): void;
@@ -142,7 +142,7 @@ export class Http2Stream {
 
   /** Gives a part of the receive windows back to the peer. */
   consumed(bytes: number): void {
-    // What a stream has not consumed when it ends is given back then.
+    // The credit for unconsumed bytes is returned when the stream ends.
     if (bytes === 0 || this.isOver) return;
     const port = this.#port;
     this.#unconsumed -= bytes;

@@ -194,7 +194,7 @@ describe('bodies that have to be read', () => {
     expect(got).toEqual(['2']);
   });
 
-  it('are never overtaken in an ordered sub-channel', async () => {
+  it('are never overtaken in an ordered message group', async () => {
     const { broker, clock, faults } = await cold({ subChannelMarks: ['.g.'] });
     await broker.send([message('1', 'q.g.a'), message('2', 'q.g.a'), message('other')]);
     faults.failNextRead = broken();

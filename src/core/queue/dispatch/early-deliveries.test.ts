@@ -16,7 +16,7 @@ const early: SendOptions = { early: true };
 const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).toString();
 
 /** A broker whose journal commits when the test says so. */
-describe('messages handed out before they are durable', () => {
+describe('messages dispatched before they are durable', () => {
   const faults: MemoryFaults = {};
   const leadership = { held: true };
   let clock: ManualClock;
@@ -150,7 +150,7 @@ describe('messages handed out before they are durable', () => {
     expect(got.map(text)).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('are none of an ordered sub-channel', async () => {
+  it('never come from an ordered message group', async () => {
     const groups = 'groups' as ChannelName;
     faults.holdCommits = false;
     await broker.change([{ do: 'create-queue', channel: groups, settings: { subChannelMarks: ['.g.'] } }]);
@@ -220,7 +220,7 @@ describe('messages handed out before they are durable', () => {
     await rewound;
   });
 
-  it('are nobody else’s when the tenure ended before they were durable', async () => {
+  it('are not redelivered when leadership was lost before they became durable', async () => {
     await consume();
     void send('a').catch(() => undefined);
     const settled = settle({ kind: 'nack', to: 'origin' });
@@ -274,8 +274,8 @@ describe('messages handed out before they are durable', () => {
   });
 
   it.each<[string, Settlement, ChannelName]>([
-    ['given back', { kind: 'nack', to: 'origin' }, channel],
-    ['given back to the tail', { kind: 'nack', to: 'tail' }, channel],
+    ['requeued', { kind: 'nack', to: 'origin' }, channel],
+    ['requeued to the tail', { kind: 'nack', to: 'tail' }, channel],
     ['moved', { kind: 'move', channel: other }, other],
   ])('reach nobody else before they are durable when they are %s', async (_, settlement, where) => {
     const consumer = await consume();
@@ -369,20 +369,20 @@ describe('messages handed out before they are durable', () => {
   });
 
   it('let nobody wait who cannot be told: not when another node may serve, nor when the broker drains', async () => {
-    for (const end of ['tenure', 'drain']) {
+    for (const end of ['leadership', 'drain']) {
       await consume();
       const sent = send('a');
       faults.failNextGroup = new BrokerError('unavailable', 'no space');
       await commit();
       expect(await isOver(sent)).toBe(false);
-      if (end === 'tenure') leadership.held = false;
+      if (end === 'leadership') leadership.held = false;
       else broker.drain();
       faults.failNextGroup = new BrokerError('unavailable', 'no space');
       clock.advance(1000);
       await commit();
-      await expect(sent).rejects.toMatchObject({ kind: end === 'tenure' ? 'unavailable' : 'draining' });
+      await expect(sent).rejects.toMatchObject({ kind: end === 'leadership' ? 'unavailable' : 'draining' });
       leadership.held = true;
-      // It was handed out: it is there, should the node go on.
+      // The message was dispatched, so it must still exist if the node continues.
       clock.advance(1000);
       await commit();
       await restart();
@@ -444,7 +444,7 @@ describe('messages handed out before they are durable', () => {
     Object.defineProperty(faults, 'failNextGroup', { value: undefined, writable: true });
   });
 
-  it('are in a checkpoint that is taken meanwhile, handed out or not', async () => {
+  it('are included in a concurrent checkpoint, whether dispatched or not', async () => {
     await consume({ credit: 1 });
     const sent = [send('a'), send('b')];
     const taken = broker.checkpoint();
@@ -482,7 +482,7 @@ describe('messages handed out before they are durable', () => {
     expect(got.map(text)).toEqual(['a', 'a']);
   });
 
-  it('need no acknowledgement when they are removed as they are handed out', async () => {
+  it('need no acknowledgement when dispatch removes them', async () => {
     await consume({ dispatchMode: { kind: 'auto' } });
     const sent = send('a');
     expect(got.map(text)).toEqual(['a']);

@@ -24,7 +24,7 @@ beforeEach(async () => {
   await broker.change([{ do: 'create-queue', channel: queue, settings }]);
 });
 
-/** `count` messages `{share}0`, `{share}1`, … of a sub-channel; of the queue itself for ''. */
+/** Sends `count` messages named `{share}0`, `{share}1`, … to a message group, or to the queue itself if `share` is ''. */
 async function send(share: string, count: number): Promise<void> {
   const channel = (share === '' ? queue : `${queue}.g.${share}`) as ChannelName;
   const messages = Array.from({ length: count }, (_, i): OutgoingMessage => ({
@@ -48,8 +48,8 @@ async function texts(count: number): Promise<readonly string[]> {
 const settle = (tokens: readonly Delivery[], kind: 'ack' | 'nack'): Promise<unknown> =>
   broker.settle({ tokens, settlement: kind === 'ack' ? { kind } : { kind, to: 'tail' } });
 
-describe('fair sub-channels', () => {
-  it('hand out as many as are wanted, in turn', async () => {
+describe('fair message groups', () => {
+  it('dispatch the requested number of messages round-robin', async () => {
     await send('a', 5);
     await send('b', 2);
     expect(await texts(7)).toEqual(['a0', 'b0', 'a1', 'b1', 'a2', 'a3', 'a4']);

@@ -150,7 +150,7 @@ describe('acknowledging in the entry of a send', () => {
   );
 
   it.each([false, true])(
-    'loses nothing that came to the same sub-channel meanwhile (checkpoint between: %s)',
+    'loses nothing that was sent to the same message group meanwhile (checkpoint between: %s)',
     async (withCheckpoint) => {
       const { broker, journal } = await withOneTaken();
       const [groupedQueue, group] = ['f', 'f.g.a'] as ChannelName[];

@@ -14,7 +14,7 @@ const orders = 'orders' as ChannelName;
 const others = 'others' as ChannelName;
 const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).toString();
 
-describe('a send whose messages were all handed out early', () => {
+describe('a send whose messages were all dispatched early', () => {
   const faults: MemoryFaults = {};
   let journal: MemoryJournal;
   let broker: OpenBroker;
@@ -92,7 +92,7 @@ describe('a send whose messages were all handed out early', () => {
     expect(await left()).toEqual([]);
   });
 
-  it('is answered at once when handing out removes them', async () => {
+  it('is answered at once when dispatch removes the messages', async () => {
     await consume(orders, { kind: 'auto' });
     void sendTo([orders], 'a');
     await nextTurn();

@@ -93,7 +93,7 @@ describe('dead letters to a log', () => {
     await broker.settle({ tokens: [delivery!], settlement: { kind: 'nack', to: 'origin' } });
     expect(broker.logStats(dead)?.events).toBe(0);
     refuse = false;
-    // Kept, and handed out once more when nobody could take it.
+    // The message is kept, and is delivered again because the log could not accept it.
     clock.advance(1000);
     const [again] = await broker.receive({
       channel: queue,

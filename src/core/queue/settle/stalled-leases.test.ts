@@ -10,7 +10,7 @@ const queue = 'q' as ChannelName;
 const group = 'q.k.1' as ChannelName;
 const LEASE_MS = 10_000;
 
-/** An ordered sub-channel with two messages, and a consumer with room for both. */
+/** Creates an ordered message group with two messages, and a consumer with credit for both. */
 async function world(image?: MemoryImage) {
   const clock = new ManualClock();
   const journal = createMemoryJournal(image === undefined ? {} : { image });

@@ -131,7 +131,7 @@ describe('a disk that hangs', () => {
     }
   });
 
-  it('lets consumers go on, with a reserve; then nothing is handed out or extended, and ends of deliveries are still taken', async () => {
+  it('lets consumers continue on a reserve, then refuses dispatches and extensions but still accepts settlements', async () => {
     const world = await open();
     const { broker, faults } = world;
     for (let n = 0; n < 300; n++) await send(broker);

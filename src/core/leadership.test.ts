@@ -12,7 +12,7 @@ const lease = { kind: 'lease', leaseMs: 60_000 } as const;
 const ACK = { kind: 'ack' } as const;
 
 /** A broker whose right to speak comes and goes. */
-describe('a broker that may not be the owner any more', () => {
+describe('a broker that may no longer be the leader', () => {
   const leadership = { held: true };
   let clock: ManualClock;
   let broker: OpenBroker;
@@ -132,7 +132,7 @@ describe('a broker that may not be the owner any more', () => {
     clock.advance(200);
     await first;
     expect(seen).toEqual([1]);
-    // Deposed while it reads.
+    // The leader is fenced while it reads.
     await broker.append([{ channel: log, body: Buffer.from('b') }]);
     const second = read();
     await Promise.resolve();
