@@ -1,6 +1,30 @@
 import * as v from 'valibot';
 import { LIVE_LIMITS } from '../../core/live/limits.js';
-import { inDev, portSetting, switchSetting, wholeSetting } from '../kit/schemas/settings.js';
+import { PLAIN_NAME, writtenWith } from '../kit/files/form.js';
+import {
+  declarationsSetting,
+  inDev,
+  portSetting,
+  switchSetting,
+  wholeSetting,
+} from '../kit/schemas/settings.js';
+import { filledText, structure } from '../kit/schemas/shapes.js';
+
+export const channelDefinition = structure({ name: filledText });
+
+/** The native channels in the configuration, for gRPC and REST alike. */
+export const declaredChannelsSchema = v.object({
+  queues: declarationsSetting(
+    writtenWith(channelDefinition, PLAIN_NAME),
+    'Native queues to create at every start if they are missing. Each is a name, or has `name`.',
+  ),
+  logs: declarationsSetting(
+    writtenWith(channelDefinition, PLAIN_NAME),
+    'Events Store channels to create at every start if they are missing. Each is a name, or has `name`.',
+  ),
+});
+
+export type DeclaredChannels = v.InferOutput<typeof declaredChannelsSchema>;
 
 /** Settings of the native gRPC API: `GRPC_*`. */
 export const nativeConfigSchema = v.object({

@@ -2,13 +2,14 @@ import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import { DELAY } from '../kit/presentation.js';
 import { alsoAt } from '../kit/schemas/settings.js';
-import { nativeConfigSchema } from './config.js';
+import { declaredChannelsSchema, nativeConfigSchema } from './config.js';
 import { restConfigSchema } from './rest/config.js';
 
-// KubeMQ's servers accept these two groups in either place.
 const settings = v.object({
+  // KubeMQ's servers accept these two groups in either place.
   grpc: alsoAt(nativeConfigSchema, 'connectors.grpc'),
   rest: alsoAt(restConfigSchema, 'connectors.rest'),
+  connectors: v.object({ native: declaredChannelsSchema }),
 });
 
 /** The native API, which is KubeMQ's: gRPC, and REST with WebSockets. */
@@ -64,9 +65,9 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   runsOn: 'every-node',
   code: {
     loads: 'at-start',
-    async load({ grpc, rest }) {
+    async load({ grpc, rest, connectors }) {
       const { createNativeConnector } = await import('./index.js');
-      return (context) => createNativeConnector(context, grpc, rest);
+      return (context) => createNativeConnector(context, grpc, rest, connectors.native);
     },
   },
   loadStored: async () => (await import('./stored.js')).stored,

@@ -6,16 +6,17 @@ import type { Address, ConnectorContext, ConnectorStatus, ListeningConnector } f
 import type { CoreHooks } from '../kit/core-hooks.js';
 import { createGrpcListener, type GrpcListener } from '../kit/grpc/listener.js';
 import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
+import { applyDeclarations } from '../kit/resources/declarations.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import type { NativeRouting } from './cluster/routing.js';
-import type { NativeConfig } from './config.js';
+import type { DeclaredChannels, NativeConfig } from './config.js';
 import { nativeStatus } from './errors.js';
 import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.js';
 import { NATIVE_LIMITS } from './limits.js';
 import { CHANNEL_KIND, channelRule } from './channels/channel-types.js';
 import { GroupReaders } from './events/group-reader.js';
 import { StoreSubscriber } from './events/store-subscriber.js';
-import { runningResources } from './resources.js';
+import { declarationsOf, runningResources } from './resources.js';
 import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
 import { newCounters, type NativeService, type SubscribeToStore } from './service.js';
@@ -40,8 +41,9 @@ export function createNativeConnector(
   context: ConnectorContext,
   config: NativeConfig,
   rest?: RestConfig,
+  declared: DeclaredChannels = { queues: [], logs: [] },
 ): ListeningConnector {
-  return new NativeConnector(context, config, rest);
+  return new NativeConnector(context, config, rest, declared);
 }
 
 class NativeConnector implements ListeningConnector {
@@ -50,16 +52,23 @@ class NativeConnector implements ListeningConnector {
   readonly #context: ConnectorContext;
   readonly #config: NativeConfig;
   readonly #restConfig: RestConfig | undefined;
+  readonly #declared: DeclaredChannels;
   readonly #sessions = new Sessions();
   readonly #counters = newCounters();
   #grpc: GrpcListener | undefined;
   #rest: RestApi | undefined;
   #routing: NativeRouting | undefined;
 
-  constructor(context: ConnectorContext, config: NativeConfig, rest?: RestConfig) {
+  constructor(
+    context: ConnectorContext,
+    config: NativeConfig,
+    rest: RestConfig | undefined,
+    declared: DeclaredChannels,
+  ) {
     this.#context = context;
     this.#config = config;
     this.#restConfig = rest;
+    this.#declared = declared;
   }
 
   async start(): Promise<readonly Address[]> {
@@ -96,6 +105,7 @@ class NativeConnector implements ListeningConnector {
     }
     const apiFor = (config: { readonly subBuffSize: number }): NativeApi =>
       this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
+    if (placement === undefined) await this.lead();
     const addresses: Address[] = [];
     if (this.#config.enable) addresses.push(await this.#startGrpc(apiFor(this.#config)));
     const rest = this.#restConfig;
@@ -170,8 +180,13 @@ class NativeConnector implements ListeningConnector {
     return runningResources({ broker, clock, prefixOf });
   }
 
+  lead(): Promise<void> {
+    return this.declare();
+  }
+
   async declare(): Promise<void> {
-    // Native channels are created when they are first used.
+    const declarations = declarationsOf(this.#declared, this.#context.prefixOf);
+    await applyDeclarations(await this.loadResources(), declarations);
   }
 
   clear(): void {

@@ -4,6 +4,7 @@ import { OpenGate } from '../../core/access/gatekeeper.js';
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
+import { declarationsIn, type Declaration } from '../kit/resources/declarations.js';
 import { field, KEY_FIELD } from '../kit/resources/resource-kinds.js';
 import {
   publishEach,
@@ -15,12 +16,10 @@ import {
   type ResourceCollection,
   type ResourceOperations,
 } from '../kit/resources/resources.js';
-import { filledText, structure } from '../kit/schemas/shapes.js';
 import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.js';
+import { channelDefinition, type DeclaredChannels } from './config.js';
 import { outgoingOf } from './restore.js';
 import type { NativeService } from './service.js';
-
-const definition = structure({ name: filledText });
 
 /** The queues and logs that belong to no other connector. Their channel is their name. */
 export function nativeResources(broker: Broker, prefixOf: PrefixFinder): ConnectorResources {
@@ -88,9 +87,9 @@ export function runningResources(
   });
   const operationsOf = (
     type: 'queues' | 'events_store',
-  ): ResourceOperations<v.InferOutput<typeof definition>> => ({
+  ): ResourceOperations<v.InferOutput<typeof channelDefinition>> => ({
     schema: v.pipe(
-      definition,
+      channelDefinition,
       v.check(
         ({ name }) => service.prefixOf(name) === undefined,
         "has a name with another protocol's prefix",
@@ -104,6 +103,25 @@ export function runningResources(
     'native-queue': { operations: operationsOf('queues') },
     'native-log': { operations: operationsOf('events_store') },
   });
+}
+
+/** Throws for a name that belongs to another protocol, which the settings' schema cannot know. */
+export function declarationsOf(
+  { queues, logs }: DeclaredChannels,
+  prefixOf: PrefixFinder,
+): readonly Declaration[] {
+  const declarations = [
+    ...declarationsIn('connectors.native.queues', 'native-queue', queues),
+    ...declarationsIn('connectors.native.logs', 'native-log', logs),
+  ];
+  for (const { place, definition } of declarations) {
+    const taken = prefixOf(definition.name);
+    if (taken !== undefined)
+      throw new Error(
+        `${place}: names that start with '${taken.prefix}' belong to another protocol. Choose another name, or declare it as that protocol's ${taken.type}`,
+      );
+  }
+  return declarations;
 }
 
 function brokerErrorOf(caught: unknown): BrokerError {

@@ -178,6 +178,26 @@ export interface TestBrokerConfig {
               readonly corsMaxAge?: number | undefined;
             }
           | undefined;
+        readonly native?:
+          | {
+              readonly queues?:
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                      }
+                  )[]
+                | undefined;
+              readonly logs?:
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                      }
+                  )[]
+                | undefined;
+            }
+          | undefined;
         readonly aws?:
           | {
               readonly enable?: boolean | undefined;
