@@ -10,6 +10,7 @@ export default {
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
+    'test/conformance/support/record-modules.ts',
     'web/src/main.tsx',
     'web/vite.config.ts',
   ],

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import {
   declarationsSetting,
+  inDev,
   optionalPortSetting,
   switchSetting,
   wholeSetting,
@@ -12,7 +13,7 @@ export const DEFAULT_PORT = 7311;
 export const boxDefinition = structure({ name: filledText, note: v.optional(v.string(), '') });
 
 const lines = v.object({
-  enable: switchSetting('Serve the Lines protocol.'),
+  enable: inDev(switchSetting('Serve the Lines protocol.'), true),
   port: optionalPortSetting(DEFAULT_PORT, 'Port of the Lines protocol.'),
   connectionsMax: wholeSetting([1], 1_000, 'Open connections. Further ones are closed.'),
   boxes: declarationsSetting(boxDefinition, 'Boxes to create at every start.'),

@@ -14,7 +14,7 @@ import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.js';
 import { PLAIN_VIEW } from '../../../src/core/ports/observer.js';
 import { boxDefinition, type LinesConfig } from './config.js';
 import { openSession, type Counters } from './session.js';
-import { BOX_KIND, boxChannel, boxCreation, boxResources, PREFIX, stored } from './stored.js';
+import { BOX_KIND, boxChannel, boxResources, createBox, deleteBox, PREFIX, stored } from './stored.js';
 
 type Box = LinesConfig['boxes'][number];
 
@@ -65,13 +65,9 @@ function boxOperations(own: Broker): ResourceOperations<Box> {
   return {
     schema: boxDefinition,
     idOf: ({ name }) => name,
-    create: (actor, { name, note }) => brokerOf(actor).change(boxCreation(name, note)),
+    create: (actor, { name, note }) => createBox(brokerOf(actor), name, note),
     update: (actor, key, { note }) =>
       brokerOf(actor).change([{ do: 'put', kind: BOX_KIND, key, value: { note } }]),
-    delete: (actor, { id, channel }) =>
-      brokerOf(actor).change([
-        { do: 'remove', kind: BOX_KIND, key: id },
-        { do: 'delete-queue', channel },
-      ]),
+    delete: (actor, { id }) => deleteBox(brokerOf(actor), id),
   };
 }

@@ -4,15 +4,16 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { dropsConnection } from '../../../src/core/ports/faults.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import { BOX_KIND, boxChannel, boxCreation } from './stored.js';
+import { BOX_KIND, boxChannel, createBox, deleteBox } from './stored.js';
 
 /*
  * Each line is a request, and gets one line as its answer: `OK` with the results, or `ERROR` with a kind and a text.
  *
  *   LOGIN client [token]     optional without authentication
- *   MAKE box
+ *   MAKE box, DROP box       create or delete a box
  *   PUT box word [colour]    OK id
- *   TAKE box                 OK word colour, or only OK if the box is empty. The word is on loan until DONE or BACK
+ *   TAKE box                 OK word colour tags, or only OK if the box is empty. The tags are a URL's query
+ *                            string. The word is on loan until DONE or BACK
  *   DONE, BACK               acknowledge or requeue the last word that was taken
  */
 
@@ -38,7 +39,7 @@ export function openSession(context: SessionContext, counters: Counters): Sessio
         // Waiting for the write keeps a client that does not read from filling the broker's memory.
         await (answering = requests
           .answer(line)
-          .then((text) => new Promise((sent) => socket.write(`${text}\n`, sent))));
+          .then((text) => new Promise((sent) => socket.write(`${text}\n`, 'latin1', sent))));
       }
     }
   };
@@ -79,7 +80,11 @@ class Requests {
     const { broker, clientId } = client;
     switch (verb) {
       case 'MAKE':
-        await broker.change(boxCreation(name, ''));
+        await createBox(broker, name, '');
+        return [];
+      case 'DROP':
+        box(client, 'write', name);
+        await deleteBox(broker, name);
         return [];
       case 'PUT': {
         const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
@@ -104,9 +109,7 @@ class Requests {
           dispatchMode,
         });
         const message = this.#taken?.message;
-        return message
-          ? [Buffer.from(message.body).toString('latin1'), message.tags.get('colour') ?? '']
-          : [];
+        return message ? wordsOf(message) : [];
       }
       case 'DONE':
       case 'BACK': {
@@ -121,6 +124,13 @@ class Requests {
         throw new BrokerError('invalid-argument', 'Unknown request');
     }
   }
+}
+
+/** Other protocols may send any bytes, so those that would end a word or a line are percent-encoded. */
+function wordsOf({ body, tags }: Delivery['message']): readonly string[] {
+  const word = (bytes: Buffer): string => bytes.toString('latin1').replace(/[ \r\n]/g, encodeURIComponent);
+  const query = new URLSearchParams([...tags]).toString();
+  return [word(Buffer.from(body)), word(Buffer.from(tags.get('colour') ?? '')), query];
 }
 
 /** The right is checked first, so that a client without it cannot find out which boxes exist. */

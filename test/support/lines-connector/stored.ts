@@ -8,6 +8,7 @@ import {
   registryCollection,
   type ConnectorResources,
 } from '../../../src/connectors/kit/resources/resources.js';
+import type { Broker } from '../../../src/core/broker-api.js';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import type { Translator } from '../../../src/core/message.js';
 import { ON_CONTROLLER } from '../../../src/core/ports/placement.js';
@@ -18,11 +19,22 @@ export const PREFIX = 'lines.';
 
 export const boxChannel = (name: string): ChannelName => channelName(PREFIX + name);
 
+/** A box whose channel is an alias shares the real queue, and neither creates nor deletes it. */
+const hasOwnQueue = (broker: Broker, name: string): boolean =>
+  broker.resolve(boxChannel(name)) === boxChannel(name);
+
 /** Fails with `already-exists` if the name is taken, also by a native queue. */
-export const boxCreation = (name: string, note: string): readonly Change[] => [
-  { do: 'create-queue', channel: boxChannel(name), at: ON_CONTROLLER },
-  { do: 'put', kind: BOX_KIND, key: name, value: { note }, expected: 0 },
-];
+export function createBox(broker: Broker, name: string, note: string): Promise<unknown> {
+  const entry: Change = { do: 'put', kind: BOX_KIND, key: name, value: { note }, expected: 0 };
+  const queue: Change = { do: 'create-queue', channel: boxChannel(name), at: ON_CONTROLLER };
+  return broker.change(hasOwnQueue(broker, name) ? [queue, entry] : [entry]);
+}
+
+export function deleteBox(broker: Broker, name: string): Promise<unknown> {
+  const entry: Change = { do: 'remove', kind: BOX_KIND, key: name };
+  const queue: Change = { do: 'delete-queue', channel: boxChannel(name) };
+  return broker.change(hasOwnQueue(broker, name) ? [entry, queue] : [entry]);
+}
 
 /** A message's origin is its colour, which other protocols see as a tag. */
 const translate: Translator = (origin) => ({

@@ -1,0 +1,16 @@
+import { amqpDriver } from './amqp.js';
+import { snsDriver, sqsDriver } from './aws.js';
+import type { Driver } from './driver.js';
+import { linesDriver } from './lines.js';
+import { nativeDriver } from './native.js';
+import { pubSubDriver } from './pubsub.js';
+
+/** Every connector needs at least one. */
+export const DRIVERS: readonly Driver[] = [
+  nativeDriver,
+  sqsDriver,
+  snsDriver,
+  pubSubDriver,
+  amqpDriver,
+  linesDriver,
+];

@@ -1,0 +1,67 @@
+import { expect, onTestFinished } from 'vitest';
+import type { RunningBroker } from '../../../src/app/index.js';
+import { channelName } from '../../../src/core/channel-name.js';
+import type { Client, Driver, Received, Target } from '../drivers/driver.js';
+import { DRIVERS } from '../drivers/index.js';
+
+export interface Reachable {
+  address(listener: string): { readonly port: number };
+}
+
+/** For `describe.each` and `it.each`, whose titles show the first item. */
+export const EACH_DRIVER = DRIVERS.map((driver) => [driver.name, driver] as const);
+
+/** A client for the length of the test. */
+export async function connect(
+  driver: Driver,
+  broker: Reachable,
+  options: Omit<Target, 'port'> = {},
+): Promise<Client> {
+  const listener =
+    options.authority === undefined ? driver.listener : (driver.tlsListener ?? driver.listener);
+  const client = await driver.connect({ port: broker.address(listener).port, ...options });
+  onTestFinished(async () => void (await client.close()));
+  return client;
+}
+
+let names = 0;
+
+/** A name that every protocol accepts, and that is no part of another one. */
+export function newName(): string {
+  return `case-${++names}-x`;
+}
+
+/** Connects and creates a queue. */
+export async function openQueue(driver: Driver, broker: Reachable, options?: Omit<Target, 'port'>) {
+  const [client, name] = [await connect(driver, broker, options), newName()];
+  await client.create(name);
+  const channel = driver.channelOf(name);
+  return { client, name, channel, entry: driver.entryOf?.(name) ?? channel };
+}
+
+/** Waits for the next message. */
+export async function take(client: Client, name: string): Promise<Received> {
+  let received: Received | undefined;
+  await expect
+    .poll(async () => (received = await client.receive(name))?.body, { interval: 10 })
+    .toBeDefined();
+  return received!;
+}
+
+/** Receives and acknowledges `count` messages, checks that no more are ready, and returns them as sorted `body colour`. */
+export async function takeAll(client: Client, name: string, count: number): Promise<string[]> {
+  const taken: string[] = [];
+  while (taken.length < count) {
+    const received = await take(client, name);
+    await received.ack();
+    taken.push(`${received.body} ${received.attributes['colour']}`);
+  }
+  expect(await client.receive(name)).toBeUndefined();
+  return taken.sort();
+}
+
+/** The messages of a queue in any state. Undefined if there is no such queue. */
+export function depthOf({ broker }: RunningBroker, channel: string): number | undefined {
+  const stats = broker.queueStats(channelName(channel));
+  return stats && stats.ready + stats.delayed + stats.inFlight;
+}

@@ -1,0 +1,66 @@
+import { spawnWithExample, startBroker } from '../../conformance/support/brokers.js';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { DRIVERS } from '../../conformance/drivers/index.js';
+import { connect, openQueue, takeAll } from '../../conformance/support/clients.js';
+import { folderWith } from '../../support/broker/dev.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { askLines } from '../../support/lines-connector/client.js';
+import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
+
+const PATIENT = { timeout: 90_000, interval: 200 };
+
+/** The settings of the nodes of a new cluster. */
+async function newCluster() {
+  const nats = await startNats();
+  onTestFinished(() => nats.stop());
+  return { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: '3' };
+}
+
+describe.skipIf(natsMissing !== undefined)('every connector in a cluster', () => {
+  it('Durable: keeps what it confirmed through either node when the controller is killed', async () => {
+    const environment = await newCluster();
+    const controller = await spawnWithExample({ folder: folderWith({}), environment });
+    onTestFinished(async () => void (await controller.kill()));
+    const survivor = await startBroker(environment);
+    const queues = [];
+    for (const driver of DRIVERS) {
+      const { client, name } = await openQueue(driver, controller);
+      await client.send(name, 'first', 'red');
+      queues.push({ driver, name, other: await connect(driver, survivor) });
+    }
+    await Promise.all(queues.map(({ other, name }) => other.send(name, 'last', 'blue')));
+    await controller.kill('SIGKILL');
+
+    for (const { driver, name } of queues) {
+      // Calls fail until the survivor has taken over. These two leave the messages alone, so they can be repeated.
+      const channel = driver.channelOf(name);
+      const peek = () => new AdminApi(survivor).call('GET', `queues/${channel}/messages?max=10`);
+      await expect.poll(peek, PATIENT).toHaveProperty('messages.length', 2);
+      const { client } = await vi.waitFor(() => openQueue(driver, survivor), PATIENT);
+      expect(await takeAll(client, name, 2), driver.name).toEqual(['first red', 'last blue']);
+    }
+  }, 300_000);
+
+  it('Free when unused: loads a hosted protocol on the controller when a client comes through another node', async () => {
+    const load = vi.spyOn(linesDescriptor.code, 'load');
+    const environment = await newCluster();
+    const controller = await startBroker(environment);
+    const other = await startBroker(environment);
+    expect(load).not.toHaveBeenCalled();
+    expect(await askLines(other, 'MAKE a', 'PUT a word red')).toBe('OK');
+    expect(load).toHaveBeenCalledOnce();
+
+    // The next controller finds the protocol in the store, and needs no connection to load it.
+    await controller.stop(0);
+    await expect.poll(() => load.mock.calls.length, PATIENT).toBe(2);
+    await expect.poll(() => askLines(other, 'TAKE a').catch(String), PATIENT).toMatch(/^OK word red/);
+  });
+
+  it('Declared: the controller creates the native channels of the configuration', async () => {
+    const environment = { ...(await newCluster()), CONNECTORS_NATIVE_QUEUES: 'a,b,c' };
+    await startBroker(environment);
+    const api = new AdminApi(await startBroker(environment));
+    await expect.poll(() => api.names('kind=native-queue'), PATIENT).toEqual(['a', 'b', 'c']);
+  });
+});
