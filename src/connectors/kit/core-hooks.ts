@@ -34,7 +34,7 @@ export interface HookTargets {
   readonly faults?: Faults | undefined;
 }
 
-/** Throws if `hooks` does not describe exactly the `prefixes`, which are those of the connector's descriptor. */
+/** Throws, and installs nothing, if `hooks` does not describe exactly the `prefixes`, which are those of the connector's descriptor. */
 export function installHooks(
   { broker, gate, events, faults }: HookTargets,
   hooks: CoreHooks,
@@ -45,10 +45,13 @@ export function installHooks(
   );
   if (undeclared !== undefined)
     throw new Error(`hooks.channels describes the prefix '${undeclared}', which is not in the descriptor`);
-  for (const one of prefixes) {
+  const channels = prefixes.map((one) => {
     const described = hooks.channels[one.prefix];
     if (described === undefined)
       throw new Error(`hooks.channels does not describe the descriptor's prefix '${one.prefix}'`);
+    return { one, described };
+  });
+  for (const { one, described } of channels) {
     const owns = (name: string): boolean => belongsTo(one, broker.registry, name);
     events.describe(owns, described.view);
     // A pattern stands for any of the prefix's channels.

@@ -36,6 +36,7 @@ export class HostedConnection implements PeerConnection {
     socket.once('close', () => {
       this.#loginTimer?.cancel();
       this.#unwatchToken?.();
+      this.destroy();
     });
     const logIn: SessionContext['logIn'] = (credentials) => this.#logIn(credentials);
     opening
@@ -62,7 +63,13 @@ export class HostedConnection implements PeerConnection {
   }
 
   destroy(): void {
-    this.#session?.destroy();
+    const session = this.#session;
+    this.#session = undefined;
+    try {
+      session?.destroy();
+    } catch (error) {
+      this.#context.log.error('Internal error while closing a client session', { error });
+    }
     this.#socket.destroy();
   }
 

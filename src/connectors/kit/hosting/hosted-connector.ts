@@ -43,11 +43,13 @@ export class HostedConnector implements Connector {
   readonly #use: ProtocolUse;
   readonly #listeners = new Map<string, TcpListener>();
   #loading: Promise<Loaded> | undefined;
+  #leading: Promise<void> | undefined;
+  /** Set once it has restored its state and its hooks are installed. */
   #server: ProtocolServer | undefined;
   #starting: Promise<readonly Address[]> | undefined;
   #unwatch: (() => void) | undefined;
   #isLeader = false;
-  #isStopped = false;
+  #stopping: Promise<void> | undefined;
 
   constructor(context: ConnectorContext, parts: HostedParts) {
     const { host, clock, log, ownBroker } = context;
@@ -85,12 +87,11 @@ export class HostedConnector implements Connector {
   }
 
   async lead(): Promise<void> {
-    const loading = this.#loading;
-    await loading;
+    // A load that begins during this wait finds `#isLeader` set when it ends.
+    const loaded = await this.#loading;
+    if (loaded !== undefined) await this.declare();
     this.#isLeader = true;
-    if (loading === undefined) return;
-    await this.declare();
-    await this.#server?.lead?.();
+    if (this.#server !== undefined) await this.#load();
   }
 
   async declare(): Promise<void> {
@@ -98,15 +99,38 @@ export class HostedConnector implements Connector {
     if (server !== undefined) await applyDeclarations(server.resources, server.declarations);
   }
 
-  #load(): Promise<Loaded> {
-    return (this.#loading ??= this.#parts.load().then(async (protocol) => {
-      if (this.#isStopped) throw new BrokerError('draining', 'The broker is stopping');
-      const server = (this.#server = protocol.createServer(this.#context));
+  /** Loads the code, and on the leader begins its background work. A step that has failed is tried again by the next call. */
+  async #load(): Promise<Loaded> {
+    const loaded = await (this.#loading ??= this.#create().catch((error: unknown) => {
+      this.#loading = undefined;
+      throw error;
+    }));
+    this.#requireRunning();
+    if (this.#isLeader)
+      await (this.#leading ??= loaded.server.lead?.().catch((error: unknown) => {
+        this.#leading = undefined;
+        throw error;
+      }));
+    return loaded;
+  }
+
+  async #create(): Promise<Loaded> {
+    const protocol = await this.#parts.load();
+    this.#requireRunning();
+    const server = protocol.createServer(this.#context);
+    try {
       await server.restore?.();
       this.#parts.install(server.hooks);
-      if (this.#isLeader) await server.lead?.();
-      return { protocol, server };
-    }));
+    } catch (error) {
+      await server.stop();
+      throw error;
+    }
+    this.#server = server;
+    return { protocol, server };
+  }
+
+  #requireRunning(): void {
+    if (this.#stopping !== undefined) throw new BrokerError('draining', 'The broker is stopping');
   }
 
   async #opener(): Promise<(context: SessionContext) => Session> {
@@ -114,17 +138,29 @@ export class HostedConnector implements Connector {
       this.#logFailure(error);
       throw error;
     });
-    // Consumers must be able to connect during a resource alarm. The next connection tries again.
-    await this.#use
-      .record()
-      .catch((error: unknown) =>
-        this.#context.log.warn('Failed to record in the store that this protocol is in use', { error }),
-      );
-    return (context) => protocol.openSession(context, server.shared);
+    return (context) => {
+      // Only a client that has logged in can store messages, and nobody else may cause a write to the store.
+      const logIn: SessionContext['logIn'] = async (credentials) => {
+        const client = await context.logIn(credentials);
+        await this.#recordUse();
+        return client;
+      };
+      return protocol.openSession({ ...context, logIn }, server.shared);
+    };
+  }
+
+  /** Never rejects, because consumers must be able to log in during a resource alarm. The next login tries again. */
+  async #recordUse(): Promise<void> {
+    try {
+      await this.#use.record();
+    } catch (error) {
+      this.#context.log.warn('Failed to record in the store that this protocol is in use', { error });
+    }
   }
 
   #logFailure(error: unknown): void {
-    if (!this.#isStopped) this.#context.log.error("Failed to load the protocol's code", { error });
+    if (this.#stopping === undefined)
+      this.#context.log.error("Failed to load the protocol's code", { error });
   }
 
   admit(listener: string, socket: Socket): void {
@@ -137,11 +173,14 @@ export class HostedConnector implements Connector {
     await Promise.all([...this.#listeners.values()].map((listener) => listener.drain(graceMs)));
   }
 
-  async stop(): Promise<void> {
-    this.#isStopped = true;
+  stop(): Promise<void> {
+    return (this.#stopping ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
     this.#unwatch?.();
     await Promise.all([...this.#listeners.values()].map((listener) => listener.stop()));
-    await Promise.allSettled([this.#loading]);
+    await Promise.allSettled([this.#loading, this.#leading]);
     await this.#server?.stop();
   }
 

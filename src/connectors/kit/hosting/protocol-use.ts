@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelPrefix } from '../channel-prefixes.js';
 
-/** Has an entry for each hosted protocol that a client has connected to, by the connector's name. */
+/** Has an entry for each hosted protocol that a client has logged in to, by the connector's name. */
 export const USED_KIND = 'polymq.used-protocol';
 
 /**
@@ -40,7 +40,7 @@ export class ProtocolUse {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** Records that a client has connected. Its messages may outlive the protocol's resources, for example as dead letters. */
+  /** Records that a client has logged in. Its messages may outlive the protocol's resources, for example as dead letters. */
   async record(): Promise<void> {
     if (this.#isRecorded) return;
     await (this.#recording ??= this.#broker

@@ -43,7 +43,7 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   readonly counters: Readonly<Record<string, number>>;
   /** For the test API's reset: forgets what it keeps in memory about messages. */
   clear(): void | Promise<void>;
-  /** Ends its background work. The sessions have been closed. */
+  /** Ends its background work. The sessions have been closed. It is also called if `restore` fails. */
   stop(): Promise<void>;
 }
 
@@ -71,6 +71,8 @@ export interface SessionContext {
 }
 
 export interface Session extends PeerConnection {
+  /** Called once when the connection ends, whichever side ends it. It releases what the session holds, such as its consumers. */
+  destroy(): void;
   /** What the list of connections shows besides the address and the user. */
   describe(): Pick<ClientConnection, 'name' | 'consumes'>;
 }
