@@ -14,7 +14,7 @@ const HEAD: ConnectionHead = {
   secure: false,
 };
 
-/** Two nodes; `owner` is who owns the channels at the moment. */
+/** Two nodes. `owner` is the current leader. */
 function cluster() {
   const clock = new ManualClock();
   const net = new Map<string, MemoryBus>();
@@ -34,7 +34,7 @@ function cluster() {
   return { clock, state, one: node('one'), two: node('two') };
 }
 
-/** Moves time in small steps until `done`. */
+/** Advances the clock by `ms` in small steps. */
 async function pass(clock: ManualClock, ms: number): Promise<void> {
   for (let at = 0; at < ms; at += 10) {
     clock.advance(10);
@@ -43,7 +43,7 @@ async function pass(clock: ManualClock, ms: number): Promise<void> {
 }
 
 describe('forwarded connections', () => {
-  it('reach the owner with their head, then byte for byte', async () => {
+  it("reach the leader with their header, followed by the client's bytes unchanged", async () => {
     const { state, one, two } = cluster();
     state.owner = 'two';
     let seen: ConnectionHead | undefined;
@@ -58,13 +58,13 @@ describe('forwarded connections', () => {
     expect(seen).toEqual(head);
   });
 
-  it('are served here when this node is the owner', async () => {
+  it('are served locally when this node is the leader', async () => {
     const { state, one } = cluster();
     state.owner = 'one';
     expect(await one.open(HEAD, 0)).toBe('here');
   });
 
-  it('wait for an owner, and for one that serves', async () => {
+  it('wait until there is a leader and it accepts connections', async () => {
     const { clock, state, one, two } = cluster();
     let way: BusStream | 'here' | undefined;
     void one.open(HEAD, 3000).then((found) => (way = found));
@@ -77,7 +77,7 @@ describe('forwarded connections', () => {
     expect(way).toBeDefined();
   });
 
-  it('are refused when there is none in time', async () => {
+  it('are refused when no leader appears in time', async () => {
     const { clock, one } = cluster();
     const opened = one.open(HEAD, 3000).catch((error: unknown) => error);
     let error: unknown;
@@ -88,7 +88,7 @@ describe('forwarded connections', () => {
     expect(error).toMatchObject({ kind: 'unavailable' });
   });
 
-  it('ask for the owner now and then, and again when it does not serve', async () => {
+  it("cache the leader's identity, and look it up again when the leader does not answer", async () => {
     const { clock, state, one, two } = cluster();
     state.owner = 'two';
     const unserve = two.serve(() => new Promise(() => undefined));
@@ -104,7 +104,7 @@ describe('forwarded connections', () => {
   });
 
   it.each(['', 'x', '1', 'null', '{}', JSON.stringify({ ...HEAD, remotePort: '1' })])(
-    'with the head %j are refused',
+    'with the header %j are refused',
     async (text) => {
       expect(decodeHead(Buffer.from(text))).toBeUndefined();
       const { state, one, two } = cluster();

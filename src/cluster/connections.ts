@@ -44,7 +44,7 @@ const RETRY_MS = 15;
 const RETRY_MS_MAX = 50;
 const QUICK_TRIES = 20;
 /** How long the leader's identity is cached. */
-const OWNER_FRESH_MS = 500;
+const LEADER_CACHE_MS = 500;
 
 /**
  * Forwards client connections from the node that accepted them to the leader. A stream's first chunk is the
@@ -52,7 +52,7 @@ const OWNER_FRESH_MS = 500;
  */
 export class ForwardedConnections {
   readonly #options: ConnectionsOptions;
-  #owner: { readonly member: Promise<Member | undefined>; readonly until: number } | undefined;
+  #leader: { readonly member: Promise<Member | undefined>; readonly until: number } | undefined;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
@@ -84,9 +84,9 @@ export class ForwardedConnections {
 
   /** Asks the leader to close this node's connections in their protocols. Rejects if it does not answer. */
   async leave(): Promise<void> {
-    const owner = await this.#ownerOf();
-    if (owner === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
-    await this.#options.bus.request(owner, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
+    const leader = await this.#findLeader();
+    if (leader === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
+    await this.#options.bus.request(leader, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
   }
 
   /**
@@ -98,15 +98,15 @@ export class ForwardedConnections {
     const until = clock.now() + waitMs;
     for (let tries = 1; ; tries++) {
       try {
-        const owner = await this.#ownerOf();
-        if (owner?.id === coordinator.self.id) return 'here';
-        if (owner === undefined)
+        const leader = await this.#findLeader();
+        if (leader?.id === coordinator.self.id) return 'here';
+        if (leader === undefined)
           throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
-        const stream = await bus.open(owner, SERVICE);
+        const stream = await bus.open(leader, SERVICE);
         await stream.write(encodeHead(head));
         return stream;
       } catch (error) {
-        this.#owner = undefined;
+        this.#leader = undefined;
         if (clock.now() >= until) throw BrokerError.from(error);
         log.debug('Cannot reach the leader; retrying', { error: String(error) });
       }
@@ -114,12 +114,12 @@ export class ForwardedConnections {
     }
   }
 
-  #ownerOf(): Promise<Member | undefined> {
+  #findLeader(): Promise<Member | undefined> {
     const { coordinator, claim, clock } = this.#options;
     const now = clock.now();
-    if (this.#owner === undefined || now >= this.#owner.until)
-      this.#owner = { member: coordinator.owner(claim), until: now + OWNER_FRESH_MS };
-    return this.#owner.member;
+    if (this.#leader === undefined || now >= this.#leader.until)
+      this.#leader = { member: coordinator.owner(claim), until: now + LEADER_CACHE_MS };
+    return this.#leader.member;
   }
 }
 

@@ -5,7 +5,7 @@ import { LocalCoordinator } from '../../test/support/cluster/local-coordinator.j
 import type { Bus, BusHandlers, Coordinator, Member } from './contract.js';
 import { BusLivePeers, LIVE_PEER_LIMITS } from './live-peers.js';
 
-/** Buses of one process; an answer takes a turn. */
+/** Buses within one process. A reply takes one tick. */
 class Switchboard {
   readonly #served = new Map<string, BusHandlers>();
   readonly watchers = new Set<(members: readonly Member[]) => void>();
@@ -48,7 +48,7 @@ class Switchboard {
   }
 }
 
-/** Peers that write down what they hear. */
+/** Peers that record every event that they receive. */
 function attached(board: Switchboard, id: string): { peers: BusLivePeers; heard: string[] } {
   const peers = new BusLivePeers({ ...board.join(id), log: silentLog });
   const heard: string[] = [];
@@ -61,7 +61,7 @@ function attached(board: Switchboard, id: string): { peers: BusLivePeers; heard:
 }
 
 describe('live traffic over the bus', () => {
-  it('keeps order and sends what comes together in one batch', async () => {
+  it('keeps its order, and sends the messages of one tick in one batch', async () => {
     const board = new Switchboard();
     const [a, b] = [attached(board, 'a'), attached(board, 'b')];
     board.see('a', 'b');
@@ -75,7 +75,7 @@ describe('live traffic over the bus', () => {
     expect(b.heard).toEqual(['+a', 'a:1', 'a:2', 'a:3', 'a:4', 'a:5']);
   });
 
-  it('tells of members that are there, that come and that go, and rejects what cannot arrive', async () => {
+  it('reports existing, joining and leaving members, and rejects messages that cannot be delivered', async () => {
     const board = new Switchboard();
     board.see('a', 'b');
     const a = attached(board, 'a');
@@ -95,7 +95,7 @@ describe('live traffic over the bus', () => {
     expect(board.watchers.size).toBe(0);
   });
 
-  it('belongs to who attached last: the one before could not open its journal', async () => {
+  it('goes to the broker that attached last, when an earlier one failed to open its journal', async () => {
     const coordinator = new LocalCoordinator({ id: 'me' });
     const peers = new BusLivePeers({ coordinator, bus: new LocalBus(), log: silentLog });
     const handlers = { joined: () => undefined, left: () => undefined, message: () => undefined };
@@ -105,7 +105,7 @@ describe('live traffic over the bus', () => {
     peers.close();
   });
 
-  it('is quiet on a single machine', async () => {
+  it('sends nothing on a single node', async () => {
     const coordinator = new LocalCoordinator({ id: 'me' });
     const peers = new BusLivePeers({ coordinator, bus: new LocalBus(), log: silentLog });
     const heard: string[] = [];

@@ -26,7 +26,7 @@ export class BusLivePeers implements LivePeers {
   readonly #coordinator: Coordinator;
   readonly #bus: Bus;
   readonly #log: Log;
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, SendQueue>();
   #unwatch: (() => void) | undefined;
   #unserve: (() => void) | undefined;
 
@@ -59,40 +59,40 @@ export class BusLivePeers implements LivePeers {
   }
 
   send(member: string, message: Uint8Array): Promise<void> {
-    const line = this.#lines.get(member);
-    if (line === undefined)
+    const queue = this.#queues.get(member);
+    if (queue === undefined)
       return Promise.reject(new BrokerError('unavailable', `Node ${member} is not a member of the cluster`));
-    return line.send(message);
+    return queue.send(message);
   }
 
   close(): void {
     this.#unwatch?.();
     this.#unserve?.();
     this.#unwatch = this.#unserve = undefined;
-    for (const line of this.#lines.values()) line.close();
-    this.#lines.clear();
+    for (const queue of this.#queues.values()) queue.close();
+    this.#queues.clear();
   }
 
   #see(members: readonly Member[], handlers: LivePeerHandlers): void {
     const present = new Map(members.map((member) => [member.id, member]));
     present.delete(this.self);
-    for (const [id, line] of [...this.#lines]) {
+    for (const [id, queue] of [...this.#queues]) {
       if (present.has(id)) continue;
-      line.close();
-      this.#lines.delete(id);
+      queue.close();
+      this.#queues.delete(id);
       handlers.left(id);
     }
     for (const [id, member] of present) {
-      if (this.#lines.has(id)) continue;
+      if (this.#queues.has(id)) continue;
       this.#log.debug('Started exchanging live messages with a node', { member: id });
-      this.#lines.set(id, new Line(this.#bus, member));
+      this.#queues.set(id, new SendQueue(this.#bus, member));
       handlers.joined(id);
     }
   }
 }
 
 /** The send queue for one member. */
-class Line {
+class SendQueue {
   readonly #bus: Bus;
   readonly #member: Member;
   #waiting: Waiting[] = [];

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
 import { channelName, type ChannelName } from '../core/channel-name.js';
 
-it('the watermark of memory is for all partitions of a node together, going up and coming down', async () => {
+it("applies the memory limit to the sum of a node's partitions, both when raising and when clearing the alarm", async () => {
   const cluster = new MemoryCluster({ partitions: 3, limitsOf: () => ({ memoryBytesMax: 100_000 }) });
   onTestFinished(() => cluster.stop());
   const { broker, node } = await cluster.join();

@@ -32,7 +32,7 @@ const make = (...channels: ChannelName[]): Change[] =>
 let cluster: MemoryCluster;
 afterEach(() => cluster.stop());
 
-/** Home and another node with two partitions each, and a gateway. */
+/** The controller's leader and a second node, with two partitions each, and a gateway. */
 async function threeNodes(
   options: Partial<MemoryClusterOptions> = {},
 ): Promise<readonly [MemoryNode, MemoryNode, MemoryNode]> {
@@ -44,7 +44,7 @@ const partitionOf = ({ node }: MemoryNode, queue: ChannelName): number =>
   node.access.catalog.partitionOf({ queue });
 
 describe('the catalog', () => {
-  it('has a change on every node when it is confirmed, and the watchers there have heard of it', async () => {
+  it('has a change on every node, with its watchers notified, by the time the change is confirmed', async () => {
     const nodes = await threeNodes();
     const heard: string[] = [];
     for (const { id, broker } of nodes) broker.registry.watch('k', (key) => heard.push(`${id} ${key}`));
@@ -56,7 +56,7 @@ describe('the catalog', () => {
     for (const { broker } of nodes) expect(broker.queues('')).toEqual([a]);
   });
 
-  it('lets one of those win who make the same at once, and the others find what it made', async () => {
+  it('lets one of several simultaneous creations win, and shows its result to the others', async () => {
     const nodes = await threeNodes();
     const results = await Promise.all(
       nodes.map(({ broker }, i) =>
@@ -74,7 +74,7 @@ describe('the catalog', () => {
     }
   });
 
-  it('spreads channels evenly, but for those that say where they belong', async () => {
+  it('spreads channels evenly, except those with a routing target', async () => {
     const [, , gateway] = await threeNodes({ controllerPrefixes: ['kept.'] });
     await Promise.all(ALL.map((channel) => gateway.broker.change(make(channel))));
     expect(ALL.map((queue) => partitionOf(gateway, queue)).sort()).toEqual([1, 2, 3, 4]);
@@ -84,7 +84,7 @@ describe('the catalog', () => {
     await gateway.broker.change([
       { do: 'create-log', channel: log! },
       { do: 'create-queue', channel: beside!, at: { log: log! } },
-      { do: 'create-queue', channel: asked!, at: 'home' },
+      { do: 'create-queue', channel: asked!, at: 'controller' },
       { do: 'create-queue', channel: fleeting!, settings: { durable: false } },
       ...make(kept!),
     ]);
@@ -93,7 +93,7 @@ describe('the catalog', () => {
     for (const queue of [kept, asked, fleeting]) expect(partitionOf(gateway, queue!)).toBe(CONTROLLER);
   });
 
-  it('takes a setting away that a change from another node leaves undefined', async () => {
+  it('removes a setting that a change from another node sets to undefined', async () => {
     const [, , { broker }] = await threeNodes();
     const deadLetter = { target: { channel: b }, reasons: ['rejected'] } as const;
     await broker.change([{ do: 'create-queue', channel: a, settings: { deadLetter, orderedDelayMsMax: 5 } }]);
@@ -103,7 +103,7 @@ describe('the catalog', () => {
     expect([settings?.deadLetter, settings?.orderedDelayMsMax]).toEqual([undefined, 5]);
   });
 
-  it('gives a queue that is made again nothing of the old one, also in the same partition', async () => {
+  it('gives a recreated queue no messages of the old one, even in the same partition', async () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [, { broker }] = [await cluster.join(), await cluster.join('gateway')];
     await broker.send([to(a, 'old')], { createMissing: true });
@@ -119,7 +119,7 @@ describe('the catalog', () => {
     await expect(aliased).rejects.toMatchObject({ kind: 'precondition' });
   });
 
-  it('brings a mirror whose stream broke up to date, and tells its watchers the difference only', async () => {
+  it('updates a follower after its stream broke, and reports only the differences to its watchers', async () => {
     const [controller, , gateway] = await threeNodes({ grantMs: 50 });
     const put = (key: string): Change => ({ do: 'put', kind: 'k', key, value: key });
     await controller.broker.change([put('stays'), put('goes')]);
@@ -133,12 +133,12 @@ describe('the catalog', () => {
 });
 
 describe('calls', () => {
-  it('of other nodes wait until home has its fan-outs', async () => {
+  it("from other nodes wait until the controller's leader has registered its fan-outs", async () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [controller, { broker }] = [await cluster.join('starting'), await cluster.join('gateway')];
     await broker.change([
-      { do: 'create-log', channel: a, at: 'home' },
-      { do: 'create-queue', channel: b, at: 'home' },
+      { do: 'create-log', channel: a, at: 'controller' },
+      { do: 'create-queue', channel: b, at: 'controller' },
     ]);
     const appended = broker.append([to(a, 'event')]);
     await cluster.arrived();
@@ -148,7 +148,7 @@ describe('calls', () => {
     expect(await texts(broker, b)).toEqual(['event']);
   });
 
-  it('for counts are refused by an owner whose lease has ended, before it hears of the loss', async () => {
+  it('for counts are refused by a leader whose lease has expired, even before it is notified of the loss', async () => {
     const [controller, other] = await threeNodes();
     await controller.broker.change(make(...ALL));
     const [partition] = other.node.own.all();
@@ -159,9 +159,9 @@ describe('calls', () => {
     held.mockRestore();
   });
 
-  it('that only look whether the catalog is current leave no rejection behind', async () => {
+  it('that only check whether the catalog is current cause no unhandled rejection', async () => {
     const [, , gateway] = await threeNodes({ grantMs: 50 });
-    gateway.bus.isApart = true;
+    gateway.bus.isIsolated = true;
     gateway.bus.cut();
     await cluster.arrived();
     const unhandled = vi.fn();
@@ -173,7 +173,7 @@ describe('calls', () => {
     expect(unhandled).not.toHaveBeenCalled();
   });
 
-  it('of a batch over several partitions have their results at their places', async () => {
+  it("with a batch over several partitions return the results in the batch's order", async () => {
     const [, , { broker }] = await threeNodes();
     await broker.change(make(...ALL));
     const batch = [to(a, '1'), to(b, '2'), to(channelName('none'), '3'), to(a, '4'), to(d, '5')];
@@ -194,7 +194,7 @@ describe('calls', () => {
     expect(await broker.settle({ tokens, settlement: { kind: 'ack' } })).toEqual({ refused: [1, 2] });
   });
 
-  it('keep their order while their queue is being made', async () => {
+  it('keep their order while their queue is being created', async () => {
     const [, , { broker }] = await threeNodes();
     const sent: Promise<unknown>[] = [];
     for (let i = 0; i < 40; i++) {
@@ -205,7 +205,7 @@ describe('calls', () => {
     expect(await texts(broker, a)).toEqual(sent.map((_, i) => String(i)));
   });
 
-  it('acknowledge in several partitions along with a send, and nothing when that is refused', async () => {
+  it('acknowledge in several partitions together with a send, and acknowledge nothing if the send is refused', async () => {
     const [, , { broker }] = await threeNodes();
     await broker.send([to(a, '1'), to(b, '2')], { createMissing: true });
     const taken = await Promise.all(
@@ -222,14 +222,14 @@ describe('calls', () => {
     expect([await inFlight(), await texts(broker, c)]).toEqual([[0, 0], ['3']]);
   });
 
-  it('do not delete a queue of another partition that must be empty and is not', async () => {
+  it('with if-empty do not delete a non-empty queue of another partition', async () => {
     const [controller] = await threeNodes();
     await controller.broker.send([to(a, '1')], { createMissing: true });
     const deleted = controller.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
   });
 
-  it('nor one that gets a message while it is being deleted', async () => {
+  it('with if-empty do not delete a queue that receives a message during the deletion', async () => {
     const [controller] = await threeNodes();
     await controller.broker.change(make(...ALL));
     const channel = ALL.find((queue) => controller.node.placement.owns({ queue })) as ChannelName;
@@ -243,7 +243,7 @@ describe('calls', () => {
 });
 
 describe('when partitions move', () => {
-  it('sends that are under way all succeed, once and in order', async () => {
+  it('sends in progress all succeed, exactly once and in order', async () => {
     const [, other, { broker }] = await threeNodes();
     await broker.change(make(...ALL));
     const sent: Promise<unknown>[] = [];
@@ -262,7 +262,7 @@ describe('when partitions move', () => {
     for (const channel of ALL) expect(await texts(broker, channel)).toEqual(sent.map((_, i) => String(i)));
   });
 
-  it('a consumer goes on with the credit it has left, and its receipts stay good', async () => {
+  it('a consumer continues with its remaining credit, and its receipts stay valid', async () => {
     const [, other, { broker }] = await threeNodes();
     await broker.change(make(...ALL));
     const channel = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
@@ -288,7 +288,7 @@ describe('when partitions move', () => {
     expect(cancels).toEqual([]);
   });
 
-  it('a log has its targets at its next owner', async () => {
+  it('a log keeps its fan-out targets on the next leader', async () => {
     const nodes = await threeNodes();
     const [controller, other, { broker }] = nodes;
     await broker.change(
@@ -303,7 +303,7 @@ describe('when partitions move', () => {
     for (const queue of ALL) expect(await texts(controller.broker, queue)).toEqual(['event']);
   });
 
-  it('a node counts one that it hands over while it waits for the counts of others', async () => {
+  it("a node's counts include a partition that it hands over while it waits for the other nodes' counts", async () => {
     const [controller, other] = await threeNodes();
     await controller.broker.change(make(...ALL));
     await controller.broker.send(ALL.map((channel) => to(channel, 'x')));
@@ -320,7 +320,7 @@ describe('when partitions move', () => {
     expect(ALL.map((channel) => other.broker.queueStats(channel)?.ready)).toEqual([1, 1, 1, 1]);
   });
 
-  it('a node that leaves has written checkpoints before it lets go', async () => {
+  it('a leaving node writes checkpoints before it releases its partitions', async () => {
     const [controller, other] = await threeNodes();
     await controller.broker.change(make(...ALL));
     const brokers = other.node.own.all().map(({ broker }) => broker);
@@ -328,7 +328,7 @@ describe('when partitions move', () => {
     expect(brokers.map((broker) => broker.figures().checkpoints)).toEqual([1, 1]);
   });
 
-  it('one that writes a checkpoint is served until that is written', async () => {
+  it('a partition is served until its running checkpoint is written', async () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [controller, other] = [await cluster.join('starting'), await cluster.join()];
     await controller.broker.change(make(a));
@@ -359,7 +359,7 @@ describe('when partitions move', () => {
     await reaching;
   });
 
-  it('the next home knows where everything is', async () => {
+  it("the controller's next leader knows the partition of every channel", async () => {
     const [controller, other, { broker }] = await threeNodes();
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
@@ -368,38 +368,38 @@ describe('when partitions move', () => {
     await broker.change([{ do: 'set-alias', alias: channelName('also'), channel: a }]);
     await controller.stop();
     const held = texts(broker, channelName('also'));
-    await other.beHome();
+    await other.leadController();
     expect(await held).toEqual(['a']);
     for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
   });
 
-  it('a node that has its claims and does not reach home gives its partitions up, and gets them back', async () => {
+  it('a node that cannot reach the controller gives up its partitions, and gets them back later', async () => {
     const [controller, other, { broker }] = await threeNodes({ grantMs: 50 });
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
       { createMissing: true },
     );
-    other.bus.isApart = true;
+    other.bus.isIsolated = true;
     other.bus.cut();
     await expect.poll(() => controller.node.own.all().length, { timeout: 10_000 }).toBe(5);
     for (const channel of ALL) expect(await texts(broker, channel)).toEqual([channel]);
-    other.bus.isApart = false;
+    other.bus.isIsolated = false;
     await expect.poll(() => other.node.own.all().length, { timeout: 10_000 }).toBe(2);
   });
 
-  it('a node whose own lease is in doubt as well keeps them: NATS may be choosing a leader', async () => {
+  it('a node keeps its partitions if its own lease is in doubt too, because NATS may be electing a leader', async () => {
     const [, { node, bus }] = await threeNodes({ grantMs: 50 });
     for (const { claim } of node.own.all()) vi.spyOn(claim, 'held', 'get').mockReturnValue(false);
-    bus.isApart = true;
+    bus.isIsolated = true;
     bus.cut();
     await expect.poll(() => node.access.isCurrent).toBe(false);
     const looks = vi.spyOn(node.access, 'isCurrent', 'get');
     await expect.poll(() => looks.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(100);
     expect(reportOf({ id: '', about: node.about() })).toMatchObject({ takes: 5, owns: [{}, {}] });
-    bus.isApart = false;
+    bus.isIsolated = false;
   });
 
-  it('a large one is followed beforehand by the node that would get it, and no other is', async () => {
+  it('only a large partition is followed in advance, by the node that would take it over', async () => {
     const [controller, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));
     const large = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;

@@ -9,7 +9,7 @@ export interface BusPair {
   dispose(): Promise<void>;
 }
 
-/** What every Bus between two members promises. */
+/** The tests that every `Bus` implementation must pass. */
 export function busContract(name: string, make: () => Promise<BusPair>): void {
   describe(`bus contract: ${name}`, () => {
     let pair: BusPair;
@@ -18,7 +18,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
 
     const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 
-    it('carries a request to its service and the reply back, and says who asks', async () => {
+    it('carries a request to its service and the reply back, and identifies the sender', async () => {
       const { one, two } = await open();
       two.bus.serve('echo', {
         request: async (from, body) => Buffer.from(`${from.id === one.self.id} ${text(body)}`),
@@ -61,7 +61,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       expect(seen).toEqual(sent);
     });
 
-    it('brings a failure of the service back as its kind', async () => {
+    it("returns a service's error with its kind", async () => {
       const { one, two } = await open();
       two.bus.serve('refuse', {
         request: async () => {
@@ -74,7 +74,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       });
     });
 
-    it('is unavailable for a service nobody serves, a member nobody is, and an answer that does not come', async () => {
+    it('rejects as unavailable for an unknown service, an unknown member and a missing reply', async () => {
       const { one, two } = await open();
       const unavailable = { kind: 'unavailable' };
       await expect(one.bus.request(two.self, 'none', Buffer.from(''), 5000)).rejects.toMatchObject(
@@ -91,7 +91,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       );
     });
 
-    it('serves a name once, and no longer when it is taken back', async () => {
+    it('registers a service name only once, and stops serving it when it is removed', async () => {
       const { one, two } = await open();
       const remove = two.bus.serve('x', { request: async () => Buffer.from('old') });
       expect(() => two.bus.serve('x', {})).toThrow(BrokerError);
@@ -101,7 +101,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       expect(text(await one.bus.request(two.self, 'x', Buffer.from(''), 5000))).toBe('new');
     });
 
-    it('streams chunks both ways, in order and with their borders, to the end', async () => {
+    it('streams chunks in both directions until the end, keeping their order and boundaries', async () => {
       const { one, two } = await open();
       two.bus.serve('double', {
         stream: async (_, stream) => {
@@ -125,7 +125,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       expect(received).toEqual(sizes.map((size) => size * 2));
     });
 
-    it('holds a writer back while the reader does not read', async () => {
+    it('blocks a writer while the reader does not read', async () => {
       const { one, two } = await open();
       let peer: BusStream | undefined;
       let finish = (): void => undefined;
@@ -145,7 +145,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
         }
         stream.end();
       })();
-      // Time for whatever would come through without credit.
+      // This round trip leaves time for any data that would be sent without credit.
       await one.bus.request(two.self, 'none', Buffer.from(''), 5000).catch(() => undefined);
       await new Promise((resolve) => setTimeout(resolve, 100));
       expect(written).toBeLessThan(32);
@@ -170,7 +170,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       await expect(stream.write(Buffer.from('y'))).rejects.toMatchObject({ kind: 'precondition' });
     });
 
-    it('fails both ends of a stream that is given up, what was read before excepted', async () => {
+    it('fails both ends of an aborted stream, without affecting what was already read', async () => {
       const { one, two } = await open();
       let peer: BusStream | undefined;
       let ended = (): void => undefined;
@@ -191,7 +191,7 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
       await expect(peer!.write(Buffer.from('z'))).rejects.toMatchObject({ kind: 'unavailable' });
     });
 
-    it('fails what waits when it closes, and carries nothing afterwards', async () => {
+    it('fails pending calls when it closes, and carries nothing afterwards', async () => {
       const { one, two } = await open();
       two.bus.serve('silent', { request: () => new Promise(() => undefined) });
       const waiting = one.bus.request(two.self, 'silent', Buffer.from(''), 60_000);

@@ -5,7 +5,7 @@ import { MemoryCluster } from '../support/cluster/memory-cluster.js';
 import type { BrokerHarness } from './broker-fixture.js';
 import { brokerContract } from './broker.contract.js';
 
-/** Two nodes that share the partitions, and the broker of a third that owns none. */
+/** Two nodes that share the partitions, and the broker of a third node that leads none. */
 async function threeNodes(): Promise<BrokerHarness> {
   let clock = new ManualClock();
   const clusters: MemoryCluster[] = [];
@@ -46,7 +46,7 @@ function asOneBroker(cluster: MemoryCluster): OpenBroker {
     },
     drain: () => nodes.forEach((node) => node.drain()),
     close: () => cluster.stop(),
-    // Connectors bring these on every node.
+    // In production, the connectors register these on every node.
     setFanOut: (log, targets) => nodes.forEach((node) => node.broker.setFanOut(log, targets)),
     registerRouter: (scheme, router) => nodes.forEach((node) => node.broker.registerRouter(scheme, router)),
     registerTranslator: (name, read) => nodes.forEach((node) => node.broker.registerTranslator(name, read)),

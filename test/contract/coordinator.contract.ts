@@ -1,20 +1,22 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Coordinator } from '../../src/cluster/contract.js';
 
-/** An implementation under test. A second one registers itself by calling `coordinatorContract` in a test file of its own. */
+/**
+ * A `Coordinator` implementation under test. To test another one, call `coordinatorContract` from its own test file.
+ */
 export interface CoordinatorSubject {
   readonly name: string;
-  /** A coordinator of a fresh cluster. */
+  /** Creates the first member of a new cluster. */
   create(): Promise<Coordinator>;
-  /** Another member of the same cluster; absent where there cannot be one. */
+  /** Adds a member to the same cluster. Absent if the implementation supports only one. */
   readonly join?: (first: Coordinator) => Promise<Coordinator>;
-  /** Cuts a member off without a word, as a crash does. */
+  /** Disconnects a member without notice, as a crash does. */
   readonly cutOff?: (member: Coordinator) => Promise<void>;
-  /** Longest time after which a silent member's claims are free; with `cutOff`. */
+  /** The longest time until a silent member's leaderships are free. Required with `cutOff`. */
   readonly takeoverMs?: number;
 }
 
-/** What every Coordinator promises. */
+/** The tests that every `Coordinator` implementation must pass. */
 export function coordinatorContract(subject: CoordinatorSubject): void {
   describe(`coordinator contract: ${subject.name}`, () => {
     const open: Coordinator[] = [];
@@ -26,12 +28,12 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       for (const coordinator of open.splice(0)) await coordinator.close();
     });
 
-    it('is a member of itself', async () => {
+    it('lists itself as a member', async () => {
       const one = await opened(subject.create());
       expect(one.members()).toContainEqual(one.self);
     });
 
-    it('claims a free name and says who owns it', async () => {
+    it('acquires a free leadership and reports its leader', async () => {
       const one = await opened(subject.create());
       expect(await one.owner('p0')).toBeUndefined();
       const claim = await one.claim('p0');
@@ -40,14 +42,14 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       expect(await one.owner('p0')).toEqual(one.self);
     });
 
-    it('gives a held name to nobody, and other names still', async () => {
+    it('refuses a leadership that is held, and still grants others', async () => {
       const one = await opened(subject.create());
       await one.claim('p0');
       expect(await one.claim('p0')).toBeUndefined();
       expect(await one.claim('p1')).toBeDefined();
     });
 
-    it('raises the epoch with every claim, and tells the old holder', async () => {
+    it('raises the epoch with every acquisition, and notifies the previous holder', async () => {
       const one = await opened(subject.create());
       const first = await one.claim('p0');
       await first!.release();
@@ -66,7 +68,7 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       expect(await one.owner('p0')).toEqual(one.self);
     });
 
-    it('loses its claims at close, and claims nothing after it', async () => {
+    it('loses its leaderships when it closes, and acquires none afterwards', async () => {
       const one = await opened(subject.create());
       const claim = await one.claim('p0');
       await one.close();
@@ -75,7 +77,7 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       await expect(one.claim('p1')).rejects.toThrow();
     });
 
-    it('stops watching when told to', async () => {
+    it('stops calling a watcher that was removed', async () => {
       const one = await opened(subject.create());
       const seen: unknown[] = [];
       const unwatch = one.watchMembers((members) => seen.push(members));
@@ -85,10 +87,10 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
     });
 
     const { join } = subject;
-    // A coordinator of one machine has nobody to share with.
+    // A single-node coordinator cannot have a second member.
     if (join === undefined) return;
     describe('with two members', () => {
-      it('lets one own a name at a time', async () => {
+      it('lets only one member hold a leadership at a time', async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
         const held = await one.claim('p0');
@@ -101,7 +103,7 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
         expect(next!.held).toBe(true);
       });
 
-      it('gives a free name to one of all that want it at once', async () => {
+      it('grants a free leadership to exactly one of several simultaneous requests', async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
         for (let round = 0; round < 5; round++) {
@@ -129,7 +131,7 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
         await until(1);
       });
 
-      it('frees the claims of a member that closes, at once', async () => {
+      it('frees the leaderships of a closing member at once', async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
         await one.claim('p0');
@@ -139,7 +141,7 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
 
       const { cutOff, takeoverMs = 0 } = subject;
       if (cutOff === undefined) return;
-      it('keeps a claim that is renewed, and frees that of a silent member in time, who knows it before', async () => {
+      it("keeps a renewed leadership, and frees a silent member's in time, but only after that member considers it lost", async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
         const first = await one.claim('p0');

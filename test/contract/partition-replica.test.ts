@@ -94,7 +94,7 @@ describe.each([0, 1])('a follower of partition %i is caught up', (partition) => 
     expect(await caughtUpAfter([0])).toEqual([true]);
   });
 
-  it('when little is left, not while it still gains on the leader, and stays so', async () => {
+  it('when little is left to read, but not while it is still gaining on the leader, and then stays caught up', async () => {
     expect(await caughtUpAfter([20, 300, 80, 20, 100])).toEqual([false, false, false, true, true]);
   });
 

@@ -43,7 +43,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
     const shortage = all.find((one) => one.shortage !== undefined)?.shortage;
     const deleted = all.flatMap((one) => one.deletedQueueEvents ?? []);
     return {
-      ...sums(all, FIGURES),
+      ...sums(all, SUMMED_STATS),
       damagedMessages: all.reduce((sum, one) => sum + (one.damagedMessages ?? 0), 0),
       deletedQueueEvents: sums(deleted, COUNTED_EVENTS),
       shortage,
@@ -87,7 +87,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
   };
 }
 
-const FIGURES = [
+const SUMMED_STATS = [
   'queues',
   'subChannels',
   'logs',

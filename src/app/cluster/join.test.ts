@@ -7,7 +7,7 @@ import { silentLog } from '../../base/log.js';
 import { joinCluster } from './join.js';
 import { configFrom, type ConfigOverrides } from '../read-config.js';
 
-/** Nothing listens there: what is refused for a file is refused before. */
+/** Nothing listens on this port. A bad file must be reported before any connection is tried. */
 const NOWHERE = 'nats://127.0.0.1:1';
 
 function joining(nats: ConfigOverrides['nats']): Promise<unknown> {
@@ -20,7 +20,7 @@ function joining(nats: ConfigOverrides['nats']): Promise<unknown> {
   });
 }
 
-describe('files that NATS is reached with', () => {
+describe('the credential and TLS files for NATS', () => {
   it.each([
     ['NATS_CA_FILENAME', (file: string) => ({ caFilename: file })],
     ['NATS_CERT_FILENAME', (file: string) => ({ certFilename: file, keyFilename: file })],
@@ -45,7 +45,7 @@ describe('files that NATS is reached with', () => {
     }
   });
 
-  it('are named when they are no PEM', async () => {
+  it('are named in the error when they are not PEM', async () => {
     const folder = temporaryFolder();
     try {
       const file = join(folder.path, 'file');

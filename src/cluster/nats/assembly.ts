@@ -2,19 +2,19 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Frame } from './frames.js';
 
-/** A part did not come: the connection of one of the two nodes broke on the way. */
+/** The error for a gap in the frames, which means that a NATS connection between the two nodes broke. */
 export function partLost(): BrokerError {
   return new BrokerError('unavailable', 'Part of a message between nodes was lost in transit');
 }
 
-/** One request or reply that comes in parts. */
+/** Reassembles one request or reply from its frames. */
 export class Assembly {
   readonly #parts: Uint8Array[] = [];
   bytes = 0;
-  /** Gives it up when its parts do not come. */
+  /** Discards the assembly if the remaining frames do not arrive in time. */
   timer: Timer | undefined;
 
-  /** Copies its payload. False: not the part that is due. */
+  /** Copies the frame's payload. Returns false if it is not the next frame in order. */
   add({ part, payload }: Frame): boolean {
     if (part !== this.#parts.length) return false;
     this.#parts.push(Buffer.from(payload));
@@ -29,13 +29,13 @@ export class Assembly {
 }
 
 export interface AssembliesLimits {
-  /** Of all that are not complete. */
+  /** The total size of all incomplete requests. */
   readonly bytesMax: number;
-  /** How long the parts of one may take to come. */
+  /** How long all frames of one request may take to arrive. */
   readonly timeoutMs: number;
 }
 
-/** Requests of other nodes that are not complete yet. */
+/** The requests from other nodes whose frames have not all arrived yet. */
 export class Assemblies {
   readonly #limits: AssembliesLimits;
   readonly #clock: Clock;
@@ -47,7 +47,10 @@ export class Assemblies {
     this.#clock = clock;
   }
 
-  /** The whole request when this was its last part. Throws `unavailable` when it cannot become whole any more. */
+  /**
+   * Returns the whole request if this was its last frame. Throws `unavailable` if a frame was lost or the size limit is
+   * reached.
+   */
   add(key: string, frame: Frame): Uint8Array | undefined {
     const known = this.#open.get(key);
     const assembly = known ?? new Assembly();
@@ -74,7 +77,7 @@ export class Assemblies {
     this.#bytes = 0;
   }
 
-  /** Parts whose caller ended in between are given up. */
+  /** Starts the timeout that discards a request whose sender stopped in the middle of it. */
   #await(key: string, assembly: Assembly): void {
     this.#open.set(key, assembly);
     assembly.timer = this.#clock.after(this.#limits.timeoutMs, () => this.#forget(key, assembly));
@@ -82,7 +85,7 @@ export class Assemblies {
 
   #forget(key: string, assembly: Assembly): void {
     if (this.#open.get(key) !== assembly) return;
-    // Until it fires it holds the parts.
+    // A pending timer would keep the frames in memory.
     assembly.timer?.cancel();
     this.#open.delete(key);
     this.#bytes -= assembly.bytes;

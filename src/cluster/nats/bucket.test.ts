@@ -1,22 +1,22 @@
 import { JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it } from 'vitest';
-import { claimKey, claimNameOf, claimRecordOf, isConflict, signOf } from './bucket.js';
+import { claimKey, claimNameOf, claimRecordOf, isConflict, heartbeatOf } from './bucket.js';
 
 const entry = (text: string, operation = 'PUT'): KvEntry => ({ operation, string: () => text }) as KvEntry;
 
-describe('what the bucket holds', () => {
-  it('comes back as it was', () => {
+describe('the records in the KV bucket', () => {
+  it('are read back unchanged', () => {
     for (const record of [
       { owner: 'n1', term: 2, epoch: 3 },
       { term: 0, epoch: 3 },
     ])
       expect(claimRecordOf(entry(JSON.stringify(record)))).toEqual(record);
-    expect(signOf(entry('{"term":2,"about":{"lag":1}}'))).toEqual({ term: 2, about: { lag: 1 } });
+    expect(heartbeatOf(entry('{"term":2,"about":{"lag":1}}'))).toEqual({ term: 2, about: { lag: 1 } });
     expect(claimNameOf(claimKey('a.b *>ü'))).toBe('a.b *>ü');
   });
 
-  it('keeps owner and epoch of a claim from before there were terms', () => {
+  it('keep the leader and epoch of a record that was written without a term', () => {
     expect(claimRecordOf(entry('{"owner":"n1","epoch":3,"beat":9}'))).toEqual({
       owner: 'n1',
       term: 0,
@@ -24,12 +24,12 @@ describe('what the bucket holds', () => {
     });
   });
 
-  it('is not read out of anything else', () => {
+  it('are not parsed from invalid values', () => {
     for (const text of ['', 'x', 'null', '{}', '{"epoch":"1","owner":2,"term":"1"}']) {
       expect(claimRecordOf(entry(text))).toEqual({ term: 0, epoch: 0 });
-      expect(signOf(entry(text))?.term).toBe(0);
+      expect(heartbeatOf(entry(text))?.term).toBe(0);
     }
-    expect([signOf(null), signOf(entry('{"term":1}', 'DEL'))]).toEqual([undefined, undefined]);
+    expect([heartbeatOf(null), heartbeatOf(entry('{"term":1}', 'DEL'))]).toEqual([undefined, undefined]);
   });
 });
 
@@ -37,6 +37,6 @@ it.each([
   [10071, true],
   [10164, true],
   [10077, false],
-])("JetStream's error %i is a lost compare-and-set: %s", (code, expected) => {
+])("JetStream's error %i is a compare-and-set conflict: %s", (code, expected) => {
   expect(isConflict(new JetStreamApiError({ code: 400, err_code: code, description: '' }))).toBe(expected);
 });

@@ -1,22 +1,26 @@
-// What the cluster's KV bucket holds: `members.{id}`, a lease that its member renews, and `claims.{name}`, written once for each owner.
+// The contents of the cluster's KV bucket. `members.{id}` holds a node's lease, which the node renews with each
+// heartbeat. `claims.{name}` names the leader of a partition, and is written when leadership is acquired or released.
 import { JetStreamApiCodes, JetStreamApiError } from '@nats-io/jetstream';
 import type { KV, KvEntry } from '@nats-io/kv';
 import type { MemberAbout } from '../contract.js';
 
-/** What claims and members need of a KV bucket. */
+/** The KV operations that node leases and leadership need. */
 export type LeaseBucket = Pick<KV, 'get' | 'create' | 'update' | 'delete' | 'watch'>;
 
 export const MEMBERS = 'members.';
 export const CLAIMS = 'claims.';
 
-/** A member's sign of life, which renews its lease. */
-export interface Sign {
-  /** Rises when the member goes on after its lease has ended; 0 in what is no sign. */
+/** The record that a node writes to renew its lease. */
+export interface Heartbeat {
+  /** Rises each time the node continues after its lease has ended. It is 0 in a record that is not a real heartbeat. */
   readonly term: number;
   readonly about?: MemberAbout | undefined;
 }
 
-/** A claim lasts as long as that `term` of its `owner`, who is absent after a release. `epoch` outlives owners. */
+/**
+ * The stored form of a leadership. It lasts as long as the lease `term` of the node `owner`, and `owner` is absent
+ * after a release. `epoch` keeps rising across leaders.
+ */
 export interface ClaimRecord {
   readonly owner?: string;
   readonly term: number;
@@ -27,7 +31,7 @@ export function memberKey(id: string): string {
   return MEMBERS + id;
 }
 
-/** Names may hold anything, keys of a bucket may not. */
+/** The name is encoded because KV keys allow only a few characters. */
 export function claimKey(name: string): string {
   return CLAIMS + Buffer.from(name).toString('base64url');
 }
@@ -36,14 +40,14 @@ export function claimNameOf(key: string): string {
   return Buffer.from(key.slice(CLAIMS.length), 'base64url').toString();
 }
 
-/** Undefined: there is no such member. */
-export function signOf(entry: KvEntry | null): Sign | undefined {
+/** Returns undefined if the node's key is missing or deleted. */
+export function heartbeatOf(entry: KvEntry | null): Heartbeat | undefined {
   if (entry?.operation !== 'PUT') return undefined;
-  const { term, about } = fieldsOf<Sign>(entry);
+  const { term, about } = fieldsOf<Heartbeat>(entry);
   return { term: typeof term === 'number' ? term : 0, about };
 }
 
-/** What was never claimed has epoch 0. */
+/** A leadership that was never acquired has epoch 0. */
 export function claimRecordOf(entry: KvEntry | null): ClaimRecord {
   const { owner, term, epoch } = entry?.operation === 'PUT' ? fieldsOf<ClaimRecord>(entry) : {};
   return {
@@ -61,18 +65,21 @@ function fieldsOf<T>(entry: KvEntry): Partial<T> {
   }
 }
 
-/** Compare-and-set; `revision` 0: there is none. Resolves with the new one. */
+/** Writes with compare-and-set, and resolves with the new revision. Revision 0 means that the key must not exist. */
 export function writeAt(
   kv: LeaseBucket,
   place: { readonly key: string; readonly revision: number; readonly timeoutMs?: number },
-  value: Sign | ClaimRecord,
+  value: Heartbeat | ClaimRecord,
 ): Promise<number> {
   const { key, revision, timeoutMs } = place;
   const text = JSON.stringify(value);
   return revision === 0 ? kv.create(key, text) : kv.update(key, text, revision, timeoutMs);
 }
 
-/** A compare-and-set found another revision than it was told, or (since NATS 2.11) another write of its key under way. */
+/**
+ * Whether a compare-and-set failed because the revision differed or, since NATS 2.11, because another write to the key
+ * was in progress.
+ */
 export function isConflict(error: unknown): boolean {
   if (!(error instanceof JetStreamApiError)) return false;
   const { StreamWrongLastSequence, StreamWrongLastSequenceUnknown } = JetStreamApiCodes;

@@ -16,7 +16,7 @@ interface Call {
 
 export type HandlersOf = (service: string) => BusHandlers | undefined;
 
-/** Requests that this node made, and those of others that it answers. */
+/** Sends this node's requests and matches their replies, and answers the requests of other nodes. */
 export class BusCalls {
   readonly #sender: FrameSender;
   readonly #handlersOf: HandlersOf;
@@ -67,7 +67,7 @@ export class BusCalls {
     });
   }
 
-  /** A request of this node failed, if it is one. */
+  /** Fails the pending request with this id, if there is one. */
   fail(call: number, error: BrokerError): void {
     this.#calls.get(call)?.failed(error);
   }
@@ -77,7 +77,7 @@ export class BusCalls {
     this.forgetParts();
   }
 
-  /** Requests that have not come whole never will. */
+  /** Discards partly received requests, whose missing frames will never arrive. */
   forgetParts(): void {
     this.#incoming.clear();
   }

@@ -1,32 +1,39 @@
-/** Bounds of the bus on one node. */
+/** The limits of the cluster bus on one node. */
 export const BUS_LIMITS = {
   /**
-   * Payload of one NATS message; less when the server takes less. A server reads 64 KiB at a time and allocates anew for a message that
-   * is not whole then, twice over for a large one: its collector was half of what forwarding cost it.
+   * The payload of one NATS message, or less if the server's limit is lower. A server reads 64 KiB at a time and
+   * allocates a new buffer for each message that is split across reads, or two for a large one. With larger frames,
+   * garbage collection took half of the server's time for forwarding.
    */
   frameBytesMax: 16 << 10,
-  /** One request or reply. */
+  /** The size of one request or reply. */
   bodyBytesMax: 128 << 20,
-  /** Parts of requests and replies that are not complete. */
+  /** The total size of partly received requests. */
   assemblyBytesMax: 256 << 20,
-  /** Bytes handed to the client before the server is asked whether it took them. */
+  /** After publishing this many bytes, the sender waits until the server has received them. */
   unflushedBytesMax: 4 << 20,
-  /** Behind so many bytes of streams to one member it is asked whether they came; so many such slices are under way at most. */
+  /**
+   * After each slice of stream data to a node, a ping checks that it has arrived. At most `slicesMax` slices are
+   * unconfirmed.
+   */
   sliceBytes: 256 << 10,
   slicesMax: 8,
   pingTimeoutMs: 2_000,
-  /** How long a bus that closes waits for what its streams have written. */
+  /** How long a closing bus waits for its streams' data to be sent. */
   closeTimeoutMs: 2_000,
   callsMax: 100_000,
-  /** One for each forwarded connection, of all nodes and protocols: above what the connectors take by default. */
+  /**
+   * Each forwarded connection takes one stream, so this exceeds the default connection limits of all protocols
+   * together.
+   */
   streamsMax: 100_000,
   openTimeoutMs: 5_000,
-  /** How often the other end of a stream on which something moved is asked whether all of it came, … */
+  /** How often an active stream is probed, which checks that the other end has received all its frames. */
   probeMs: 1_000,
-  /** … and after how many of these times that of a stream which rests. */
-  probesAtRest: 5,
-  /** Streams with a member end when nothing came from it for so many of these times. */
-  probesUnheardMax: 8,
-  /** How long the parts of a request may take to come. */
+  /** An idle stream is probed once in this many intervals. */
+  probesWhenIdle: 5,
+  /** All streams to a node fail when nothing has arrived from it for this many intervals. */
+  probesUnansweredMax: 8,
+  /** How long all frames of one request may take to arrive. */
   assemblyTimeoutMs: 30_000,
 } as const;

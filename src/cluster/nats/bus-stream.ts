@@ -4,45 +4,51 @@ import type { WriterPool } from '../../base/writer-pool.js';
 import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 
-/** Bytes a side may send before the other took something. */
+/** How many bytes one end may send beyond what the other end has read. */
 export const STREAM_WINDOW_BYTES = 1 << 20;
-/** Room is given back when so much has come free: a frame of credit for each chunk would double what NATS carries of small calls. */
+/**
+ * Credit is returned in steps of this size. A credit frame for every chunk would double the NATS messages of small
+ * calls.
+ */
 const CREDIT_BYTES_MIN = STREAM_WINDOW_BYTES / 4;
-/** Bytes of one chunk. */
+/** The largest chunk that can be written. */
 export const STREAM_CHUNK_BYTES_MAX = 16 << 20;
 
 export interface StreamWire {
-  /** Sends a chunk, in as many frames as it takes. */
+  /** Sends a chunk, split into as many frames as necessary. */
   data(chunk: Uint8Array): Promise<void>;
   credit(bytes: number): void;
   end(): void;
-  /** Both sides have ended, or it failed. */
+  /** Called when both ends have ended the stream, or when it has failed. */
   closed(error: BrokerError | undefined): void;
 }
 
 /**
- * One end of a stream. Chunks keep their borders. A writer may pass the window by one chunk, so that a chunk larger than the
- * window passes at all; a reader holds a window and a chunk at most.
+ * One end of a flow-controlled stream that preserves chunk boundaries. A writer may exceed the window by one chunk,
+ * because a chunk larger than the window could otherwise never be sent. So a reader buffers at most one window plus one
+ * chunk.
  */
 export class NatsBusStream implements BusStream {
   readonly #wire: StreamWire;
-  readonly #gatherers: WriterPool;
-  #room = STREAM_WINDOW_BYTES;
+  readonly #assemblyBuffers: WriterPool;
+  #credit = STREAM_WINDOW_BYTES;
   readonly #chunks: Uint8Array[] = [];
-  /** The parts of a chunk that is not whole. */
+  /** The frames received so far of an incomplete chunk. */
   #parts: ByteWriter | undefined;
   #held = 0;
-  /** Read, and not given back as room yet. */
-  #owed = 0;
+  /** Bytes that were read but not yet returned to the writer as credit. */
+  #unreturnedCredit = 0;
   #reader: Deferred<Uint8Array | undefined> | undefined;
-  #roomWaiters: (() => void)[] = [];
+  #creditWaiters: (() => void)[] = [];
   #endedHere = false;
   #endedThere = false;
   #failure: BrokerError | undefined;
 
-  /** `gatherers`: where parts wait for their last, so that a chunk is one allocation however many it has. */
-  constructor(wire: StreamWire, gatherers: WriterPool) {
-    this.#gatherers = gatherers;
+  /**
+   * `assemblyBuffers` hold a chunk's frames until the last one arrives, so that each chunk takes only one allocation.
+   */
+  constructor(wire: StreamWire, assemblyBuffers: WriterPool) {
+    this.#assemblyBuffers = assemblyBuffers;
     this.#wire = wire;
   }
 
@@ -52,13 +58,13 @@ export class NatsBusStream implements BusStream {
         'limit',
         `A chunk of a stream between nodes may be at most ${STREAM_CHUNK_BYTES_MAX} bytes`,
       );
-    while (this.#room <= 0 && this.#failure === undefined) {
-      await new Promise<void>((resolve) => this.#roomWaiters.push(resolve));
+    while (this.#credit <= 0 && this.#failure === undefined) {
+      await new Promise<void>((resolve) => this.#creditWaiters.push(resolve));
     }
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#endedHere)
       throw new BrokerError('precondition', 'Cannot write to a stream between nodes after ending it');
-    this.#room -= chunk.byteLength;
+    this.#credit -= chunk.byteLength;
     await this.#wire.data(chunk);
   }
 
@@ -66,10 +72,10 @@ export class NatsBusStream implements BusStream {
     const chunk = this.#chunks.shift();
     if (chunk !== undefined) {
       this.#held -= chunk.byteLength;
-      this.#owed += chunk.byteLength;
-      if (this.#owed >= CREDIT_BYTES_MIN && this.#failure === undefined && !this.#endedThere) {
-        this.#wire.credit(this.#owed);
-        this.#owed = 0;
+      this.#unreturnedCredit += chunk.byteLength;
+      if (this.#unreturnedCredit >= CREDIT_BYTES_MIN && this.#failure === undefined && !this.#endedThere) {
+        this.#wire.credit(this.#unreturnedCredit);
+        this.#unreturnedCredit = 0;
       }
       return chunk;
     }
@@ -92,7 +98,7 @@ export class NatsBusStream implements BusStream {
     this.fail(new BrokerError('unavailable', 'The stream between nodes was aborted'));
   }
 
-  /** A part of a chunk came; it is copied. */
+  /** Takes one frame of a chunk, and copies its bytes. */
   arrived(part: Uint8Array, last: boolean): void {
     if (this.#failure !== undefined) return;
     this.#held += part.byteLength;
@@ -103,7 +109,7 @@ export class NatsBusStream implements BusStream {
       return;
     }
     if (!last) {
-      (this.#parts ??= this.#gatherers.take()).bytes(part);
+      (this.#parts ??= this.#assemblyBuffers.take()).bytes(part);
       return;
     }
     this.#chunks.push(this.#chunkWith(part));
@@ -118,13 +124,13 @@ export class NatsBusStream implements BusStream {
     if (parts === undefined) return Buffer.from(last);
     const chunk = Buffer.concat([parts.buffer.subarray(0, parts.length), last]);
     this.#parts = undefined;
-    this.#gatherers.giveBack(parts);
+    this.#assemblyBuffers.giveBack(parts);
     return chunk;
   }
 
   credited(bytes: number): void {
-    this.#room += bytes;
-    if (this.#room > 0) this.#wakeWriters();
+    this.#credit += bytes;
+    if (this.#credit > 0) this.#wakeWriters();
   }
 
   peerEnded(): void {
@@ -150,8 +156,8 @@ export class NatsBusStream implements BusStream {
   }
 
   #wakeWriters(): void {
-    const waiters = this.#roomWaiters;
-    this.#roomWaiters = [];
+    const waiters = this.#creditWaiters;
+    this.#creditWaiters = [];
     for (const wake of waiters) wake();
   }
 }

@@ -4,27 +4,27 @@ import { BrokerError } from '../../core/errors.js';
 import type { Bus, BusHandlers, BusStream, Coordinator, Member } from '../contract.js';
 import { BusCalls } from './bus-calls.js';
 import { BUS_LIMITS } from './bus-limits.js';
-import { BusLines } from './bus-lines.js';
+import { BusStreams } from './bus-streams.js';
 import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
 import type { Subjects } from './subjects.js';
 
-/** A node that does not know this service refuses it, which says as much. */
+/** An older node refuses this service, and that refusal serves just as well as a reply. */
 const PING = 'bus.ping';
 const NOTHING = new Uint8Array(0);
 
 export interface NatsBusOptions {
-  /** The bus closes them. */
+  /** The bus takes ownership of this connection and closes it. */
   readonly subjects: Subjects;
-  /** Says who this node is and who is there: streams with a member that left fail. */
+  /** Provides this node's id and the member list. Streams to a node that leaves the cluster fail. */
   readonly coordinator: Coordinator;
-  /** Subjects begin so; one a cluster. */
+  /** The prefix of all subjects, which is unique to the cluster. */
   readonly prefix: string;
   readonly clock: Clock;
   readonly log: Log;
 }
 
-/** Resolves when other nodes reach this one. */
+/** Resolves when other nodes can reach this one. */
 export async function openNatsBus(options: NatsBusOptions): Promise<Bus> {
   const bus = new NatsBus(options);
   try {
@@ -37,14 +37,16 @@ export async function openNatsBus(options: NatsBusOptions): Promise<Bus> {
 }
 
 /**
- * Calls between nodes on NATS subjects: every node listens on `{prefix}.bus.{id}.>`. NATS keeps the order between two connections
- * and loses what was under way when one breaks; a call then ends by its timeout, a stream by the break itself, or by being asked (`bus-lines.ts`).
+ * Carries requests and streams between nodes over core NATS. Every node subscribes to `{prefix}.bus.{id}.>`. NATS keeps
+ * the order between two connections, but loses the messages in transit when one breaks. A request then times out. A
+ * stream fails at once if this node's connection broke, and otherwise at the next frame or probe (see
+ * `bus-streams.ts`).
  */
 class NatsBus implements Bus {
   readonly #options: NatsBusOptions;
   readonly #sender: FrameSender;
   readonly #calls: BusCalls;
-  readonly #lines: BusLines;
+  readonly #streams: BusStreams;
   readonly #unwatch: () => void;
   readonly #services = new Map<string, BusHandlers>();
   #lastCall = 0;
@@ -56,16 +58,16 @@ class NatsBus implements Bus {
     this.#sender = new FrameSender(subjects, id, prefix);
     const handlersOf = (service: string): BusHandlers | undefined => this.#services.get(service);
     this.#calls = new BusCalls(this.#sender, handlersOf, clock);
-    this.#lines = new BusLines(this.#sender, handlersOf, clock, (peer) =>
+    this.#streams = new BusStreams(this.#sender, handlersOf, clock, (peer) =>
       this.request({ id: peer }, PING, NOTHING, BUS_LIMITS.pingTimeoutMs),
     );
     this.serve(PING, { request: () => Promise.resolve(NOTHING) });
     subjects.listen(`${this.#sender.subjectOf(id)}.>`, {
       message: (bytes) => this.#receive(bytes),
-      unheard: (reply) => this.#unheard(reply),
-      broke: () => this.#broke(),
+      unheard: (reply) => this.#onNoResponders(reply),
+      broke: () => this.#onDisconnected(),
     });
-    this.#unwatch = coordinator.watchMembers((members) => this.#lines.keepOnly(members));
+    this.#unwatch = coordinator.watchMembers((members) => this.#streams.keepOnly(members));
   }
 
   async request(member: Member, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
@@ -73,7 +75,7 @@ class NatsBus implements Bus {
   }
 
   async open(member: Member, service: string): Promise<BusStream> {
-    return this.#lines.open(this.#nextCall(), member, service);
+    return this.#streams.open(this.#nextCall(), member, service);
   }
 
   serve(service: string, handlers: BusHandlers): () => void {
@@ -87,39 +89,42 @@ class NatsBus implements Bus {
 
   async close(): Promise<void> {
     if (this.#sender.closed) return;
-    // The other ends of streams hear it; whoever waits for an answer from here runs into its timeout or into silence.
-    await this.#lines.endAll();
+    // Streams are ended cleanly. Nodes that still wait for a reply from this node will time out.
+    await this.#streams.endAll();
     this.#sender.closed = true;
     this.#unwatch();
     const closed = new BrokerError('draining', 'The cluster bus is closed');
     this.#calls.failAll(closed);
-    this.#lines.failAll(closed);
-    this.#lines.close();
+    this.#streams.failAll(closed);
+    this.#streams.close();
     this.#services.clear();
     await this.#options.subjects.close();
   }
 
-  /** Calls and streams share the numbers. Throws when the bus is closed. */
+  /** Requests and streams take their ids from one counter. Throws if the bus is closed. */
   #nextCall(): number {
     if (this.#sender.closed) throw new BrokerError('draining', 'The cluster bus is closed');
     this.#lastCall = (this.#lastCall + 1) >>> 0;
     return this.#lastCall;
   }
 
-  /** What was under way when the connection broke may be gone, so nothing that needs all of it goes on. */
-  #broke(): void {
-    this.#lines.failAll(new BrokerError('unavailable', 'The connection to NATS was lost'));
+  /**
+   * Frames in transit may have been lost with the connection, so all streams fail and partly received requests are
+   * dropped.
+   */
+  #onDisconnected(): void {
+    this.#streams.failAll(new BrokerError('unavailable', 'The connection to NATS was lost'));
     this.#calls.forgetParts();
   }
 
-  #unheard(reply: string): void {
+  #onNoResponders(reply: string): void {
     const call = Number(reply.slice(reply.lastIndexOf('.') + 1));
     const error = new BrokerError('unavailable', 'The target node is not connected to NATS');
     this.#calls.fail(call, error);
-    this.#lines.fail(call, error);
+    this.#streams.fail(call, error);
   }
 
-  /** The frame's payload is lent: who keeps it copies it. */
+  /** The frame's payload is a view of the client's buffer, so code that keeps it must copy it. */
   #receive(bytes: Buffer): void {
     if (this.#sender.closed) return;
     const frame = decodeFrame(bytes);
@@ -132,17 +137,17 @@ class NatsBus implements Bus {
         this.#calls.onRequest(frame);
         return;
       case FrameKind.open:
-        this.#lines.onOpen(frame);
+        this.#streams.onOpen(frame);
         return;
       case FrameKind.reply:
         this.#calls.onReply(frame);
         return;
       case FrameKind.fail:
         if (frame.caller === this.#sender.self) this.#calls.fail(frame.call, decodeFailure(frame.payload));
-        this.#lines.onFrame(frame);
+        this.#streams.onFrame(frame);
         return;
       default:
-        this.#lines.onFrame(frame);
+        this.#streams.onFrame(frame);
     }
   }
 }

@@ -23,7 +23,7 @@ export interface ClaimsParts {
   readonly log: Log;
 }
 
-/** A claim as it was stored. */
+/** A leadership record with its revision in the bucket. */
 interface Stored extends ClaimRecord {
   readonly revision: number;
 }
@@ -34,73 +34,83 @@ interface Held {
   readonly lose: (reason: string) => void;
 }
 
-/** The claims in the bucket. Every write is a compare-and-set on the revision, so of two that want one, one wins. */
+/**
+ * Acquires and releases leaderships in the bucket. Every write is a compare-and-set, so only one of two competing nodes
+ * wins.
+ */
 export class Claims {
   /** See `Coordinator.watchClaims`. */
   readonly watchers = new Set<() => void>();
   readonly #parts: ClaimsParts;
   readonly #held = new Map<string, Held>();
-  readonly #asking = new Set<string>();
-  /** What the bucket says that this member has. */
+  readonly #acquiring = new Set<string>();
+  /** The leaderships that the bucket attributes to this node. */
   readonly #listed = new Map<string, Stored>();
 
   constructor(parts: ClaimsParts) {
     this.#parts = parts;
   }
 
-  /** `Coordinator.claim`. */
+  /** See `Coordinator.claim`. */
   async take(name: string): Promise<Claim | undefined> {
-    if (this.#held.has(name) || this.#asking.has(name)) return undefined;
-    this.#asking.add(name);
+    if (this.#held.has(name) || this.#acquiring.has(name)) return undefined;
+    this.#acquiring.add(name);
     try {
       return await this.#take(name);
     } catch (error) {
       if (isConflict(error)) return undefined;
       throw error;
     } finally {
-      this.#asking.delete(name);
+      this.#acquiring.delete(name);
     }
   }
 
-  /** `Coordinator.owner`. */
-  async ownerOf(name: string): Promise<string | undefined> {
+  /** See `Coordinator.owner`. */
+  async leaderOf(name: string): Promise<string | undefined> {
     const { self, members } = this.#parts;
     const { owner, term, revision } = await this.#read(name);
     if (owner === undefined || owner === self) return owner;
-    return (await members.lasts({ id: owner, term, revision })) ? owner : undefined;
+    return (await members.seemsValid({ id: owner, term, revision })) ? owner : undefined;
   }
 
-  /** News of a key of a claim. */
-  hear(entry: KvEntry): void {
+  /** Handles a watch update for a leadership's key. */
+  onUpdate(entry: KvEntry): void {
     const name = claimNameOf(entry.key);
     const stored = { ...claimRecordOf(entry), revision: entry.revision };
     if (stored.owner === this.#parts.self) this.#listed.set(name, stored);
     else this.#listed.delete(name);
-    // NATS 2.9 may let in a renewal beside the write that ends the lease.
+    // Another node may take over a leadership that this node holds, because NATS 2.9 can accept a renewal together with
+    // the write that ends the lease.
     const held = this.#held.get(name);
-    // Its own is known by what it says: the replica that tells of it may count revisions differently (docs/adr/0024).
+    // This node recognizes its own record by content, because the replica that reports it may number revisions
+    // differently (docs/adr/0024).
     const isOwn = stored.owner === this.#parts.self && stored.epoch === held?.claim.epoch;
     if (held !== undefined && !isOwn && stored.revision > held.revision)
       held.lose(
         `leadership now belongs to ${stored.owner === undefined ? 'no node' : `node ${stored.owner}`}`,
       );
-    if (stored.owner === undefined) this.tell();
+    if (stored.owner === undefined) this.notify();
   }
 
-  tell(): void {
+  notify(): void {
     for (const seen of [...this.watchers]) seen();
   }
 
-  /** Claims whose answer was lost, or whose release was, would be this member's for as long as it lives. Never rejects. */
-  async releaseStrays(): Promise<void> {
+  /**
+   * Releases the leaderships that the bucket attributes to this node although it does not hold them. That happens when
+   * the reply to an acquisition was lost or a release failed, and would block the partition for as long as this node
+   * lives. Never rejects.
+   */
+  async releaseOrphaned(): Promise<void> {
     for (const [name, listed] of [...this.#listed]) {
-      if (!this.#isStray(name, listed)) continue;
+      if (!this.#isOrphaned(name, listed)) continue;
       try {
-        // By the leader's revision, not that of the replica which told of it.
+        // Read the revision from the stream's leader, because the replica that reported the record may number it
+        // differently.
         const stored = await this.#read(name);
-        if (this.#isStray(name, stored)) await this.#free(name, stored);
+        if (this.#isOrphaned(name, stored)) await this.#free(name, stored);
       } catch {
-        // Tried again with the next beat.
+        // The next tick tries again.
       }
     }
   }
@@ -113,9 +123,9 @@ export class Claims {
     await Promise.all([...this.#held.values()].map(({ claim }) => claim.release()));
   }
 
-  #isStray(name: string, { owner, term }: Stored): boolean {
+  #isOrphaned(name: string, { owner, term }: Stored): boolean {
     const { self, lease } = this.#parts;
-    return owner === self && term === lease.term && !this.#held.has(name) && !this.#asking.has(name);
+    return owner === self && term === lease.term && !this.#held.has(name) && !this.#acquiring.has(name);
   }
 
   async #take(name: string): Promise<Claim | undefined> {
@@ -130,14 +140,15 @@ export class Claims {
     const isFree = owner === undefined || owner === self;
     if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
     const stored = { ...record, revision: await writeAt(kv, { key: claimKey(name), revision }, record) };
-    // NATS 2.9 lets in two that come at the same moment: the earlier had better know before it fences the journal.
+    // NATS 2.9 may accept two simultaneous writes. Read the key again, so that the earlier writer withdraws before it
+    // fences the journal.
     const isLast = (await this.#read(name)).revision <= stored.revision;
     return isLast && stored.term === lease.term ? this.#hold(name, stored) : undefined;
   }
 
   async #read(name: string): Promise<Stored> {
     const entry = await this.#parts.kv.get(claimKey(name));
-    this.#parts.members.sight();
+    this.#parts.members.noteContact();
     return { ...claimRecordOf(entry), revision: entry?.revision ?? 0 };
   }
 
@@ -146,7 +157,7 @@ export class Claims {
     const lost = deferred<string>();
     const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
     const lose = (reason: string): void => {
-      // Its own release is heard like anybody's write.
+      // This node's own release also arrives as a watch update, and must not be reported as a loss.
       lost.resolve(state.isOver ? 'released' : reason);
       state.isOver = true;
       if (this.#held.get(name)?.claim === claim) this.#held.delete(name);

@@ -26,7 +26,7 @@ export interface HandshakeOutcome {
   /** The reason that a server gave for its refusal. */
   refusal?: string;
   /** An error that is not the network's, such as an invalid certificate. */
-  fault?: unknown;
+  failure?: unknown;
   /** A server that accepted the connection and has sent no greeting. */
   silent?: KnownServer | undefined;
   /** Closes the latest socket. */
@@ -61,7 +61,7 @@ NodeTransport.prototype.connect = async function (server: KnownServer, options: 
     if (reason !== undefined) handshake.outcome.refusal = reason;
   };
   const noteProblem = (error: unknown): void => {
-    if (!isNetworkProblem(error)) handshake.outcome.fault = error;
+    if (!isNetworkProblem(error)) handshake.outcome.failure = error;
   };
   // A refusal comes instead of the greeting, with it, or as the first answer.
   await connect

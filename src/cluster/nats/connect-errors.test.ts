@@ -7,7 +7,7 @@ it.each([
   ['EHOSTUNREACH', true],
   ['CERT_HAS_EXPIRED', false],
   ['ERR_TLS_CERT_ALTNAME_INVALID', false],
-])('an error caused by %s is a network fault: %s', (code, expected) => {
+])('an error caused by %s is a network problem: %s', (code, expected) => {
   const cause = Object.assign(new Error(code), { code });
   expect(isNetworkProblem(new Error('cannot connect', { cause }))).toBe(expected);
 });

@@ -14,20 +14,20 @@ import { expectsTlsFirst, isNetworkProblem } from './connect-errors.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
-/** How the connection behaves; none of it depends on who uses it. */
+/** The timeouts and limits of every connection to NATS. */
 export const NATS_CONNECTION_LIMITS = {
   /** How long one attempt to connect may take. */
   timeoutMs: 2_000,
   /** Pause between attempts. */
   reconnectMs: 200,
-  /** A server that does not answer two pings in a row is left. */
+  /** The client leaves a server that misses two pings in a row. */
   pingIntervalMs: 1_500,
   pingsUnanswered: 2,
-  /** A server that takes less in one message is of no use: what is sent with each would leave no room for anything else. */
+  /** The lowest usable `max_payload`. Below it, the headers would leave almost no room for data. */
   payloadBytesMin: 4096,
 } as const;
 
-/** Who a client is, and whom it trusts. */
+/** The client's name, credentials and TLS settings. */
 export interface NatsIdentity extends NatsFiles, TlsSettings {
   /** Shown by the server's monitoring. */
   readonly name: string;
@@ -46,16 +46,16 @@ export interface NatsFiles {
 }
 
 export interface NatsConnectionOptions extends NatsIdentity {
-  /** `host:port` or `nats://host:port`, `tls://host:port`; several servers of one cluster. */
+  /** The servers of one NATS cluster, each as `host:port`, `nats://host:port` or `tls://host:port`. */
   readonly servers: readonly string[];
-  /** The first that answers; else any. */
+  /** Try the servers in the given order. By default, the order is random. */
   readonly inOrder?: boolean;
   readonly log: Log;
 }
 
 /**
- * Connects to NATS and stays connected: after a loss it tries every server for as long as it takes. Rejects with
- * `precondition` when the first attempt fails, naming why. The error is a `NatsUnreachable` if no server answered.
+ * Connects to NATS, and after a lost connection keeps trying all servers without limit. If the first attempt fails,
+ * rejects with `precondition` and the reason. That error is a `NatsUnreachable` if no server answered.
  */
 export async function connectNats(options: NatsConnectionOptions): Promise<NatsConnection> {
   const { servers, log } = options;
@@ -90,11 +90,11 @@ export async function connectNats(options: NatsConnectionOptions): Promise<NatsC
 async function firstAttemptFailure(
   servers: readonly string[],
   cause: unknown,
-  { refusal, fault, silent }: HandshakeOutcome,
+  { refusal, failure, silent }: HandshakeOutcome,
 ): Promise<BrokerError> {
   const why = (reason = BrokerError.from(cause).message): string =>
     `no NATS server of ${servers.join(', ')} can be used: ${reason}`;
-  if (refusal !== undefined || fault !== undefined || !isNetworkProblem(cause))
+  if (refusal !== undefined || failure !== undefined || !isNetworkProblem(cause))
     return new BrokerError('precondition', why(), { cause });
   if (silent && (await expectsTlsFirst(silent.hostname, silent.port, NATS_CONNECTION_LIMITS.timeoutMs))) {
     const reason = `${silent.listen} expects TLS before its greeting. For servers with handshake_first, set NATS_TLS_HANDSHAKE_FIRST=true`;
@@ -138,9 +138,9 @@ async function open(
       ...handshakeOptions(handshake),
     });
   } catch (error) {
-    const { refusal, fault = error, discard } = handshake.outcome;
+    const { refusal, failure = error, discard } = handshake.outcome;
     discard?.();
-    const why = withAdvice(refusal ?? (fault instanceof Error ? fault.message : String(fault)));
+    const why = withAdvice(refusal ?? (failure instanceof Error ? failure.message : String(failure)));
     throw new BrokerError('unavailable', why, { cause: error });
   }
 }

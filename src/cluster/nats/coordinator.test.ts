@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
 
-describe('a held claim', () => {
+describe('a leadership', () => {
   it('is renewed for as long as NATS answers', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
@@ -15,7 +15,7 @@ describe('a held claim', () => {
   it.each([
     ['was paused', false],
     ['slept with its machine, whose clock stood still meanwhile', true],
-  ])('is not held by an owner that %s, before anything else of it runs', async (_what, asleep) => {
+  ])('is not held by a leader that %s, even before any of its timers run', async (_what, asleep) => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const first = await rig.claim(one);
@@ -30,7 +30,7 @@ describe('a held claim', () => {
     expect(second.held).toBe(true);
   });
 
-  it('is not held while the wall clock stands beyond its end, and is again after the next renewal', async () => {
+  it("is not held while the wall clock is past the lease's end, and is held again after the next renewal", async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const claim = await rig.claim(one);
@@ -40,7 +40,7 @@ describe('a held claim', () => {
     expect(claim?.held).toBe(true);
   });
 
-  it('is not held again by an owner that slept when its wall clock is set back', async () => {
+  it('is not regained by a leader that slept when its wall clock is set back', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const first = await rig.claim(one);
@@ -53,7 +53,7 @@ describe('a held claim', () => {
     expect(first?.held).toBe(false);
   });
 
-  it('is in doubt from the moment its wall clock is set back, as no sleep would show then, until the next renewal', async () => {
+  it('is in doubt from when the wall clock is set back until the next renewal, because a sleep would go unnoticed', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const first = await rig.claim(one);
@@ -72,7 +72,7 @@ describe('a held claim', () => {
     expect(first?.held).toBe(false);
   });
 
-  it('ends before another may begin, whatever the speed of the two clocks and whenever NATS falls silent', async () => {
+  it('ends before the next one can begin, for any clock drift and whenever NATS stops answering', async () => {
     for (const rate of [0.97, 1, 1.03]) {
       for (let at = 0; at < 400; at += 40) {
         const rig = new Rig();
@@ -87,7 +87,7 @@ describe('a held claim', () => {
     }
   });
 
-  it('given back, is told to those who wait', async () => {
+  it('notifies the watchers when it is released', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
@@ -102,8 +102,8 @@ describe('a held claim', () => {
   });
 });
 
-describe('a member that sees nothing of the others', () => {
-  it('takes none of them for gone, until it sees again and one is', async () => {
+describe('a member that is out of contact with the bucket', () => {
+  it('considers no other member dead until it is in contact again and sees one expire', async () => {
     const rig = new Rig();
     const [one, other] = [await rig.member('one'), await rig.member('other')];
     await rig.pass(times.leaseMs);
@@ -121,7 +121,7 @@ describe('a member that sees nothing of the others', () => {
     expect(ids()).toEqual(['other']);
   });
 
-  it('forgets one of whom nothing is left in the bucket by then', async () => {
+  it('forgets a member whose key was removed in the meantime', async () => {
     const rig = new Rig();
     const [one, other] = [await rig.member('one'), await rig.member('other')];
     await rig.pass(times.leaseMs);
@@ -136,20 +136,20 @@ describe('a member that sees nothing of the others', () => {
 });
 
 describe.each([2, -2])(
-  'a member whose news come from a replica with revisions that are off by %i',
+  'a member that watches a replica whose revisions are off by %i',
   (shift) => {
     async function shifted(rig: Rig): Promise<Member> {
       const member = await rig.member('shifted');
-      member.client.newsShift = shift;
+      member.client.revisionShift = shift;
       await rig.pass(times.leaseMs);
       return member;
     }
 
-    it('keeps what it has claimed', async () => {
+    it('keeps its leaderships', async () => {
       const rig = new Rig();
       const member = await shifted(rig);
       const claim = await rig.claim(member);
-      // It watches anew then, and hears of its own claim.
+      // The member then restarts its watch, and receives its own leadership record.
       member.client.isSevered = true;
       await rig.pass(times.leaseMs);
       member.client.isSevered = false;
@@ -157,7 +157,7 @@ describe.each([2, -2])(
       expect(claim?.held).toBe(true);
     });
 
-    it('finds out that another is gone', async () => {
+    it('notices that another member has died', async () => {
       const rig = new Rig();
       const other = await rig.member('other');
       const { coordinator } = await shifted(rig);
@@ -167,7 +167,7 @@ describe.each([2, -2])(
       expect(coordinator.members()).toEqual([{ id: 'shifted' }]);
     });
 
-    it('gives back a claim whose release was lost', async () => {
+    it('releases a leadership again when the first release was lost', async () => {
       const rig = new Rig();
       const [other, member] = [await rig.member('other'), await shifted(rig)];
       const claim = await rig.claim(member);

@@ -9,7 +9,7 @@ import type { Claim, Coordinator, Member, MemberAbout } from '../contract.js';
 import { CLAIMS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { watchBucket } from './bucket-watch.js';
 import { Claims } from './claims.js';
-import { BLIND_AFTER_BEATS, Members } from './members.js';
+import { OUT_OF_CONTACT_BEATS, Members } from './members.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 import { explainDenial } from './permissions.js';
 import { knownServers } from './server-pool.js';
@@ -24,17 +24,17 @@ export interface CoordinatorOptions {
   /** Unique in the cluster; letters, digits, `-` and `_`. */
   readonly id: string;
   readonly times?: CoordinatorTimes;
-  /** Goes along with every sign of life. */
+  /** Returns the report that this node sends with each heartbeat. */
   readonly about?: () => MemberAbout;
   readonly clock: Clock;
-  /** A clock that no operator and no time server moves, in ms. */
+  /** A monotonic clock in ms, which neither an operator nor a time server can move. */
   readonly monotonicMs: () => number;
   readonly log: Log;
 }
 
 export interface NatsCoordinatorOptions extends CoordinatorOptions {
   readonly nc: NatsConnection;
-  /** Name of the KV bucket, one a cluster. */
+  /** The name of the cluster's KV bucket. */
   readonly bucket: string;
   readonly replicas: number;
   /** The size limit of a new bucket. */
@@ -47,8 +47,9 @@ export interface BucketAccess {
 }
 
 /**
- * Members and claims in a JetStream KV bucket: one lease for each member, on which all its claims depend (docs/adr/0021). Rejects with
- * `precondition` when a limit or a missing permission keeps this node from watching the bucket.
+ * Keeps membership and leadership in a JetStream KV bucket. Each node has one lease, on which all its leaderships
+ * depend (docs/adr/0021). Rejects with `precondition` when a limit or a missing permission keeps this node from
+ * watching the bucket.
  */
 export async function openNatsCoordinator(options: NatsCoordinatorOptions): Promise<Coordinator> {
   const { nc } = options;
@@ -76,8 +77,8 @@ export async function openNatsCoordinator(options: NatsCoordinatorOptions): Prom
     await coordinator.close();
     throw failure;
   }
-  // What members left behind that are long gone. Nobody waits for it: it may take as long as it likes.
-  forgetLeavers(bucket, options).catch(() => undefined);
+  // Remove the delete markers of nodes that left long ago. This runs in the background, because nothing depends on it.
+  removeOldDeleteMarkers(bucket, options).catch(() => undefined);
   return coordinator;
 }
 
@@ -86,7 +87,7 @@ async function openBucket({ nc, bucket, replicas, bytesMax }: NatsCoordinatorOpt
     return await new Kvm(jetstream(nc, { timeout: REQUEST_TIMEOUT_MS })).create(bucket, {
       replicas,
       history: 1,
-      // Reads ask the leader: a replica may lag behind a claim that was just made.
+      // Read from the stream's leader, because a replica may not have the latest leadership record yet.
       allow_direct: false,
       ...(bytesMax !== undefined && { max_bytes: bytesMax }),
     });
@@ -99,8 +100,11 @@ async function openBucket({ nc, bucket, replicas, bytesMax }: NatsCoordinatorOpt
   }
 }
 
-/** One by one, not by a purge: a replica of NATS 2.9 that restarts would repeat that on all keys, and forget the epochs of claims. */
-async function forgetLeavers(kv: KV, { nc, bucket, clock }: NatsCoordinatorOptions): Promise<void> {
+/**
+ * Deletes the markers one by one. A purge is unsafe: a NATS 2.9 replica that restarts would repeat it on all keys, and
+ * lose the epochs of the leaderships.
+ */
+async function removeOldDeleteMarkers(kv: KV, { nc, bucket, clock }: NatsCoordinatorOptions): Promise<void> {
   const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
   for await (const { operation, created, revision } of await kv.history({ key: memberKey('>') })) {
     if (operation !== 'PUT' && created.getTime() < clock.now() - FORGET_AFTER_MS)
@@ -108,7 +112,7 @@ async function forgetLeavers(kv: KV, { nc, bucket, clock }: NatsCoordinatorOptio
   }
 }
 
-/** Joins the cluster of a bucket. */
+/** Joins the cluster that uses this bucket. Resolves when the first heartbeat is stored. */
 export async function startCoordinator(
   access: BucketAccess,
   options: CoordinatorOptions,
@@ -128,8 +132,8 @@ class NatsCoordinator implements Coordinator {
   readonly #claims: Claims;
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
-  #newsAt: number;
-  #news: { stop(): void } | undefined;
+  #updatedAt: number;
+  #updates: { stop(): void } | undefined;
   #watching: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -143,16 +147,16 @@ class NatsCoordinator implements Coordinator {
       ...shared,
       about: () => options.about?.(),
       termEnded: (reason) => this.#claims.loseAll(reason),
-      heldAgain: () => this.#claims.tell(),
+      heldAgain: () => this.#claims.notify(),
     });
     this.#members = new Members(shared);
     this.#claims = new Claims({ ...shared, lease: this.#lease, members: this.#members });
-    this.#newsAt = options.monotonicMs();
+    this.#updatedAt = options.monotonicMs();
   }
 
   async start(): Promise<void> {
     await this.#lease.start();
-    this.#watching = this.#followNews();
+    this.#watching = this.#watchBucket();
     this.#arm();
   }
 
@@ -182,7 +186,7 @@ class NatsCoordinator implements Coordinator {
   }
 
   async owner(name: string): Promise<Member | undefined> {
-    const id = await this.#claims.ownerOf(name).catch(unavailable);
+    const id = await this.#claims.leaderOf(name).catch(unavailable);
     return id === undefined ? undefined : { id };
   }
 
@@ -195,10 +199,10 @@ class NatsCoordinator implements Coordinator {
     this.#timer?.cancel();
     await Promise.all([this.#ticking, this.#lease.stop()]);
     await this.#claims.releaseAll();
-    // Others learn at once; a server that does not answer would tell them by silence.
+    // Deleting the key tells the other nodes at once. If that fails, they notice when the lease expires.
     await this.#kv.delete(memberKey(this.self.id)).catch(() => undefined);
     this.#claims.loseAll('The cluster coordinator is closed');
-    this.#news?.stop();
+    this.#updates?.stop();
     await this.#watching;
     this.#members.watchers.clear();
     this.#claims.watchers.clear();
@@ -214,24 +218,24 @@ class NatsCoordinator implements Coordinator {
 
   async #tick(): Promise<void> {
     const now = this.#options.monotonicMs();
-    // Nothing came for long, not even this node's own signs: the subscription is of no use any more.
-    if (now - this.#newsAt > this.#times.beatMs * BLIND_AFTER_BEATS) {
-      this.#newsAt = now;
-      this.#news?.stop();
+    // The watch has delivered nothing for several intervals, not even this node's own heartbeats, so it is restarted.
+    if (now - this.#updatedAt > this.#times.beatMs * OUT_OF_CONTACT_BEATS) {
+      this.#updatedAt = now;
+      this.#updates?.stop();
       return;
     }
-    await this.#members.buryTheSilent();
-    await this.#claims.releaseStrays();
+    await this.#members.endExpiredLeases();
+    await this.#claims.releaseOrphaned();
   }
 
-  /** Follows the bucket for as long as this coordinator lives. */
-  async #followNews(): Promise<void> {
+  /** Watches the bucket, and restarts the watch whenever it ends, until this coordinator is closed. */
+  async #watchBucket(): Promise<void> {
     while (this.#closing === undefined) {
       try {
-        const news = await this.#kv.watch();
-        this.#news = news;
+        const updates = await this.#kv.watch();
+        this.#updates = updates;
         if (this.#stopping()) return;
-        for await (const entry of news) this.#hear(entry);
+        for await (const entry of updates) this.#onUpdate(entry);
       } catch (error) {
         this.#options.log.debug('Failed to watch the cluster membership; retrying', { error: String(error) });
       }
@@ -240,16 +244,16 @@ class NatsCoordinator implements Coordinator {
     }
   }
 
-  /** Asked anew after every wait. */
+  /** A method, so that TypeScript does not assume that the value is unchanged after an `await`. */
   #stopping(): boolean {
     return this.#closing !== undefined;
   }
 
-  #hear(entry: KvWatchEntry): void {
-    this.#newsAt = this.#options.monotonicMs();
-    this.#members.sight();
-    if (entry.key.startsWith(MEMBERS)) this.#members.hear(entry);
-    else if (entry.key.startsWith(CLAIMS)) this.#claims.hear(entry);
+  #onUpdate(entry: KvWatchEntry): void {
+    this.#updatedAt = this.#options.monotonicMs();
+    this.#members.noteContact();
+    if (entry.key.startsWith(MEMBERS)) this.#members.onUpdate(entry);
+    else if (entry.key.startsWith(CLAIMS)) this.#claims.onUpdate(entry);
   }
 }
 

@@ -3,14 +3,14 @@ import { BUS_LIMITS } from './bus-limits.js';
 import { encodeFailure, encodeFrame, FrameKind, renumberFrame, type Frame } from './frames.js';
 import type { Subjects } from './subjects.js';
 
-/** Of NATS's own headers and ours, beside a payload. */
+/** The room that each message leaves for NATS's headers and the frame header. */
 const HEAD_BYTES = 1024;
 const NOTHING = new Uint8Array(0);
 
-/** Names a call or a stream in both directions. */
+/** Identifies a request or a stream, in both directions. */
 export type CallName = Pick<Frame, 'call' | 'caller' | 'service'>;
 
-/** Sends frames of one node: each body in as many as it takes. */
+/** Publishes this node's frames, and splits each body into as many frames as necessary. */
 export class FrameSender {
   readonly self: string;
   readonly #subjects: Subjects;
@@ -18,7 +18,7 @@ export class FrameSender {
   readonly #frameBytes: number;
   #unflushed = 0;
   #flushing: Promise<void> | undefined;
-  /** Nothing is said any more. */
+  /** Set when the bus has closed. Callers then send nothing more. */
   closed = false;
 
   constructor(subjects: Subjects, self: string, prefix: string) {
@@ -33,8 +33,8 @@ export class FrameSender {
   }
 
   /**
-   * Sends `body`, the first of its frames part `part`; resolves when the client may be given more, with the part that comes next. Rejects
-   * with `unavailable` when the connection is gone.
+   * Sends `body` in frames that are numbered from `part`. Resolves with the next frame number once the client can take
+   * more data. Rejects with `unavailable` if the connection is lost.
    */
   async send(
     to: string,
@@ -44,7 +44,8 @@ export class FrameSender {
   ): Promise<number> {
     const { kind, call, caller, service } = head;
     const subject = `${this.subjectOf(to)}.${call}`;
-    // Only a call's first frame asks to be told when nobody listens: one answer is enough.
+    // NATS reports a missing subscriber on the reply subject. One report is enough, so only a call's first frame has
+    // one.
     const asks = kind === FrameKind.request || kind === FrameKind.open;
     const reply = asks ? `${this.subjectOf(this.self)}.${call}` : undefined;
     const sender = this.self;
@@ -60,7 +61,7 @@ export class FrameSender {
     }
   }
 
-  /** Tells who began a call that it failed. Unheard, it becomes a timeout there. */
+  /** Reports an error to the node that sent this frame. If the report is lost, that node times out instead. */
   sendFailure({ sender, call, caller, service }: Frame, error: BrokerError): void {
     if (this.closed) return;
     this.send(sender, { call, caller, service, kind: FrameKind.fail }, encodeFailure(error)).catch(
@@ -68,7 +69,7 @@ export class FrameSender {
     );
   }
 
-  /** Waits until the server has taken what was published. */
+  /** Waits until the server has received everything that was published. */
   #flush(): Promise<void> {
     this.#flushing ??= this.#subjects.flush().finally(() => {
       this.#unflushed = 0;

@@ -15,7 +15,7 @@ const frame = fc.record({
 }) as fc.Arbitrary<Frame>;
 
 describe('bus frames', () => {
-  it('come back as they were', () => {
+  it('are decoded unchanged', () => {
     fc.assert(
       fc.property(frame, (one) => {
         expect(decodeFrame(encodeFrame(one))).toEqual(one);
@@ -23,7 +23,7 @@ describe('bus frames', () => {
     );
   });
 
-  it('are refused when they are cut in their head', () => {
+  it('are rejected when their header is truncated', () => {
     const whole = encodeFrame({
       kind: 0,
       last: true,
@@ -38,7 +38,7 @@ describe('bus frames', () => {
       expect(decodeFrame(whole.subarray(0, length))).toBeUndefined();
   });
 
-  it('are refused when their kind is unknown', () => {
+  it('are rejected when their kind is unknown', () => {
     expect(decodeFrame(Buffer.alloc(20, 99))).toBeUndefined();
   });
 });

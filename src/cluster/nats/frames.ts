@@ -1,26 +1,30 @@
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 
 /**
- * What travels on the bus, little endian: kind (1), last (1), call (4), part (4), then the caller's id, the sender's id and the
- * service (1 + n each), the rest is payload. `call` counts per caller: with the caller's id it names one request or one stream.
+ * The frames of the bus. The layout is little-endian, with sizes in bytes: kind (1), last (1), call (4), part (4), then
+ * the caller's id, the sender's id and the service (each a length byte and text), and then the payload. Each caller
+ * numbers its own calls, so `caller` and `call` together identify one request or stream.
  */
 export const FrameKind = {
-  /** Part of a request; the last one completes it. */
+  /** One part of a request. The frame with `last` completes it. */
   request: 0,
   reply: 1,
-  /** The call failed; payload: `encodeFailure`. */
+  /** The request or stream failed. The payload comes from `encodeFailure`. */
   fail: 2,
   /** Opens a stream. */
   open: 3,
-  /** The peer serves the stream. */
+  /** The other node has accepted the stream. */
   opened: 4,
-  /** Part of a chunk; the last one completes it. */
+  /** One part of a stream's chunk. The frame with `last` completes it. */
   data: 5,
-  /** Payload: bytes of room that came free (4). */
+  /** Returns credit to the writer. The payload is the number of bytes, as a u32. */
   credit: 6,
-  /** This side writes no more: the part behind its last data. */
+  /** The sender writes no more. This frame takes the number that follows its last data frame. */
   end: 7,
-  /** Of a stream: `part` is the one that comes next, payload the bytes of room said so far (8, a double): whether all has come. */
+  /**
+   * Lets the receiver check that it has missed nothing of a stream. `part` is the sender's next frame number, and the
+   * payload is the total credit that it has sent, as a double.
+   */
   probe: 8,
 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
@@ -30,13 +34,13 @@ export interface Frame {
   readonly last: boolean;
   readonly call: number;
   /**
-   * Counts the frames of one request, of one reply and of a stream's data and its end in one direction, from 0: NATS loses what is under way
-   * when a connection breaks, and what comes behind a gap must not pass for the whole.
+   * Numbers the frames of a request, a reply, or one direction of a stream, from 0. NATS loses the messages in transit
+   * when a connection breaks, and the numbers reveal such a gap.
    */
   readonly part: number;
-  /** Who began the call; the same in both directions. */
+  /** The id of the node that began the call. It is the same in both directions. */
   readonly caller: string;
-  /** Who sent this frame. */
+  /** The id of the node that sent this frame. */
   readonly sender: string;
   readonly service: string;
   readonly payload: Uint8Array;
@@ -61,13 +65,13 @@ export function encodeFrame(frame: Frame): Buffer {
   return bytes;
 }
 
-/** Makes an encoded frame that of another part. */
+/** Changes `part` and `last` in an encoded frame, so that one header serves all frames of a body. */
 export function renumberFrame(bytes: Buffer, part: number, last: boolean): void {
   bytes[1] = last ? 1 : 0;
   bytes.writeUInt32LE(part, 6);
 }
 
-/** Undefined: not a frame. The payload is a view. */
+/** Returns undefined if the bytes are not a valid frame. The payload is a view of `bytes`. */
 export function decodeFrame(bytes: Buffer): Frame | undefined {
   if (bytes.length < FIXED_BYTES || (bytes[0] as number) > FrameKind.probe) return undefined;
   const names: string[] = [];

@@ -2,59 +2,59 @@ import { describe, expect, it } from 'vitest';
 import { LeaseWatch } from './lease-watch.js';
 
 describe('LeaseWatch', () => {
-  /** News every 100 ms in [from, to]. */
-  function sights(watch: LeaseWatch, from: number, to: number): void {
-    for (let now = from; now <= to; now += 100) watch.sight(now);
+  /** Reports contact with the bucket every 100 ms from `from` to `to`, inclusive. */
+  function keepContact(watch: LeaseWatch, from: number, to: number): void {
+    for (let now = from; now <= to; now += 100) watch.noteContact(now);
   }
 
   it('ends a lease that was not renewed for its whole length', () => {
     const watch = new LeaseWatch(1000, 500);
-    sights(watch, 0, 900);
+    keepContact(watch, 0, 900);
     watch.see('a', 7, 0);
     expect(watch.ended('a', 7, 999)).toBe(false);
-    sights(watch, 1000, 1000);
+    keepContact(watch, 1000, 1000);
     expect(watch.ended('a', 7, 1000)).toBe(true);
   });
 
-  it('counts anew from every renewal, and never from an older one seen again', () => {
+  it('restarts the count at every renewal, but not when an older revision is seen again', () => {
     const watch = new LeaseWatch(1000, 500);
-    sights(watch, 0, 1500);
+    keepContact(watch, 0, 1500);
     watch.see('a', 7, 0);
     watch.see('a', 8, 800);
     watch.see('a', 7, 1400);
     expect(watch.ended('a', 7, 1500)).toBe(false);
     expect(watch.ended('a', 8, 1500)).toBe(false);
-    sights(watch, 1600, 1800);
+    keepContact(watch, 1600, 1800);
     expect(watch.ended('a', 8, 1800)).toBe(true);
   });
 
-  it('of which the servers lost what was newer ends all the same, a whole length after that shows', () => {
+  it('ends a lease whose newer revisions the servers have lost, one lease length after seeing the older one', () => {
     const watch = new LeaseWatch(1000, 500);
-    sights(watch, 0, 3000);
+    keepContact(watch, 0, 3000);
     watch.see('a', 8, 0);
     for (let now = 1500; now < 2500; now += 100) watch.see('a', 6, now);
     expect(watch.ended('a', 6, 2499)).toBe(false);
     expect(watch.ended('a', 6, 2500)).toBe(true);
-    // Its owner goes on from there.
+    // The holder continues to renew from the older revision.
     watch.see('a', 7, 2600);
     expect(watch.ended('a', 7, 3000)).toBe(false);
   });
 
-  it('ends nothing that it never saw', () => {
+  it('never ends a lease that it has not seen', () => {
     const watch = new LeaseWatch(1000, 500);
-    sights(watch, 0, 5000);
+    keepContact(watch, 0, 5000);
     expect(watch.ended('a', 1, 5000)).toBe(false);
   });
 
-  it('ends nothing while it sees nothing, and counts from when it sees again', () => {
+  it('ends no lease while out of contact, and restarts the count when contact returns', () => {
     const watch = new LeaseWatch(1000, 500);
-    sights(watch, 0, 300);
+    keepContact(watch, 0, 300);
     watch.see('a', 7, 300);
     expect(watch.ended('a', 7, 5000)).toBe(false);
-    // Sight is back, and the owner may have renewed all the while: it gets a whole lease more.
-    sights(watch, 5000, 5900);
+    // Contact is back. The holder may have renewed throughout, so it gets one more full lease.
+    keepContact(watch, 5000, 5900);
     expect(watch.ended('a', 7, 5900)).toBe(false);
-    sights(watch, 6000, 6000);
+    keepContact(watch, 6000, 6000);
     expect(watch.ended('a', 7, 6000)).toBe(true);
   });
 });

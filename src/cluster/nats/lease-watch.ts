@@ -1,36 +1,39 @@
-interface Sighting {
+interface SeenRevision {
   readonly revision: number;
   readonly seenAt: number;
 }
 
 /**
- * When leases of others end, judged by this node's own clock alone: a lease has ended when no renewal was seen for its whole
- * length, counted from the moment this node saw the last one, and only while this node can see renewals at all. Clocks of
- * different machines are never compared.
+ * Decides when the leases of other nodes have expired, using only this node's clock. A lease has expired when no
+ * renewal was seen for its whole length, counted from when this node saw the last one. Time during which this node was
+ * out of contact with the bucket does not count. The clocks of different machines are never compared.
  */
 export class LeaseWatch {
   readonly #leaseMs: number;
-  readonly #blindAfterMs: number;
-  readonly #seen = new Map<string, Sighting>();
-  /** Revisions older than what was seen before: of a server that is behind, or all there is since servers lost what was newer. */
-  readonly #older = new Map<string, Sighting>();
-  #sightAt = -Infinity;
-  /** Since when this node has seen what happens without a gap. */
-  #sightSince = Infinity;
+  readonly #outOfContactMs: number;
+  readonly #seen = new Map<string, SeenRevision>();
+  /**
+   * Revisions below the highest one seen. They come from a server that is behind, or the servers have lost the newer
+   * ones.
+   */
+  readonly #older = new Map<string, SeenRevision>();
+  #contactAt = -Infinity;
+  /** Since when this node has been in contact with the bucket without a gap. */
+  #contactSince = Infinity;
 
-  /** `blindAfterMs`: without any news for that long this node no longer sees what happens. */
-  constructor(leaseMs: number, blindAfterMs: number) {
+  /** After `outOfContactMs` without any update or reply, this node assumes that it may be missing renewals. */
+  constructor(leaseMs: number, outOfContactMs: number) {
     this.#leaseMs = leaseMs;
-    this.#blindAfterMs = blindAfterMs;
+    this.#outOfContactMs = outOfContactMs;
   }
 
-  /** News of any kind arrived. */
-  sight(now: number): void {
-    if (now - this.#sightAt > this.#blindAfterMs) this.#sightSince = now;
-    this.#sightAt = now;
+  /** Records that an update or a reply has arrived from the bucket. */
+  noteContact(now: number): void {
+    if (now - this.#contactAt > this.#outOfContactMs) this.#contactSince = now;
+    this.#contactAt = now;
   }
 
-  /** `name` is at `revision`. */
+  /** Records that the lease of `name` was seen at `revision`. */
   see(name: string, revision: number, now: number): void {
     const known = this.#seen.get(name);
     if (known === undefined || revision > known.revision) this.#seen.set(name, { revision, seenAt: now });
@@ -48,10 +51,10 @@ export class LeaseWatch {
     return now - (this.#seen.get(name)?.seenAt ?? -Infinity) < ms;
   }
 
-  /** Whether the lease that `name` had at `revision` has ended. */
+  /** Whether the lease that `name` had at `revision` has expired. */
   ended(name: string, revision: number, now: number): boolean {
     const known = [this.#seen.get(name), this.#older.get(name)].find((one) => one?.revision === revision);
-    if (known === undefined || now - this.#sightAt > this.#blindAfterMs) return false;
-    return now - Math.max(known.seenAt, this.#sightSince) >= this.#leaseMs;
+    if (known === undefined || now - this.#contactAt > this.#outOfContactMs) return false;
+    return now - Math.max(known.seenAt, this.#contactSince) >= this.#leaseMs;
   }
 }

@@ -1,12 +1,14 @@
 import type { KvEntry } from '@nats-io/kv';
 import type { Member } from '../contract.js';
-import { isConflict, memberKey, MEMBERS, signOf, writeAt, type LeaseBucket, type Sign } from './bucket.js';
+import { isConflict, memberKey, MEMBERS, heartbeatOf, writeAt, type LeaseBucket, type Heartbeat } from './bucket.js';
 import { LeaseWatch } from './lease-watch.js';
 import type { CoordinatorTimes } from './own-lease.js';
 
-/** Who has had no news for so many beats, not even its own signs, is blind. */
-export const BLIND_AFTER_BEATS = 4;
-/** A member whose last sign came within so many beats is not asked for. */
+/**
+ * A node is out of contact when it has had no update for this many heartbeat intervals, not even of its own heartbeats.
+ */
+export const OUT_OF_CONTACT_BEATS = 4;
+/** A node whose heartbeat was seen within this many intervals counts as alive without a read from the bucket. */
 const FRESH_BEATS = 2;
 
 export interface MembersParts {
@@ -16,143 +18,151 @@ export interface MembersParts {
   readonly monotonicMs: () => number;
 }
 
-/** A term of a member, as a claim that was stored at `revision` names it. */
+/** The node and lease term that a leadership record names. `revision` is the revision of that record. */
 export interface Holder {
   readonly id: string;
   readonly term: number;
   readonly revision: number;
 }
 
-/** The other members and their leases, as this one sees them. */
+/** This node's view of the other members and their leases. */
 export class Members {
   readonly watchers = new Set<(members: readonly Member[]) => void>();
   readonly #parts: MembersParts;
   readonly #watch: LeaseWatch;
-  readonly #signs = new Map<string, Sign & { readonly revision: number }>();
+  readonly #heartbeats = new Map<string, Heartbeat & { readonly revision: number }>();
   #ids: readonly string[];
 
   constructor(parts: MembersParts) {
     this.#parts = parts;
-    this.#watch = new LeaseWatch(parts.times.leaseMs, parts.times.beatMs * BLIND_AFTER_BEATS);
+    this.#watch = new LeaseWatch(parts.times.leaseMs, parts.times.beatMs * OUT_OF_CONTACT_BEATS);
     this.#ids = [parts.self];
   }
 
-  /** Sorted; this one is among them, without what it says. */
+  /** All members, sorted by id. This node is included, but without its report. */
   list(): readonly Member[] {
     return this.#ids.map((id) => {
-      const about = this.#signs.get(id)?.about;
+      const about = this.#heartbeats.get(id)?.about;
       return about === undefined ? { id } : { id, about };
     });
   }
 
-  /** Something came from the bucket: news, or an answer. Should that be old, a write that goes by it fails. */
-  sight(): void {
-    this.#watch.sight(this.#parts.monotonicMs());
+  /**
+   * Records that an update or a reply has arrived from the bucket. Stale data does no harm, because a compare-and-set
+   * based on it fails.
+   */
+  noteContact(): void {
+    this.#watch.noteContact(this.#parts.monotonicMs());
   }
 
-  /** News of a key of a member. */
-  hear(entry: KvEntry): void {
+  /** Handles a watch update for a member's key. */
+  onUpdate(entry: KvEntry): void {
     const id = entry.key.slice(MEMBERS.length);
     if (id === this.#parts.self) return;
-    const sign = signOf(entry);
-    if (sign === undefined) {
+    const heartbeat = heartbeatOf(entry);
+    if (heartbeat === undefined) {
       this.#forget(id);
       return;
     }
     this.#watch.see(id, entry.revision, this.#parts.monotonicMs());
-    this.#signs.set(id, { ...sign, revision: entry.revision });
-    this.#tell();
+    this.#heartbeats.set(id, { ...heartbeat, revision: entry.revision });
+    this.#notify();
   }
 
-  /** Ends the leases that have run out. A member that lives after all comes back with a new term. Never rejects. */
-  async buryTheSilent(): Promise<void> {
-    for (const [id, { revision }] of [...this.#signs]) {
+  /** Ends the leases that have expired. A node that is in fact alive rejoins with a new term. Never rejects. */
+  async endExpiredLeases(): Promise<void> {
+    for (const [id, { revision }] of [...this.#heartbeats]) {
       if (!this.#watch.ended(id, revision, this.#parts.monotonicMs())) continue;
       try {
-        if (await this.#bury(id, revision)) continue;
-        // No news will come of one that left, and was forgotten, while this member saw nothing; nor of the revision
-        // that the leader has of its last sign, where the replica that told of it counts differently (docs/adr/0024).
+        if (await this.#endLease(id, revision)) continue;
+        // The delete found another revision, and the watch may never report it. Either the node left and its key was
+        // removed while this node was out of contact, or the watched replica numbers revisions differently from the
+        // stream's leader (docs/adr/0024). So read the key.
         const entry = await this.#read(id);
-        if (this.#signs.get(id)?.revision !== revision) continue;
+        if (this.#heartbeats.get(id)?.revision !== revision) continue;
         if (entry === null) this.#forget(id);
-        else this.hear(entry);
+        else this.onUpdate(entry);
       } catch {
-        // Tried again with the next beat.
+        // The next tick tries again.
       }
     }
   }
 
-  /** Whether that term seems to last. Good for finding an owner, not for taking its place. */
-  async lasts(holder: Holder): Promise<boolean> {
+  /**
+   * Whether the holder's lease term appears to be valid. That is enough for finding a leader, but not for replacing it.
+   */
+  async seemsValid(holder: Holder): Promise<boolean> {
     if (this.#isFresh(holder)) return true;
     const entry = await this.#read(holder.id);
-    return entry !== null && !isBehind(entry, holder) && signOf(entry) !== undefined && !this.#ranOut(entry);
+    return entry !== null && !isAfterTerm(entry, holder) && heartbeatOf(entry) !== undefined && !this.#hasExpired(entry);
   }
 
-  /** Ends that term if its lease has run out. True: it is over, and its holder can never renew it. */
+  /** Ends the holder's lease term if it has expired. Returns true if the term is over and can never be renewed. */
   async end(holder: Holder): Promise<boolean> {
     if (this.#isFresh(holder)) return false;
     const { id } = holder;
     const entry = await this.#read(id);
-    if (entry !== null && isBehind(entry, holder)) return true;
-    if (entry !== null && signOf(entry) !== undefined)
-      return this.#ranOut(entry) && (await this.#bury(id, entry.revision));
-    // That it is not there may be old news of a server that is behind: only a write proves it.
+    if (entry !== null && isAfterTerm(entry, holder)) return true;
+    if (entry !== null && heartbeatOf(entry) !== undefined)
+      return this.#hasExpired(entry) && (await this.#endLease(id, entry.revision));
+    // A server that is behind may wrongly report the key as missing. Only a successful compare-and-set proves it.
     const place = { key: memberKey(id), revision: entry?.revision ?? 0 };
-    return this.#bury(id, await writeAt(this.#parts.kv, place, { term: 0 }));
+    return this.#endLease(id, await writeAt(this.#parts.kv, place, { term: 0 }));
   }
 
   #isFresh({ id, term }: Holder): boolean {
     const { times, monotonicMs } = this.#parts;
     return (
-      this.#signs.get(id)?.term === term && this.#watch.isFresh(id, times.beatMs * FRESH_BEATS, monotonicMs())
+      this.#heartbeats.get(id)?.term === term && this.#watch.isFresh(id, times.beatMs * FRESH_BEATS, monotonicMs())
     );
   }
 
   async #read(id: string): Promise<KvEntry | null> {
     const entry = await this.#parts.kv.get(memberKey(id));
-    this.sight();
+    this.noteContact();
     if (entry?.operation === 'PUT') this.#watch.see(id, entry.revision, this.#parts.monotonicMs());
     return entry;
   }
 
-  #ranOut({ key, revision }: KvEntry): boolean {
+  #hasExpired({ key, revision }: KvEntry): boolean {
     return this.#watch.ended(key.slice(MEMBERS.length), revision, this.#parts.monotonicMs());
   }
 
-  /** False: it has renewed its lease, or another was quicker. */
-  async #bury(id: string, revision: number): Promise<boolean> {
+  /**
+   * Deletes the node's key. Returns false if the node has renewed its lease, or another node has deleted the key first.
+   */
+  async #endLease(id: string, revision: number): Promise<boolean> {
     try {
       await this.#parts.kv.delete(memberKey(id), { previousSeq: revision });
     } catch (error) {
       if (isConflict(error)) return false;
       throw error;
     }
-    if ((this.#signs.get(id)?.revision ?? 0) <= revision) this.#forget(id);
+    if ((this.#heartbeats.get(id)?.revision ?? 0) <= revision) this.#forget(id);
     return true;
   }
 
   #forget(id: string): void {
-    this.#signs.delete(id);
+    this.#heartbeats.delete(id);
     this.#watch.forget(id);
-    this.#tell();
+    this.#notify();
   }
 
-  #tell(): void {
+  #notify(): void {
     const ids = this.#ids;
     if (
-      ids.length === this.#signs.size + 1 &&
-      ids.every((id) => id === this.#parts.self || this.#signs.has(id))
+      ids.length === this.#heartbeats.size + 1 &&
+      ids.every((id) => id === this.#parts.self || this.#heartbeats.has(id))
     )
       return;
-    this.#ids = [...this.#signs.keys(), this.#parts.self].sort();
+    this.#ids = [...this.#heartbeats.keys(), this.#parts.self].sort();
     const members = this.#ids.map((id) => ({ id }));
     for (const seen of [...this.watchers]) seen(members);
   }
 }
 
-/** Whether this entry of a member was stored when that term had ended. */
-function isBehind(entry: KvEntry, { term, revision }: Holder): boolean {
-  const sign = signOf(entry);
-  return sign === undefined ? entry.revision > revision : sign.term > term;
+/** Whether this entry of a member was stored after the holder's term had ended. */
+function isAfterTerm(entry: KvEntry, { term, revision }: Holder): boolean {
+  const heartbeat = heartbeatOf(entry);
+  return heartbeat === undefined ? entry.revision > revision : heartbeat.term > term;
 }

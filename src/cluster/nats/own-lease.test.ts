@@ -5,8 +5,8 @@ import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js
 import type { Claim } from '../contract.js';
 import { claimKey } from './bucket.js';
 
-describe('the lease of a member', () => {
-  it('is one write a beat, however many claims it has', async () => {
+describe('a node lease', () => {
+  it('takes one write for each heartbeat, however many leaderships depend on it', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const claims = await rig.finish(
@@ -19,7 +19,7 @@ describe('the lease of a member', () => {
     expect(claims.map((claim) => claim?.held)).toEqual(Array(8).fill(true));
   });
 
-  it('outlasts an election of the bucket: in doubt meanwhile, and held again at once, with nobody else to have it', async () => {
+  it('survives an election in NATS: it is in doubt meanwhile, no other node takes over, and it is valid again right after', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
@@ -41,7 +41,7 @@ describe('the lease of a member', () => {
   it.each([
     ['no server answers', 3.5, (_: Rig, one: Member) => (one.client.isSevered = true)],
     ['the bucket stays without a leader', 7, (rig: Rig) => (rig.bucket.hasNoLeader = true)],
-  ])('is given up when %s, and its claims are free once it goes on', async (_when, leases, strike) => {
+  ])('is given up when %s, and its leaderships are free once the node continues', async (_when, leases, strike) => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
@@ -60,7 +60,7 @@ describe('the lease of a member', () => {
     expect(claim?.held).toBe(false);
   });
 
-  it('is kept by leaving a server that has fallen silent, before the others end it', async () => {
+  it('is kept by leaving a silent server before the other nodes end the lease', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
@@ -74,7 +74,7 @@ describe('the lease of a member', () => {
     expect(await rig.claim(two)).toBeUndefined();
   });
 
-  it('is not renewed by one that was taken for gone, which comes back without its claims', async () => {
+  it('cannot be renewed by a node that was considered dead, which rejoins without its leaderships', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
@@ -88,13 +88,13 @@ describe('the lease of a member', () => {
     expect((await rig.claim(two))?.epoch).toBe(2);
   });
 
-  it('that is given up early frees its claims no sooner than it would have run out: grants under it may last', async () => {
+  it('that is given up early frees its leaderships only when it would have expired, because catalog leases may depend on it', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const claim = await rig.claim(one);
     await rig.pass(500);
     const promisedUntil = rig.time.now + (claim?.leaseLeftMs ?? 0);
-    // A renewal whose answer was lost, and then a server that is behind.
+    // Simulate a renewal whose reply was lost, followed by a read from a server that is behind.
     rig.bucket.write('members.one', JSON.stringify({ term: 1 }));
     vi.spyOn(one.client, 'get').mockResolvedValueOnce(null);
     await rig.claimInTime(two);
@@ -102,7 +102,7 @@ describe('the lease of a member', () => {
     expect(rig.time.now).toBeGreaterThan(promisedUntil);
   });
 
-  it('is not ended on the word of a server that is behind, and has not heard of the member', async () => {
+  it('is not ended because of a server that is behind and does not know the member yet', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const claim = await rig.claim(one);
@@ -116,7 +116,7 @@ describe('the lease of a member', () => {
     expect(claim?.held).toBe(true);
   });
 
-  it('does not keep a claim whose answer was lost, nor one whose release was', async () => {
+  it('does not keep a leadership after a lost reply to its acquisition, or after a lost release', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     const create = one.client.create.bind(one.client);
@@ -133,7 +133,7 @@ describe('the lease of a member', () => {
     expect((await rig.claim(one))?.epoch).toBe(3);
   });
 
-  it('does not begin a claim behind which NATS 2.9 let in another', async () => {
+  it('does not begin a leadership when NATS 2.9 accepted a competing write right after its own', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const create = one.client.create.bind(one.client);
@@ -144,7 +144,7 @@ describe('the lease of a member', () => {
     expect(await rig.claim(one)).toBeUndefined();
   });
 
-  it('does not hold a claim that the bucket gives to another, as NATS 2.9 may beside a renewal', async () => {
+  it('loses a leadership that the bucket gives to another node, as NATS 2.9 may do during a renewal', async () => {
     const rig = new Rig();
     const claim = await rig.claim(await rig.member('one'));
     rig.bucket.write(claimKey('p'), JSON.stringify({ owner: 'two', term: 1, epoch: 2 }));
@@ -166,7 +166,7 @@ describe('the lease of a member', () => {
     expect(claim?.held).toBe(false);
   });
 
-  it('begins no claim that was asked for in a term that has ended since', async () => {
+  it('does not begin a leadership that was requested in a term that has since ended', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const create = one.client.create.bind(one.client);
@@ -180,7 +180,7 @@ describe('the lease of a member', () => {
   });
 });
 
-describe('a member without news of the bucket, who goes by answers alone', () => {
+describe('a member that gets no watch updates and relies on reads alone', () => {
   async function deaf(): Promise<{ rig: Rig; one: Member; two: Member; claim: Claim | undefined }> {
     const rig = new Rig();
     vi.spyOn(SimulatedBucketClient.prototype, 'watch').mockRejectedValue(new Error('timeout'));
@@ -188,7 +188,7 @@ describe('a member without news of the bucket, who goes by answers alone', () =>
     return { rig, one, two, claim: await rig.claim(one) };
   }
 
-  it('ends the lease of a silent owner before it takes its claim', async () => {
+  it("ends a silent leader's lease before it takes over", async () => {
     const { rig, one, two, claim } = await deaf();
     one.clock.pause();
     await rig.claimInTime(two);
@@ -200,7 +200,7 @@ describe('a member without news of the bucket, who goes by answers alone', () =>
   it.each([
     ['an old sign', (sign: KvEntry) => sign],
     ['the end of an earlier term', (sign: KvEntry): KvEntry => ({ ...sign, operation: 'DEL', revision: 1 })],
-  ])('takes nothing from a living owner of whom a server shows %s for ever', async (_what, shown) => {
+  ])('does not take over from a live leader for which a server keeps showing %s', async (_what, shown) => {
     const { rig, two, claim } = await deaf();
     await rig.pass(times.beatMs * 2);
     const get = two.client.get.bind(two.client);

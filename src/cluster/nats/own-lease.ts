@@ -1,25 +1,32 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../contract.js';
-import { isConflict, memberKey, signOf, writeAt, type LeaseBucket } from './bucket.js';
+import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.js';
 
 /**
- * Part of a lease its holder does not use: it counts from before it asked, others from when they saw the answer, and no two
- * clocks run at quite the same speed.
+ * The share of a lease that its holder leaves unused, because clocks run at slightly different speeds. The holder also
+ * counts from before its request, while other nodes count from when they saw the renewal.
  */
 const SAFETY_SHARE = 0.1;
-/** A wall clock that falls behind the other by more was set back. */
+/** If the wall clock loses more than this against the monotonic clock, it has been set back. */
 const JUMP_MS = 50;
-/** Tries within a beat while renewals fail: nothing is served until one succeeds. */
+/**
+ * Attempts for each heartbeat interval while renewals fail. Retries are quick because the node may serve nothing until
+ * one succeeds.
+ */
 const TRIES_PER_BEAT = 8;
 /**
- * In leases, how long a term is kept without a renewal. While the bucket has no leader nobody else can take anything, and NATS takes up to
- * nine seconds to choose one. Without any server it is given up sooner, when the others have had time to answer.
+ * How long a term is kept without a renewal, in lease lengths. While the bucket has no leader, no other node can take
+ * over either, and NATS needs up to nine seconds to elect one. If no server answers at all, the term is given up
+ * sooner, once there has been time to reach another server.
  */
 const UNRENEWED_LEASES_MAX = 6;
 const UNANSWERED_LEASES_MAX = 2.5;
 
-/** The same moment by two clocks: an operator may move one, the other stands still while the machine sleeps. */
+/**
+ * One moment on both clocks. An operator can move the wall clock, and the monotonic clock stops while the machine
+ * sleeps.
+ */
 interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
@@ -28,17 +35,17 @@ interface Moment {
 const NEVER: Moment = { monotonicMs: -Infinity, wallMs: -Infinity };
 
 export interface CoordinatorTimes {
-  /** The claims of a member whose lease was not renewed for that long belong to nobody. */
+  /** A node that has not renewed its lease for this long loses all its leaderships. */
   readonly leaseMs: number;
-  /** Time between renewals. */
+  /** The heartbeat interval, which is the time between renewals. */
   readonly beatMs: number;
 }
 
-/** The server that this node is connected to. */
+/** The NATS server that this node is connected to. */
 export interface Server {
-  /** Resolves when it answers, whatever JetStream does. */
+  /** Resolves when the server answers, even if JetStream is unavailable. */
   ping(): Promise<unknown>;
-  /** Goes on with another one, if there is any. */
+  /** Reconnects to another server, if there is one. */
   leave(): void;
 }
 
@@ -48,38 +55,45 @@ export interface OwnLeaseParts {
   readonly times: CoordinatorTimes;
   readonly about: () => MemberAbout | undefined;
   readonly server: Server;
-  /** All claims of the term are gone. */
+  /** Called when the term has ended, and all its leaderships with it. */
   readonly termEnded: (reason: string) => void;
-  /** It is held, after a time in which it was not. */
+  /** Called when the lease is valid again after a time in which it was not. */
   readonly heldAgain: () => void;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
 }
 
 /**
- * This member's lease, on which all its claims depend. It is renewed by compare-and-set, and others end it by compare-and-set before they
- * take a claim: so a renewal that succeeds, however late, proves that nobody had any of them meanwhile.
+ * This node's lease, on which all its leaderships depend. The node renews it with compare-and-set, and other nodes must
+ * end it with compare-and-set before they take over. So a successful renewal, however late, proves that no other node
+ * has led any of this node's partitions in the meantime.
  */
 export class OwnLease {
   term = 1;
   readonly #parts: OwnLeaseParts;
   #revision = 0;
-  /** When the last renewal that was granted was asked for. */
+  /** When the last successful renewal was requested. */
   #renewed = NEVER;
-  /** When a server was last heard, or the term began. */
+  /** When a server last answered, or when the term began. */
   #answeredAt: number;
   #termBeganAt: number;
-  /** Wall clock ahead of the monotonic one, when last looked at. */
+  /** The wall clock minus the monotonic clock, at the last check. */
   #offsetMs: number;
-  /** By one of the clocks it was over, or they cannot be trusted: until the next renewal it is not held, whatever they say then. */
+  /**
+   * Set when the lease has expired on either clock, or the wall clock was set back. The lease then counts as not held
+   * until the next renewal, whatever the clocks show later.
+   */
   #isDoubted = false;
   #setBacks = 0;
-  /** Others may take what a term had as soon as they see the next: not while something that was promised under it lasts. */
+  /**
+   * No heartbeat is sent before this time. Other nodes may take over as soon as they see a new term, so the old term's
+   * lease, and whatever was granted under it, must have expired first.
+   */
   #quietUntil = -Infinity;
   #timer: Timer | undefined;
   #beating: Promise<void> | undefined;
   #pinging: Promise<void> | undefined;
-  #hasNews = false;
+  #hasNewReport = false;
   #isStopped = false;
 
   constructor(parts: OwnLeaseParts) {
@@ -89,7 +103,7 @@ export class OwnLease {
   }
 
   get held(): boolean {
-    this.#look();
+    this.#checkClocks();
     return !this.#isDoubted;
   }
 
@@ -107,26 +121,26 @@ export class OwnLease {
     return this.#parts.times.leaseMs * (1 - SAFETY_SHARE);
   }
 
-  /** Rejects when the first sign cannot be written. */
+  /** Rejects if the first heartbeat cannot be written. */
   async start(): Promise<void> {
     await this.#renew();
     this.#arm(this.#parts.times.beatMs);
   }
 
-  /** The next sign goes out now, or behind the one that is under way. */
+  /** Sends a heartbeat now, or right after the one in progress. */
   renewSoon(): void {
-    if (this.#beating !== undefined) this.#hasNews = true;
+    if (this.#beating !== undefined) this.#hasNewReport = true;
     else if (!this.#isStopped) this.#beating = this.#beat();
   }
 
-  /** Resolves when no sign is under way any more. */
+  /** Stops the heartbeats. Resolves when none is in progress. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
     await this.#beating;
   }
 
-  #look(): void {
+  #checkClocks(): void {
     const now = this.#parts.monotonicMs();
     const wallMs = this.#parts.clock.now();
     const wasMs = this.#offsetMs;
@@ -141,17 +155,17 @@ export class OwnLease {
     if (!this.#isStopped) this.#timer = this.#parts.clock.after(delayMs, () => this.renewSoon());
   }
 
-  /** Never rejects. */
+  /** Sends one heartbeat and schedules the next. Never rejects. */
   async #beat(): Promise<void> {
     const { times, monotonicMs } = this.#parts;
     this.#timer?.cancel();
-    // What changes in one turn goes together.
+    // Yield first, so that changes made together share one heartbeat.
     await Promise.resolve();
-    this.#hasNews = false;
+    this.#hasNewReport = false;
     const isRenewed = monotonicMs() >= this.#quietUntil && (await this.#tryToRenew());
     this.#beating = undefined;
     if (!isRenewed) this.#arm(times.beatMs / TRIES_PER_BEAT);
-    else if ((this.#hasNews as boolean) || !this.held) this.renewSoon();
+    else if ((this.#hasNewReport as boolean) || !this.held) this.renewSoon();
     else this.#arm(times.beatMs);
   }
 
@@ -160,7 +174,7 @@ export class OwnLease {
       await this.#renew();
       return true;
     } catch (error) {
-      if (isConflict(error)) await this.#findOut();
+      if (isConflict(error)) await this.#resolveConflict();
       this.#afterFailure();
       return false;
     }
@@ -168,64 +182,72 @@ export class OwnLease {
 
   async #renew(): Promise<void> {
     const { kv, id, about, times, monotonicMs, clock, heldAgain } = this.#parts;
-    this.#look();
+    this.#checkClocks();
     const askedAt = { monotonicMs: monotonicMs(), wallMs: clock.now() };
     const setBacks = this.#setBacks;
     const place = { key: memberKey(id), revision: this.#revision, timeoutMs: Math.ceil(times.beatMs * 2) };
     this.#revision = await writeAt(kv, place, { term: this.term, about: about() });
     this.#answeredAt = monotonicMs();
-    this.#look();
+    this.#checkClocks();
     const wasDoubted = this.#isDoubted;
     this.#renewed = askedAt;
-    // Nobody else had anything until then: whatever was in doubt is settled, unless the clocks cannot say how long ago that was.
+    // The renewal proves that no other node has taken over. If the wall clock was set back meanwhile, its age is
+    // unknown, so the doubt remains.
     if (this.#setBacks === setBacks) this.#isDoubted = false;
     if (!wasDoubted || !this.held) return;
-    // What this sign said is of the time in doubt.
-    this.#hasNews = true;
+    // This heartbeat's report was made while the lease was in doubt, so send a current one.
+    this.#hasNewReport = true;
     heldAgain();
   }
 
-  /** The revision is another one: somebody ended the lease, or an earlier renewal arrived whose answer did not. */
-  async #findOut(): Promise<void> {
+  /**
+   * Finds out why a renewal met another revision: either another node ended the lease, or an earlier renewal was stored
+   * and its reply was lost.
+   */
+  async #resolveConflict(): Promise<void> {
     const { kv, id } = this.#parts;
     try {
       const entry = await kv.get(memberKey(id));
-      // Renewed again before its end is moved: when that write was made is not known.
+      // Adopt the revision without extending the lease, because the time of that write is unknown. The next renewal
+      // extends it.
       this.#revision = entry?.revision ?? 0;
-      if (signOf(entry)?.term !== this.term)
+      if (heartbeatOf(entry)?.term !== this.term)
         this.#endTerm('the other nodes considered this node dead and ended its node lease');
     } catch {
-      // Asked again with the next renewal.
+      // The next renewal will conflict too, and read the key again.
     }
   }
 
-  /** Gives the term up when there is no hope, or else finds out whether the server is there. */
+  /** Ends the term if renewals have failed for too long. Otherwise checks whether the server still answers. */
   #afterFailure(): void {
     const { server, times, monotonicMs } = this.#parts;
     const now = monotonicMs();
     const unrenewedMs = now - Math.max(this.#renewed.monotonicMs, this.#termBeganAt);
-    const isAlone = now - this.#answeredAt > times.leaseMs * UNANSWERED_LEASES_MAX;
-    if (isAlone || unrenewedMs > times.leaseMs * UNRENEWED_LEASES_MAX) {
+    const isDisconnected = now - this.#answeredAt > times.leaseMs * UNANSWERED_LEASES_MAX;
+    if (isDisconnected || unrenewedMs > times.leaseMs * UNRENEWED_LEASES_MAX) {
       this.#endTerm('the node lease expired: NATS did not respond in time');
-      // It answers, and may be cut off from the other servers for good.
-      if (!isAlone) server.leave();
+      // This server answers, but may be permanently cut off from the other servers, so try another.
+      if (!isDisconnected) server.leave();
       return;
     }
     this.#pinging ??= this.#ping().finally(() => (this.#pinging = undefined));
   }
 
-  /** The client takes seconds to give up a server whose machine has died, and the lease would not last that long. Never rejects. */
+  /**
+   * Leaves a server that does not answer a ping. The NATS client would take seconds to notice a dead machine, which is
+   * longer than the lease lasts. Never rejects.
+   */
   async #ping(): Promise<void> {
     const { server, times, clock, monotonicMs } = this.#parts;
     const silent = deferred<'silent'>();
-    // A second timer, so that an answer is read that came while this process was busy.
+    // The second timer lets the event loop read an answer that arrived while this process was busy.
     const timer = clock.after(times.beatMs, () => clock.after(1, () => silent.resolve('silent')));
     try {
       if ((await Promise.race([server.ping(), silent.promise])) !== 'silent')
         this.#answeredAt = monotonicMs();
       else if (!this.#isStopped && monotonicMs() - this.#answeredAt > times.beatMs) server.leave();
     } catch {
-      // There is no connection, and the client looks for another.
+      // There is no connection, and the client is already trying other servers.
     } finally {
       timer.cancel();
     }

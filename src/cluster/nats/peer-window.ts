@@ -3,19 +3,20 @@ import { CongestionWindow } from '../../base/congestion-window.js';
 import { BUS_LIMITS } from './bus-limits.js';
 
 /**
- * Bounds what all streams together have on the way to one member. Their own credit does not: a hundred have a hundred MiB, behind which
- * that member's lease and journal would wait, and for which NATS cuts it off as a slow consumer.
+ * Limits the data that all streams together have in transit to one node. Each stream's own credit is not enough: 100
+ * streams could send 100 MiB. That would delay the node's lease renewals and commits, and NATS would disconnect it as a
+ * slow consumer.
  */
 export class PeerWindow {
   readonly #ping: () => Promise<unknown>;
   readonly #clock: Clock;
   readonly #window = new CongestionWindow(1, BUS_LIMITS.slicesMax);
-  /** Slices whose ping is not answered, and the bytes behind them. */
+  /** The slices whose ping is unanswered, and the bytes sent since the last slice ended. */
   #slices = 0;
   #bytes = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** `ping` ends, one way or the other, when what was sent before it has arrived or is lost. */
+  /** `ping` resolves or rejects once everything sent before it has arrived or is lost. */
   constructor(ping: () => Promise<unknown>, clock: Clock) {
     this.#ping = ping;
     this.#clock = clock;
@@ -25,7 +26,7 @@ export class PeerWindow {
     return this.#slices < this.#window.size;
   }
 
-  /** Calls `send`, which sends so many bytes, when there is room; callers keep their order. */
+  /** Calls `send`, which sends `bytes` bytes, as soon as the window has room. Calls keep their order. */
   pass<T>(bytes: number, send: () => Promise<T>): Promise<T> {
     if (this.hasRoom) return this.#send(bytes, send);
     return new Promise((resolve) => this.#waiting.push(() => resolve(this.#send(bytes, send))));

@@ -13,7 +13,7 @@ import type {
 import type { NamesIn, NamesOut } from './values.js';
 import { readError, readNumber, writeError, writeNumber } from './values.js';
 
-/** What answers are read with. */
+/** What the decoders of answers need: the session's table of names, and the message translators. */
 export interface Reading {
   readonly names: NamesIn;
   readonly translators: Translators;
@@ -70,7 +70,7 @@ class RemoteSendResult implements SendResult {
     this.#idEnd = r.at;
   }
 
-  // Few senders look.
+  // The id is decoded only on demand, because most senders never read it.
   get id(): string {
     return utf8(this.#bytes, this.#idAt, this.#idEnd);
   }
@@ -121,7 +121,7 @@ export function readSettled(r: ByteReader): SettleResult {
   return kept.length === 0 ? { refused } : { refused, kept };
 }
 
-/** A message goes as it is stored. */
+/** Messages are sent in their stored encoding, so they need not be encoded again. */
 export function viewOf(message: StoredMessage): MessageView {
   if (message instanceof MessageView) return message;
   throw new TypeError('Only a stored message can be sent to another node');
@@ -129,7 +129,7 @@ export function viewOf(message: StoredMessage): MessageView {
 
 const REDELIVERED = 1;
 const LEASED = 2;
-/** What few messages have. */
+/** The expiry, delay, dead-letter source and receive limit follow. Most messages have none of them. */
 const EXTRAS = 4;
 
 export function writeDeliveries(w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void {
@@ -159,7 +159,7 @@ export function writeDeliveries(w: ByteWriter, deliveries: readonly Delivery[], 
   }
 }
 
-/** A delivery over the bytes it came in. */
+/** A delivery whose message is a view of the received frame, not a copy. */
 export class RemoteDelivery implements Delivery {
   readonly channel: ChannelName;
   readonly sequence: number;

@@ -10,8 +10,8 @@ import { NotHere } from '../partitions/partition.js';
 import { readDeliveries, type Reading, type RemoteDelivery } from './answer-codec.js';
 import type { SessionListener } from './link.js';
 import type { Links } from './links.js';
-import { Ask, Outlet, PARTITION_SERVICE, Tell, UNANSWERED } from './protocol.js';
-import { ACK, UNSEEN, writeSettle } from './request-codec.js';
+import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED } from './protocol.js';
+import { ACK, REQUEUE_UNCOUNTED, writeSettle } from './request-codec.js';
 import { NamesIn, readError, type NamesOut } from './values.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
@@ -21,8 +21,8 @@ interface Call {
   readonly done: Deferred<unknown>;
 }
 
-/** What the owner tells a consumer. */
-export interface ConsumerEar {
+/** Receives the events that the partition's leader sends to one consumer. */
+export interface ConsumerListener {
   deliver(deliveries: RemoteDelivery[]): void;
   activate(active: boolean): void;
   cancelled(reason: BrokerError): void;
@@ -35,13 +35,16 @@ export interface AttachParts {
   readonly translators: Translators;
 }
 
-/** The calling side of the session with one partition: what waits for an answer, and what happens to it at the end. */
+/**
+ * The caller's side of a session with one partition on another node. It tracks the pending calls and the consumers, and
+ * fails them when the session ends.
+ */
 export class Attachment implements SessionListener, Reading {
   readonly names = new NamesIn();
   readonly translators: Translators;
   readonly member: Member;
-  readonly out: Outlet;
-  readonly consumers = new Map<number, ConsumerEar>();
+  readonly out: SessionWriter;
+  readonly consumers = new Map<number, ConsumerListener>();
   readonly attached = deferred<undefined>();
   readonly ended = deferred<undefined>();
   readonly #log: Log;
@@ -53,14 +56,14 @@ export class Attachment implements SessionListener, Reading {
     this.translators = translators;
     this.member = member;
     this.#log = links.log;
-    this.out = new Outlet(links.open(member, PARTITION_SERVICE, (w) => w.varint(partition), this));
+    this.out = new SessionWriter(links.open(member, PARTITION_SERVICE, (w) => w.varint(partition), this));
   }
 
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** The number of the last call. */
+  /** The id of the most recent call, consumer or subscription. */
   get lastId(): number {
     return this.#lastId;
   }
@@ -69,7 +72,7 @@ export class Attachment implements SessionListener, Reading {
     return ++this.#lastId;
   }
 
-  /** `read` is called as the answer comes, before whatever comes behind it. */
+  /** Sends a call. `read` runs as soon as the answer arrives, before any later message of the session is read. */
   call<T>(kind: number, write: (w: ByteWriter, names: NamesOut) => void, read: AnswerReader<T>): Promise<T> {
     if (this.#isEnded) return Promise.reject(new NotHere());
     const id = ++this.#lastId;
@@ -84,7 +87,7 @@ export class Attachment implements SessionListener, Reading {
     return done.promise as Promise<T>;
   }
 
-  /** Says something that has no answer, unless nobody listens any more. */
+  /** Sends a message that gets no answer. Does nothing if the session has ended. */
   tell(kind: number, id: number, write?: (w: ByteWriter) => void): void {
     if (this.#isEnded) return;
     const w = this.out.begin(kind, id);
@@ -92,16 +95,19 @@ export class Attachment implements SessionListener, Reading {
     this.out.end();
   }
 
-  /** Deliveries are about to reach their holder: see `leaseMsOf`. */
-  handOn(deliveries: RemoteDelivery[], dispatchMode: DispatchMode): void {
+  /**
+   * Call this just before deliveries go to their consumer. It acknowledges them if the mode is `auto` (see
+   * `leaseMsOf`).
+   */
+  ackIfAuto(deliveries: RemoteDelivery[], dispatchMode: DispatchMode): void {
     if (dispatchMode.kind !== 'auto') return;
     for (const delivery of deliveries) delivery.leaseEndsAt = undefined;
     this.#settle(deliveries, ACK);
   }
 
-  /** Deliveries came for somebody who has gone. */
-  giveBack(tokens: readonly LeaseToken[]): void {
-    this.#settle(tokens, UNSEEN);
+  /** Requeues deliveries whose consumer is gone, without counting them as received. */
+  requeue(tokens: readonly LeaseToken[]): void {
+    this.#settle(tokens, REQUEUE_UNCOUNTED);
   }
 
   #settle(tokens: readonly LeaseToken[], settlement: Settlement): void {
@@ -109,7 +115,7 @@ export class Attachment implements SessionListener, Reading {
     this.tell(Ask.settle, UNANSWERED, (w) => writeSettle(w, this.out.names, { tokens, settlement }));
   }
 
-  /** A holder's code must not break the link of all the others. */
+  /** Runs a consumer's callback and logs its errors, which would otherwise break the link for all sessions. */
   guarded(run: () => void): void {
     try {
       run();
@@ -129,7 +135,7 @@ export class Attachment implements SessionListener, Reading {
       case Tell.deliveries: {
         const deliveries = readDeliveries(r, this);
         const consumer = this.consumers.get(id);
-        if (consumer === undefined) this.giveBack(deliveries);
+        if (consumer === undefined) this.requeue(deliveries);
         else consumer.deliver(deliveries);
         return;
       }
@@ -153,7 +159,7 @@ export class Attachment implements SessionListener, Reading {
   }
 
   closed(error: BrokerError | undefined): void {
-    // To attach does nothing, whatever went wrong with it.
+    // Attaching has no side effects, so every failure is reported as `NotHere`, which the caller may retry.
     this.attached.reject(new NotHere(error?.message));
     this.#fail(
       UNANSWERED,
@@ -171,10 +177,10 @@ export class Attachment implements SessionListener, Reading {
     if (this.#isEnded) this.#closeWhenDone();
   }
 
-  /** The calls behind `lastMade`, in their order. */
-  #fail(lastMade: number, error: BrokerError): void {
+  /** Rejects the pending calls whose id is above `lastExecuted`, in the order in which they were made. */
+  #fail(lastExecuted: number, error: BrokerError): void {
     for (const [id, call] of this.#calls) {
-      if (id <= lastMade) continue;
+      if (id <= lastExecuted) continue;
       this.#calls.delete(id);
       call.done.reject(error);
     }

@@ -29,7 +29,7 @@ export type BrowseCall =
   | { readonly browse: BrowseRequest }
   | { readonly take: Omit<TakeRequest, 'orders'> & { readonly orders: readonly PlainOrder[] } };
 
-/** What a page has besides the fields of a peek's answer. */
+/** The fields of a page that a peek's answer does not carry. */
 interface PageDetails extends Omit<BrowsePage, 'messages'> {
   readonly messages: readonly Pick<BrowsedMessage, 'state' | 'attempt'>[];
 }
@@ -53,7 +53,7 @@ export function askTake(attachment: Attachment, request: TakeRequest): Promise<r
   return ask(attachment, { take: { ...request, orders } }, (r) => readValue(r) as TakeOutcome[]);
 }
 
-/** Runs a call of another node. Resolves with the function that writes the answer. */
+/** Runs a browse or take call from another node. Resolves with the function that writes the answer. */
 export async function answerBrowseCall(partition: Partition, call: BrowseCall): Promise<WriteBody> {
   if ('take' in call) {
     const orders = call.take.orders.map((one) => ({

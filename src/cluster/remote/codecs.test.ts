@@ -59,7 +59,7 @@ const message = fc
   .map(([needed, rest]): OutgoingMessage => ({ ...needed, ...rest }));
 const tokens = fc.array(fc.record({ channel, sequence: number, attempt: number }, plain));
 
-describe('what goes over a link comes out the same', () => {
+describe("the link's codecs decode what they encoded", () => {
   it('numbers and plain values', () => {
     fc.assert(
       fc.property(fc.option(number, { nil: undefined }), (value) => {
@@ -75,7 +75,7 @@ describe('what goes over a link comes out the same', () => {
     expect(trip((w) => writeValue(w, odd), readValue)).toStrictEqual(odd);
   });
 
-  it('names, also more than are remembered, and long ones', () => {
+  it('names, including long ones and more than the table holds', () => {
     const list = Array.from({ length: 30_000 }, (_, i) =>
       i % 1000 === 0 ? 'x'.repeat(2000) : `n${(i >> 1) % 5000}`,
     );
@@ -94,7 +94,7 @@ describe('what goes over a link comes out the same', () => {
     );
   });
 
-  it('copies, whether their original is in the batch or not', () => {
+  it('copies, with or without their original in the batch', () => {
     const picks = fc.array(fc.record({ of: fc.nat(2), isCopy: fc.boolean(), channel }));
     fc.assert(
       fc.property(fc.tuple(message, message, message), picks, (originals, batch) => {
@@ -102,7 +102,7 @@ describe('what goes over a link comes out the same', () => {
           const original = originals[of] as OutgoingMessage;
           return isCopy ? { ...original, channel, copyOf: original } : original;
         });
-        // The same object twice in a batch is two messages on the other side.
+        // An object that appears twice in a batch is decoded as two separate messages.
         const once = [...new Set(messages)];
         const sharing = (list: OutgoingMessage[]): boolean[] =>
           list.map((m, i) => sharesContent(m, list[i - 1]));
@@ -113,7 +113,7 @@ describe('what goes over a link comes out the same', () => {
     );
   });
 
-  it('a copy without its body, a message without its channel', () => {
+  it('without repeating the body of a copy or the channel of a message', () => {
     const first = { channel: 'a-long-name'.repeat(10) as ChannelName, body: new Uint8Array(1000) };
     const w = new ByteWriter();
     writeMessages(w, new NamesOut(), [
@@ -123,7 +123,7 @@ describe('what goes over a link comes out the same', () => {
     expect(w.length).toBeLessThan(1500);
   });
 
-  it('options of a send, but `early`', () => {
+  it('send options, except `early`', () => {
     const yes = fc.constant(true);
     const all = {
       createMissing: yes,

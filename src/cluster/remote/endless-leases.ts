@@ -5,11 +5,14 @@ import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../co
 import type { Partition } from '../partitions/partition.js';
 import { PARTITION_LIMITS } from './limits.js';
 
-/** The leases without an end that another node holds: nothing but this brings them back when that node is gone. */
+/**
+ * Tracks the message leases without a deadline that another node holds. They never expire, so this class must requeue
+ * their messages when that node disconnects.
+ */
 export class EndlessLeases {
   readonly #partition: Pick<Partition, 'settle'>;
   readonly #log: Log;
-  /** The attempt, by channel and sequence. */
+  /** The delivery attempt of each leased message, by channel and sequence. */
   readonly #held = new Map<ChannelName, Map<number, number>>();
   #size = 0;
   #checkAt: number = PARTITION_LIMITS.leasesUncheckedMax;
@@ -23,12 +26,12 @@ export class EndlessLeases {
     return this.#size;
   }
 
-  handedOut(deliveries: readonly Delivery[]): void {
+  track(deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) if (delivery.leaseEndsAt === 0) this.#add(delivery);
     if (this.#size >= this.#checkAt) void this.#check();
   }
 
-  /** Makes a settlement of their holder. */
+  /** Runs a settlement from the other node, and updates the tracked leases to match. */
   settle(request: SettleRequest): Promise<SettleResult> {
     const { tokens, settlement } = request;
     if (settlement.kind === 'extend') return this.#extend(request, settlement.leaseMs);
@@ -44,7 +47,7 @@ export class EndlessLeases {
     const endless = tokens.filter(
       ({ channel, sequence, attempt }) => this.#held.get(channel)?.get(sequence) === attempt,
     );
-    // Beforehand: a check in between would take their new end away.
+    // Stop tracking them first, because a concurrent `#check` would remove their new deadline.
     if (leaseMs > 0) this.forget(endless);
     try {
       const result = await this.#partition.settle(request);
@@ -61,7 +64,7 @@ export class EndlessLeases {
     if (this.#size === 0) return;
     for (const { channel, sequence, attempt } of tokens) {
       const held = this.#held.get(channel);
-      // The message may be out again already.
+      // The message may have been delivered again since, under a new attempt.
       if (held?.get(sequence) !== attempt) continue;
       held.delete(sequence);
       this.#size--;
@@ -69,8 +72,11 @@ export class EndlessLeases {
     }
   }
 
-  /** Back to their places; the deliveries count, as after a restart. */
-  async giveBack(): Promise<void> {
+  /**
+   * Requeues all tracked messages at their original positions. Their deliveries still count, as they do after a
+   * restart.
+   */
+  async requeueAll(): Promise<void> {
     const tokens = this.#tokens();
     this.#held.clear();
     this.#size = 0;
@@ -78,7 +84,8 @@ export class EndlessLeases {
     try {
       await this.#partition.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
     } catch (caught) {
-      // The core keeps a settlement that it may not answer, and a next owner returns them as it opens.
+      // Nothing is lost: the core keeps a settlement that it cannot confirm, and a new leader requeues these messages
+      // when it opens the partition.
       this.#log.debug('Failed to release message leases immediately', {
         reason: BrokerError.from(caught).message,
       });
@@ -86,12 +93,13 @@ export class EndlessLeases {
   }
 
   /**
-   * Forgets those that were purged, or settled through another node. To extend them without an end changes nothing, and says which they
-   * are. Due each time they have doubled, so that it costs each lease little.
+   * Stops tracking the leases whose messages were purged, or settled through another node. Extending a lease without a
+   * deadline changes nothing, but is refused if the lease is gone. The check runs each time the number of leases has
+   * doubled, so its cost per lease is constant.
    */
   async #check(): Promise<void> {
     this.#checkAt = Infinity;
-    // Not from within the broker's turn.
+    // Yield first, because the broker is still dispatching in this tick.
     await Promise.resolve();
     const tokens = this.#tokens();
     try {

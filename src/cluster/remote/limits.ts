@@ -1,16 +1,18 @@
-/** Bounds of one link between two nodes. */
+/** The limits of one link between two nodes. */
 export interface LinkLimits {
-  /** While so much waits to be written, consumers get no more credit. */
+  /** While this many bytes wait to be sent, consumers get no more credit. */
   readonly congestedBytes: number;
-  /** While so much waits, what would store more is refused: sends, appends, letters. */
+  /**
+   * While this many bytes wait to be sent, calls that store messages are refused: sends, appends and outbox messages.
+   */
   readonly waitingBytesMax: number;
-  /** With so much waiting the link is given up: nothing else bounds settlements and answers. */
+  /** Above this many waiting bytes the link is aborted, because nothing else limits settlements and answers. */
   readonly backlogBytesMax: number;
-  /** One call or answer. */
+  /** The size of one call or answer. */
   readonly frameBytesMax: number;
-  /** Calls of `Links.call` that wait, and attachments. */
+  /** The number of open sessions: pending `Links.call` calls plus attachments to partitions. */
   readonly sessionsMax: number;
-  /** How long `close` waits for what is to be written. */
+  /** How long `close` waits for the remaining frames to be sent. */
   readonly closeTimeoutMs: number;
 }
 
@@ -23,17 +25,19 @@ export const LINK_LIMITS: LinkLimits = {
   closeTimeoutMs: 2_000,
 };
 
-/** Bounds of one attachment to a partition. */
+/** The limits of one attachment to a partition. */
 export const PARTITION_LIMITS = {
-  /** Bodies in one answer to a receive or a read of a log; one message always passes. */
+  /** Total body bytes in the answer to a receive, a browse or a read of a log. One message is always allowed. */
   answerBytesMax: 256 << 20,
-  /** What a consumer's credit is worth at the owner at a time; the rest is passed on while the link keeps up. */
+  /** How much of a remote consumer's credit the leader's core gets at a time. More follows while the link keeps up. */
   windowMessages: 2_048,
   windowBytes: 1 << 20,
-  /** How often the owner looks whether a `single` consumer has become the active one: the core does not tell. */
-  activeLookMs: 200,
-  /** So many leases without an end are remembered before the owner asks which of them still hold. */
+  /**
+   * How often the leader checks whether a `single` consumer has become active, because the core has no event for it.
+   */
+  activePollMs: 200,
+  /** How many message leases without a deadline are tracked before the leader checks which of them still exist. */
   leasesUncheckedMax: 16_384,
-  /** Closed subscriptions whose durable position can still be advanced. */
+  /** How many closed subscriptions are kept, so that their durable position can still be advanced. */
   closedSubscriptionsMax: 1_024,
 } as const;

@@ -8,30 +8,36 @@ import type { LinkLimits } from './limits.js';
 import { readError, writeError } from './values.js';
 import { Wire } from './wire.js';
 
-/** A frame is its kind (u8), the number of its session (varint), and what the kind says. */
+/** A frame consists of its kind (u8), its session's id (varint), and a payload that depends on the kind. */
 const Frame = {
-  /** The service's name, then the first message. */
+  /** Opens a session. The payload is the service's name, followed by the first message. */
   open: 1,
   message: 2,
   close: 3,
-  /** An error; it closes, too. */
+  /** Closes a session with the error in the payload. */
   fail: 4,
-  /** The serving node ends the link, and has not looked at the sessions behind this one. */
+  /** The serving node is closing the link. It has not read the sessions with a higher id than this frame's. */
   farewell: 5,
 } as const;
 
 export interface SessionListener {
   message(r: ByteReader): void;
-  /** The other side closed it (no error), or failed it, or the link is gone. Not called after this side has closed it. */
+  /**
+   * The other node closed the session, with or without an error, or the link was lost. Not called if this node closed
+   * it.
+   */
   closed(error: BrokerError | undefined): void;
-  /** This node is about to end the link and reads no more: what is written now still goes. */
+  /** This node is about to close the link and reads no more frames. Messages written now are still sent. */
   leaving?(): void;
 }
 
-/** Begins a session that another node opened with the message in `r`. What it throws fails the session. */
+/** Accepts a session that another node has opened. `r` holds its first message. Throwing fails the session. */
 export type SessionHandler = (session: Session, r: ByteReader) => SessionListener;
 
-/** Messages both ways between a caller and a service, in the order of all that goes over their link. */
+/**
+ * A two-way exchange of messages between a caller and a service. Messages keep their order across all sessions of a
+ * link.
+ */
 export class Session {
   readonly #link: Link;
   readonly #id: number;
@@ -41,12 +47,12 @@ export class Session {
     this.#id = id;
   }
 
-  /** Where a message is written to; it counts with `end`, and nothing else may be written on the link in between. */
+  /** Begins a message and returns its writer. `end` completes it, and nothing else may write to the link in between. */
   begin(): ByteWriter {
     return this.#link.begin(Frame.message, this.#id);
   }
 
-  /** Throws `limit`. */
+  /** Completes the message. Throws `limit` if it is too large. */
   end(): void {
     this.#link.wire.end();
   }
@@ -61,9 +67,9 @@ export class Session {
     return this.#link.wire.waitingBytes >= this.#link.limits.waitingBytesMax;
   }
 
-  /** Calls once, when it is not congested any more. */
-  whenRoom(run: () => void): void {
-    this.#link.wire.whenRoom(run);
+  /** Calls `run` once, when the link is no longer congested. */
+  whenUncongested(run: () => void): void {
+    this.#link.wire.whenUncongested(run);
   }
 
   close(error?: BrokerError): void {
@@ -74,20 +80,20 @@ export class Session {
 interface LinkParts {
   readonly limits: LinkLimits;
   readonly log: Log;
-  /** Absent at the end that opened the link: sessions begin there only. */
+  /** Finds a service. Absent on the node that opened the link, because only that node opens sessions. */
   readonly handlerOf?: (service: string) => SessionHandler | undefined;
-  /** Called before its sessions hear of its end. */
+  /** Called when the link has ended, before its sessions are notified. */
   readonly gone: () => void;
 }
 
-/** One end of the stream on which one node calls another. */
+/** One end of the stream that carries all calls from one node to another, as multiplexed sessions. */
 export class Link {
   readonly wire: Wire;
   readonly limits: LinkLimits;
   readonly #parts: LinkParts;
   readonly #sessions = new NumberMap<SessionListener>();
   #lastSession = 0;
-  /** The last session that the other node may have seen. */
+  /** The id of the last session that the other node may have read. Later sessions certainly had no effect there. */
   #seenUpTo = 0;
   #isLeaving = false;
 
@@ -97,13 +103,15 @@ export class Link {
     this.wire = new Wire({ frame: (r) => this.#frame(r), over: (cause) => this.#over(cause) }, parts.limits);
   }
 
-  /** Resolves at the link's end. */
+  /** Starts to use the stream. Resolves when the link has ended. */
   run(stream: BusStream): Promise<void> {
     this.#seenUpTo = Infinity;
     return this.wire.run(stream);
   }
 
-  /** Throws `limit`, `unavailable`. */
+  /**
+   * Opens a session. Throws `limit` if the first message is too large, and `unavailable` if too many sessions are open.
+   */
   open(service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
     if (this.#sessions.size >= this.limits.sessionsMax)
       throw new BrokerError('unavailable', 'Too many calls are waiting for another node. Try again later');
@@ -129,7 +137,7 @@ export class Link {
     this.#writeClose(id, error);
   }
 
-  /** Resolves when all is written and the link is ended. */
+  /** Closes the link gracefully. Resolves when all frames have been sent. */
   async leave(): Promise<void> {
     if (this.#parts.handlerOf !== undefined) {
       this.#isLeaving = true;
@@ -188,7 +196,7 @@ export class Link {
   }
 }
 
-/** What a caller is told of a failure. The cause of an unexpected one stays on this node, so it is logged here. */
+/** Converts an error for the calling node. The cause of an internal error is not sent, so it is logged here. */
 export function forCaller(caught: unknown, log: Log): BrokerError {
   const error = BrokerError.from(caught);
   if (error.kind === 'internal')

@@ -19,7 +19,7 @@ function pair(limits: Partial<LinkLimits> = {}) {
   return { world, a, b, call };
 }
 
-/** A service that answers when its signal fires; gives the signals of its calls. */
+/** Registers a service that answers when its signal is aborted. Returns the signals of its calls. */
 function serveWaits(node: LinkedNode): AbortSignal[] {
   const signals: AbortSignal[] = [];
   node.links.serve('wait', async (_, signal) => {
@@ -36,7 +36,7 @@ function expectBroken(failure: unknown): void {
 }
 
 describe('calls over links', () => {
-  it('go in order over one stream, those of one turn in one chunk', async () => {
+  it('are sent in order over one stream, with the calls of one tick in one chunk', async () => {
     const { a, b, call } = pair();
     const seen: string[] = [];
     b.links.serve('note', async (body) => {
@@ -61,7 +61,7 @@ describe('calls over links', () => {
     expect(Math.max(...a.chunks, ...b.chunks)).toBeLessThanOrEqual(16 * MIB);
   });
 
-  it('say NotHere when nothing was done', async () => {
+  it('reject with NotHere when the handler did not run', async () => {
     const { world, a, b, call } = pair();
     b.links.serve('gone', () => {
       throw new NotHere('moved on');
@@ -74,7 +74,7 @@ describe('calls over links', () => {
     expect(await a.links.call({ id: 'c' }, 'echo', bytes('x'))).toHaveLength(1);
   });
 
-  it("keep a handler's kind and text, and its bugs to its own log", async () => {
+  it("keep the kind and message of a handler's error, and log an internal error only on the handler's node", async () => {
     const { b, call } = pair();
     b.links.serve('no', () => Promise.reject(new BrokerError('precondition', 'not like this')));
     b.links.serve('bug', () => Promise.reject(new Error('a secret')));
@@ -83,7 +83,7 @@ describe('calls over links', () => {
     expect(b.errors).toHaveLength(1);
   });
 
-  it("pass the signal on and end with the handler's answer", async () => {
+  it("pass an abort on to the handler, and end with the handler's answer", async () => {
     const { b, call } = pair();
     const signals = serveWaits(b);
     const caller = new AbortController();
@@ -95,7 +95,7 @@ describe('calls over links', () => {
     expect(await call('wait', '', caller.signal)).toBe('gave up');
   });
 
-  it('are unavailable when the link breaks, and the next one opens another', async () => {
+  it('reject as unavailable when the link breaks, and the next call opens a new link', async () => {
     const { a, b, call } = pair();
     const signals = serveWaits(b);
     const waiting = failureOf(call('wait'));
@@ -107,8 +107,8 @@ describe('calls over links', () => {
   });
 });
 
-describe('the bounds of a link', () => {
-  it('refuse a call or an answer that is too large, and nothing else', async () => {
+describe('the limits of a link', () => {
+  it('reject a call or an answer that is too large, without affecting other calls', async () => {
     const { b, call } = pair({ frameBytesMax: 1000 });
     b.links.serve('more', async () => Buffer.alloc(1001));
     const calls = [call('echo', 'a'), call('echo', 'x'.repeat(1001)), call('more'), call('echo', 'b')];
@@ -116,14 +116,14 @@ describe('the bounds of a link', () => {
     expect(await Promise.all(calls.map(failureOf))).toMatchObject(['a', limit, limit, 'b']);
   });
 
-  it('refuse more calls than may wait', async () => {
+  it('reject a call when too many are pending', async () => {
     const { call } = pair({ sessionsMax: 2 });
     const calls = ['a', 'b', 'c'].map((text) => failureOf(call('echo', text)));
     expect(await Promise.all(calls)).toMatchObject(['a', 'b', { kind: 'unavailable' }]);
     expect(await call('echo', 'd')).toBe('d');
   });
 
-  it('give up a peer that takes nothing', async () => {
+  it('abort the link to a peer that does not read', async () => {
     const { a, call } = pair({ backlogBytesMax: 1000 });
     await call('echo');
     a.hold();
@@ -133,7 +133,7 @@ describe('the bounds of a link', () => {
     expectBroken(await first);
   });
 
-  it('end a link that brings nonsense', async () => {
+  it('abort a link that delivers a malformed frame', async () => {
     const { a, b, call } = pair();
     await call('echo');
     await a.streams[0]?.write(Buffer.from([2, 0, 0, 0, 99, 1]));
@@ -143,8 +143,8 @@ describe('the bounds of a link', () => {
   });
 });
 
-describe('links that close', () => {
-  it('write out answers that are ready, and tell the calls they never saw from those they did', async () => {
+describe('closing links', () => {
+  it('send the answers that are ready, and distinguish unread calls from those that may have run', async () => {
     const { a, b, call } = pair();
     const answer = deferred<Uint8Array>();
     b.links.serve('slow', () => answer.promise);
@@ -162,7 +162,7 @@ describe('links that close', () => {
     expect(await failureOf(b.links.call(a, 'echo', bytes('')))).toBeInstanceOf(NotHere);
   });
 
-  it('wait no longer than their time', async () => {
+  it('wait no longer than the close timeout', async () => {
     const { world, b, call } = pair({ closeTimeoutMs: 500 });
     b.hold();
     const waiting = failureOf(call('echo'));

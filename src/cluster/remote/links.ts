@@ -8,12 +8,15 @@ import { NotHere } from '../partitions/partition.js';
 import { LINK_LIMITS, type LinkLimits } from './limits.js';
 import { forCaller, Link, type Session, type SessionHandler, type SessionListener } from './link.js';
 
-/** With the version of all that this folder writes: nodes that differ in it do not reach each other. */
+/** The name includes the version of this folder's wire format. Nodes with different versions cannot call each other. */
 const SERVICE = 'links.1';
 
 type CallHandler = (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
 
-/** Calls between nodes. All that one node asks of another goes over one stream, in order; it is opened when it is needed. */
+/**
+ * Carries calls between nodes. All calls from one node to another share one ordered stream, which is opened on first
+ * use.
+ */
 export class Links {
   readonly clock: Clock;
   readonly #bus: Bus;
@@ -34,13 +37,15 @@ export class Links {
   }
 
   /**
-   * Rejects with NotHere when it is certain that the handler did nothing (the link could not be opened, nobody serves `service`, or the
-   * handler threw NotHere); a handler's BrokerError keeps kind and text; `unavailable` when the link broke. `signal` reaches the
-   * handler's signal, and the call still ends with the handler's answer. No timeout of its own.
+   * Calls a service on another node, without a timeout. Aborting `signal` aborts the handler's signal, and the call
+   * still ends with the handler's answer.
+   * Rejects with `NotHere` if the handler certainly did nothing: the link could not be opened, the service is missing,
+   * or the handler threw `NotHere`. Rejects with `unavailable` if the link broke, in which case the outcome is unknown.
+   * A handler's `BrokerError` keeps its kind and message.
    */
   call(member: Member, service: string, body: Uint8Array, signal?: AbortSignal): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      const giveUp = (): void => {
+      const onAbort = (): void => {
         session.begin();
         session.end();
       };
@@ -51,15 +56,18 @@ export class Links {
       const session = this.open(member, service, write, {
         message: (r) => resolve(r.bytes(r.end - r.at)),
         closed: (error) => {
-          signal?.removeEventListener('abort', giveUp);
+          signal?.removeEventListener('abort', onAbort);
           if (error !== undefined) reject(error);
         },
       });
-      signal?.addEventListener('abort', giveUp, { once: true });
+      signal?.addEventListener('abort', onAbort, { once: true });
     });
   }
 
-  /** The handler's signal fires when the caller's does, or the link is gone. Returns how to stop serving. */
+  /**
+   * Registers a service, and returns a function that removes it. The handler's signal is aborted when the caller's
+   * signal is, or when the link is lost.
+   */
   serve(service: string, handler: CallHandler): () => void {
     return this.serveSessions(service, (session, r) => {
       const caller = new AbortController();
@@ -69,14 +77,16 @@ export class Links {
     });
   }
 
-  /** Begins a session with the message that `write` writes. Its listener hears of failures as the caller of `call` does. */
+  /**
+   * Opens a session whose first message `write` produces. The listener gets the same errors that `call` rejects with.
+   */
   open(member: Member, service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
     if (this.#closing !== undefined)
       throw new NotHere('This node is closing its links and cannot call other nodes');
     return (this.#outgoing.get(member.id) ?? this.#connect(member)).open(service, write, listener);
   }
 
-  /** Returns how to stop serving; sessions that have begun go on. */
+  /** Registers a service that accepts sessions. Returns a function that removes it and leaves open sessions running. */
   serveSessions(service: string, handler: SessionHandler): () => void {
     if (this.#services.has(service))
       throw new BrokerError('already-exists', `Service ${service} is already registered`);
@@ -86,7 +96,7 @@ export class Links {
     };
   }
 
-  /** Writes out answers that are ready (bounded wait), then ends all links. */
+  /** Sends the answers that are ready, waiting `closeTimeoutMs` at most, and then closes all links. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -94,7 +104,7 @@ export class Links {
   async #close(): Promise<void> {
     this.#unserve();
     this.#services.clear();
-    // An answer that is ready may be some promises away from its link.
+    // Wait one tick, because a finished handler's answer may need a few more microtasks to reach its link.
     await nextTurn();
     const links = [...this.#outgoing.values(), ...this.#incoming];
     const timer = this.clock.after(this.#limits.closeTimeoutMs, () => {
@@ -116,7 +126,7 @@ export class Links {
       session.end();
       session.close();
     } catch (caught) {
-      // Not before the link knows the session: a handler may throw at once.
+      // Yield first: if the handler threw synchronously, the link has not registered the session yet.
       await Promise.resolve();
       session.close(forCaller(caught, this.log));
     }
@@ -134,7 +144,7 @@ export class Links {
   }
 
   async #run(link: Link, member: Member): Promise<void> {
-    // A bus that throws at once must find the first session there, to fail it.
+    // Yield first, so that the first session is registered and gets the error even if the bus throws synchronously.
     await Promise.resolve();
     try {
       await link.run(await this.#bus.open(member, SERVICE));

@@ -5,8 +5,8 @@ import { readOptionalNumber, readValue, writeNumber, writeValue } from './values
 import type { NamesIn, NamesOut } from './values.js';
 
 /*
- * A message on its way in: flags (varint), then what they name. The stored form will not do: it has no channel, and rounds what the
- * owner is to judge.
+ * A message that is being sent is encoded as flags (varint), followed by the fields that the flags name. The stored
+ * encoding cannot be used, because it has no channel and rounds values that the leader must validate.
  */
 const ID = 1;
 const CLIENT = 2;
@@ -18,12 +18,12 @@ const PRIORITY = 64;
 const POLICY = 128;
 const TRANSIENT = 256;
 const NOT_TRANSIENT = 512;
-/** Of the message at a place among those read so far. */
+/** The message is a copy. The index of its original, among the messages decoded so far, follows the flags. */
 const COPY = 1024;
 const SAME_BODY = 2048;
 const SAME_ORIGIN = 4096;
-/** Not of the batch: only what a message of it is a copy of. */
-const ASIDE = 8192;
+/** The message is not part of the batch. It is included only because a message of the batch is a copy of it. */
+const ORIGINAL_ONLY = 8192;
 
 export function writeMessages(w: ByteWriter, names: NamesOut, messages: readonly OutgoingMessage[]): void {
   w.varint(messages.length);
@@ -43,13 +43,13 @@ function isCopy(message: OutgoingMessage): boolean {
 }
 
 function writeWithCopies(w: ByteWriter, names: NamesOut, messages: readonly OutgoingMessage[]): void {
-  const places = new Map<OutgoingMessage, number>();
+  const indexes = new Map<OutgoingMessage, number>();
   let written = 0;
-  const write = (message: OutgoingMessage, flags: number, place?: number): number => {
+  const write = (message: OutgoingMessage, flags: number, index?: number): number => {
     w.varint(flags);
-    if (place !== undefined) w.varint(place);
+    if (index !== undefined) w.varint(index);
     writeFields(w, names, message, flags);
-    places.set(message, written);
+    indexes.set(message, written);
     return written++;
   };
   for (const message of messages) {
@@ -58,10 +58,10 @@ function writeWithCopies(w: ByteWriter, names: NamesOut, messages: readonly Outg
       write(message, flagsOf(message));
       continue;
     }
-    // The original may have gone to another partition; its copies here still share their content.
-    const place = places.get(copyOf) ?? write(copyOf, flagsOf(copyOf) | ASIDE);
+    // The original may have been sent to another partition. It is included anyway, so that its copies share one body.
+    const index = indexes.get(copyOf) ?? write(copyOf, flagsOf(copyOf) | ORIGINAL_ONLY);
     const same = (body === copyOf.body ? SAME_BODY : 0) | (origin === copyOf.origin ? SAME_ORIGIN : 0);
-    write(message, flagsOf(message) | COPY | same, place);
+    write(message, flagsOf(message) | COPY | same, index);
   }
 }
 
@@ -107,16 +107,16 @@ function writeFields(w: ByteWriter, names: NamesOut, message: OutgoingMessage, f
   if ((flags & SAME_BODY) === 0) w.block(message.body);
 }
 
-/** Bodies are views of the reader's bytes. */
+/** Decodes a batch. The bodies are views of the reader's buffer, not copies. */
 export function readMessages(r: ByteReader, names: NamesIn): OutgoingMessage[] {
   const count = r.varint();
   const messages: OutgoingMessage[] = [];
-  // Those aside, too. The same list until there is one.
+  // `all` also has the originals that are not part of the batch. It is the same array as `messages` until one appears.
   let all = messages;
   while (messages.length < count) {
     const flags = r.varint();
     const message = readFields(r, names, flags, (flags & COPY) === 0 ? undefined : all[r.varint()]);
-    if ((flags & ASIDE) === 0) messages.push(message);
+    if ((flags & ORIGINAL_ONLY) === 0) messages.push(message);
     else if (all === messages) all = [...messages];
     if (all !== messages) all.push(message);
   }

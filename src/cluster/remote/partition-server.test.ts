@@ -47,7 +47,7 @@ function consume(p: Partition, more: Partial<ConsumeRequest> = {}) {
 }
 
 describe('a consumer on another node', () => {
-  it('gets what its credit allows, of messages and of bytes', async () => {
+  it('gets as many messages and bytes as its credit allows', async () => {
     const { remote, fill } = await start();
     await fill(['aaaa', 'bbbb', 'cccc', 'dddd']);
     const { consumer, got } = consume(remote, { credit: 1, creditBytes: 6 });
@@ -61,7 +61,7 @@ describe('a consumer on another node', () => {
     expect(counted(got)).toEqual(['aaaa1', 'bbbb1', 'cccc1']);
   });
 
-  it('is refused, preferred and cancelled as one at the owner', async () => {
+  it('is refused, prioritized and cancelled like a consumer on the leader', async () => {
     const { remote, local, fill } = await start();
     const low = consume(local);
     const high = consume(remote, { priority: 1 });
@@ -74,19 +74,19 @@ describe('a consumer on another node', () => {
     expect([alone.cancels, high.cancels]).toMatchObject([[{ kind: 'forbidden' }], [{ kind: 'not-found' }]]);
   });
 
-  it('hears when it becomes the single active one', async () => {
+  it('is notified when it becomes the single active consumer', async () => {
     const { remote, world } = await start();
     const [first, second] = [consume(remote, { single: true }), consume(remote, { single: true })];
     await quiet();
     expect([first.consumer.active, second.consumer.active]).toEqual([true, false]);
     first.consumer.cancel();
     await quiet();
-    world.clock.advance(PARTITION_LIMITS.activeLookMs);
+    world.clock.advance(PARTITION_LIMITS.activePollMs);
     await quiet();
     expect([first.consumer.active, second.consumer.active]).toEqual([false, true]);
   });
 
-  it('has what is handed out `auto` removed, also when its code throws', async () => {
+  it('acknowledges deliveries in `auto` mode, even when its callback throws', async () => {
     const { remote, fill, stats, caller } = await start();
     const ends: unknown[] = [];
     const onDeliveries = (deliveries: readonly Delivery[]): void => {
@@ -104,7 +104,7 @@ describe('a consumer on another node', () => {
   });
 
   it.each([auto, endless, timed])(
-    'loses nothing when its cancel crosses deliveries: %o',
+    'loses nothing when it is cancelled while deliveries are in transit: %o',
     async (dispatchMode) => {
       const { remote, local, owner, fill, stats } = await start();
       const { consumer, got, cancels } = consume(remote, { dispatchMode });
@@ -137,8 +137,8 @@ describe('a consumer on another node', () => {
   });
 });
 
-describe('a receive on another node that is given up', () => {
-  it('waits no longer at the owner', async () => {
+describe('an aborted receive from another node', () => {
+  it('ends its long poll on the leader', async () => {
     const { remote, stats } = await start();
     const caller = new AbortController();
     const waiting = remote.receive({
@@ -156,7 +156,7 @@ describe('a receive on another node that is given up', () => {
     expect(stats()?.waiters).toBe(0);
   });
 
-  it.each([auto, timed])('gives back uncounted what was on its way: %o', async (dispatchMode) => {
+  it.each([auto, timed])('requeues the deliveries in transit without counting them: %o', async (dispatchMode) => {
     const { remote, local, owner, fill, stats } = await start();
     await fill(['a']);
     const release = owner.hold();
@@ -172,8 +172,8 @@ describe('a receive on another node that is given up', () => {
   });
 });
 
-describe('a partition that ends', () => {
-  it('answers the calls it made, and refuses all behind them in their order', async () => {
+describe('a partition whose leadership ends', () => {
+  it('answers the calls that it has run, and rejects all later ones in order', async () => {
     const { remote, local, caller } = await start();
     const slow = deferred<undefined>();
     local.acceptOutboxMessages = () => slow.promise;
@@ -203,7 +203,7 @@ describe('a partition that ends', () => {
     expect([cancels, late.cancels]).toEqual([[expect.any(NotHere)], [expect.any(NotHere)]]);
   });
 
-  it('hands out nothing that could not be acknowledged any more', async () => {
+  it('dispatches no message that could no longer be acknowledged', async () => {
     const { remote, local, fill } = await start();
     await fill(['a']);
     local.receive = async (request) => {
@@ -225,7 +225,7 @@ describe('a partition that ends', () => {
     ).ended;
   });
 
-  it('refuses with NotHere what an owner that closes its links has not read', async () => {
+  it('rejects with NotHere the calls that a closing leader has not read', async () => {
     const { remote, owner, caller } = await start();
     caller.hold();
     const unread = failureOf(remote.send([{ channel, body: Buffer.from('x') }]));
@@ -235,7 +235,7 @@ describe('a partition that ends', () => {
 });
 
 describe('a link that breaks', () => {
-  it('ends all that waits, on both sides', async () => {
+  it('ends all pending calls and waits, on both nodes', async () => {
     const { remote, local, caller, stats } = await start();
     const { cancels } = consume(remote);
     const subscription = remote.subscribe({ channel: log, start: { from: 'new' } });
@@ -260,7 +260,7 @@ describe('a link that breaks', () => {
   });
 
   it.each(['cut', 'closed', 'not served'])(
-    'brings back the leases without an end, counted: %s',
+    'requeues the messages leased without a deadline, and counts their delivery: %s',
     async (how) => {
       const { remote, local, caller, fill, attach, world, stopServing } = await start();
       await fill(['acked', 'along', 'timed', 'got', 'shortened', 'prolonged', 'consumed', 'elsewhere']);
@@ -288,7 +288,7 @@ describe('a link that breaks', () => {
     },
   );
 
-  it('brings back what was handed out `auto` and never arrived', async () => {
+  it('requeues deliveries in `auto` mode that never arrived', async () => {
     const { remote, local, owner, fill } = await start();
     await fill(['a']);
     owner.hold();
@@ -300,7 +300,7 @@ describe('a link that breaks', () => {
     expect(counted(await take(local, 9))).toEqual(['a2']);
   });
 
-  it('does not bring back what a send under way acknowledges', async () => {
+  it('does not requeue messages that a send in progress acknowledges', async () => {
     const { remote, local, caller, fill, stats } = await start();
     await fill(['a']);
     const acks = await take(remote, 1, endless);
@@ -317,21 +317,21 @@ describe('a link that breaks', () => {
   });
 });
 
-describe('leases without an end', () => {
-  it('are forgotten when they were settled elsewhere, and kept while they hold', async () => {
+describe('message leases without a deadline', () => {
+  it('are no longer tracked once settled elsewhere, and stay tracked while they are held', async () => {
     const { local, fill } = await start();
     const leases = new EndlessLeases(local, silentLog);
     await fill(['kept']);
-    leases.handedOut(await take(local, 1, endless));
+    leases.track(await take(local, 1, endless));
     for (let round = 0; round < 8; round++) {
       await fill(Array.from({ length: 5_000 }, () => ''));
       const tokens = await take(local, 5_000, endless);
-      leases.handedOut(tokens);
+      leases.track(tokens);
       await quiet();
       await local.settle({ tokens, settlement: { kind: 'ack' } });
       expect(leases.size).toBeLessThan(PARTITION_LIMITS.leasesUncheckedMax);
     }
-    await leases.giveBack();
+    await leases.requeueAll();
     expect(counted(await take(local, 9))).toEqual(['kept2']);
   });
 });

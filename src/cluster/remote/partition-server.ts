@@ -4,7 +4,10 @@ import type { Links } from './links.js';
 import { PARTITION_SERVICE } from './protocol.js';
 import { ServedPartition } from './served-partition.js';
 
-/** Lets other nodes attach to the partitions that this one serves. Returns how to stop, which ends their attachments. */
+/**
+ * Lets other nodes attach to the partitions that this node leads. Returns a function that stops serving and ends all
+ * attachments.
+ */
 export function servePartitions(parts: {
   links: Links;
   partitionOf: (partition: number) => Partition | undefined;
@@ -12,7 +15,7 @@ export function servePartitions(parts: {
 }): () => void {
   const { links, log } = parts;
   const attached = new Map<Partition, Set<ServedPartition>>();
-  /** One wait for each partition: those of attachments that come and go would pile up on its promise. */
+  /** Waits once for each partition to end. A wait for each attachment would leak, because the promise outlives them. */
   const watch = (partition: Partition): Set<ServedPartition> => {
     const sessions = new Set<ServedPartition>();
     attached.set(partition, sessions);

@@ -5,11 +5,12 @@ import { NamesOut } from './values.js';
 export const PARTITION_SERVICE = 'partition';
 
 /**
- * An attachment is a session that is opened with the partition's number. Each message is a kind (u8), a number (varint), and what the
- * kind says. Calls, consumers and subscriptions take their numbers from one rising count of the caller.
+ * The messages that a caller sends in an attachment, which is a session opened with a partition's number. Each message
+ * consists of its kind (u8), an id (varint), and a payload that depends on the kind. The caller takes the ids of calls,
+ * consumers and subscriptions from one rising counter.
  */
 export const Ask = {
-  // Calls: each has one `answer` or `failure`.
+  // Calls. Each gets one `answer` or one `failure`.
   send: 1,
   receive: 2,
   settle: 3,
@@ -20,10 +21,10 @@ export const Ask = {
   stats: 8,
   acceptOutboxMessages: 9,
   next: 10,
-  // Without an answer.
+  // These create a consumer or a subscription, and get no answer.
   consume: 11,
   subscribe: 12,
-  // About what has a number already.
+  // These refer to an existing call, consumer or subscription by its id, and get no answer.
   abort: 13,
   grant: 14,
   cancel: 15,
@@ -42,7 +43,7 @@ export function isCall(kind: number): boolean {
 /** Writes the part of a message that follows its kind and id. */
 export type WriteBody = (w: ByteWriter, names: NamesOut) => void;
 
-/** The number of a settlement that nobody waits for. */
+/** The id of a settlement whose answer nobody waits for. */
 export const UNANSWERED = 0;
 
 export const Tell = {
@@ -52,12 +53,12 @@ export const Tell = {
   deliveries: 4,
   active: 5,
   cancelled: 6,
-  /** Its number is that of the last call that was made; later ones are passed over. */
+  /** The attachment has ended. The id is that of the last call that was executed, and later calls were ignored. */
   ended: 7,
 } as const;
 
-/** What one side of an attachment writes. */
-export class Outlet {
+/** Writes the messages of one side of an attachment. */
+export class SessionWriter {
   readonly session: Session;
   readonly names = new NamesOut();
   #isBegun = false;
@@ -67,7 +68,8 @@ export class Outlet {
   }
 
   begin(kind: number, id: number): ByteWriter {
-    // The message before failed half-way: the other side never hears the names in it.
+    // The previous message failed while it was being written, so the other node will never learn the names that it
+    // defined.
     if (this.#isBegun) this.names.forget();
     this.#isBegun = true;
     const w = this.session.begin();
@@ -81,8 +83,8 @@ export class Outlet {
     this.#isBegun = false;
   }
 
-  /** A message that is all in its kind and number. */
-  say(kind: number, id: number): void {
+  /** Writes a message without a payload. */
+  writeEmpty(kind: number, id: number): void {
     this.begin(kind, id);
     this.end();
   }

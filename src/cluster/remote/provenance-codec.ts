@@ -3,8 +3,8 @@ import type { OutgoingMessage, Provenance } from '../../core/message.js';
 import { readValue, writeValue } from './values.js';
 
 /*
- * What only message events need stands at the end of a call's frame, where a node that does not know it stops reading. The provenance of
- * messages is a list with an entry for each: the value, or `SAME` for that of the message before.
+ * Only message events need the provenance, so it comes last in a call's frame, where an older node ignores it. It is a
+ * list with one entry for each message: the value, or `SAME` if it equals that of the previous message.
  */
 const SAME = true;
 
@@ -16,7 +16,7 @@ export function writeProvenance(w: ByteWriter, messages: readonly OutgoingMessag
   writeValue(w, entries);
 }
 
-/** Adds what `writeProvenance` wrote, if anything, to messages that have just been read. */
+/** Reads what `writeProvenance` wrote, if anything, and adds it to the messages that were just decoded. */
 export function readProvenance(r: ByteReader, messages: readonly OutgoingMessage[]): void {
   if (r.done) return;
   let provenance: Provenance | undefined;

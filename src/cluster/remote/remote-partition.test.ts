@@ -34,7 +34,7 @@ const FULL: OutgoingMessage = {
   dedupId: 'once',
 };
 
-/** All that a caller can see of a result, getters too. */
+/** Everything that a caller can observe of a result, including its getters. */
 function seen(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(seen);
   if (value instanceof BrokerError) return { kind: value.kind, message: value.message };
@@ -44,7 +44,7 @@ function seen(value: unknown): unknown {
     ...Object.keys(value),
     ...['id', 'channel', 'message'].filter((key) => key in value),
   ]);
-  // What the core keeps for itself in an outcome.
+  // These fields of an outcome are internal to the core.
   for (const key of ['queue', 'slot', 'early', 'original', 'dedupId']) keys.delete(key);
   return Object.fromEntries([...keys].map((key) => [key, seen(Reflect.get(value, key))]));
 }
@@ -123,7 +123,7 @@ const SCRIPTS: Record<string, Script> = {
   async 'peek and purge'(p, note) {
     await p.send([message('a'), FULL, message('b')]);
     const peeked = p.peek(channel, 2);
-    // The core's are deliveries, too, which nobody may rely on.
+    // The core's peeked messages also have the fields of a delivery, but callers must not rely on them.
     const extra = { attempt: 0, redelivered: 0, firstReceivedAt: 0, leaseEndsAt: 0 };
     await note(peeked.then((list) => list.map((one) => ({ ...(seen(one) as object), ...extra }))));
     await note(p.peek(missing, 1));
@@ -160,7 +160,7 @@ const SCRIPTS: Record<string, Script> = {
 };
 
 describe('a partition of another node', () => {
-  it.each(Object.entries(SCRIPTS))('answers as it does at its owner: %s', async (_, script) => {
+  it.each(Object.entries(SCRIPTS))('answers exactly as it does on its leader: %s', async (_, script) => {
     const { world, local, remote, owner } = await attachedPair();
     const direct = await testPartition(world.clock);
     await Promise.all([prepare(local), prepare(direct)]);
@@ -176,26 +176,26 @@ describe('a partition of another node', () => {
     expect(owner.errors).toEqual([]);
   });
 
-  it('cannot be attached where it is not served', async () => {
+  it('cannot be attached on a node that does not lead it', async () => {
     const { attach, caller, stopServing } = await attachedPair();
     await expect(attach(caller, 2)).rejects.toBeInstanceOf(NotHere);
     stopServing();
     await expect(attach(caller)).rejects.toBeInstanceOf(NotHere);
   });
 
-  it('takes letters', async () => {
+  it('accepts outbox messages', async () => {
     const { local, remote } = await attachedPair();
     await remote.acceptOutboxMessages(Buffer.from('letters'));
     expect(local.letters.map(String)).toEqual(['letters']);
   });
 
-  it("tells a subscription's refusal by next", async () => {
+  it('reports a refused subscription as an error of next', async () => {
     const { remote } = await attachedPair();
     const subscription = remote.subscribe({ channel: missing, start: { from: 'first' } });
     await expect(subscription.next(1)).rejects.toMatchObject({ kind: 'not-found' });
   });
 
-  it('makes the calls of one turn in their order, from one chunk', async () => {
+  it('runs the calls of one tick in order, and sends them in one chunk', async () => {
     const { local, remote, caller } = await attachedPair();
     await prepare(local);
     await quiet();
@@ -215,7 +215,7 @@ describe('a partition of another node', () => {
     expect(body.equals(delivery?.message.body ?? Buffer.alloc(0))).toBe(true);
   });
 
-  it('goes on after a call or an answer that was too large, whose names never arrived', async () => {
+  it('keeps working after an oversized call or answer, whose new names never arrived', async () => {
     const { local, remote } = await attachedPair({ frameBytesMax: 1000 });
     await prepare(local);
     await expect(remote.send([message('x'.repeat(1000))])).rejects.toMatchObject({ kind: 'limit' });
@@ -224,7 +224,7 @@ describe('a partition of another node', () => {
     expect(await remote.send([message('small')])).toMatchObject([{ ok: true, channel }]);
   });
 
-  it('refuses to store more while its link is full, and still settles', async () => {
+  it('refuses sends while its link is full, but still settles', async () => {
     const { local, remote, caller } = await attachedPair({ waitingBytesMax: 1000 });
     await prepare(local);
     await remote.send([message('a')]);

@@ -36,7 +36,10 @@ import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js
 import { writeSendOptions, writeSettle } from './request-codec.js';
 import { readValue, writeValue, type NamesOut } from './values.js';
 
-/** The partition as `member` serves it now, until that ends or the link breaks. Rejects with NotHere. */
+/**
+ * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
+ * `NotHere`.
+ */
 export async function attachPartition(parts: AttachParts): Promise<Partition> {
   let attachment: Attachment;
   try {
@@ -125,10 +128,10 @@ class RemotePartition implements Partition {
     return this.#ask(Ask.stats, channels, (r: ByteReader) => readValue(r) as ChannelStats);
   }
 
-  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(batch: Uint8Array): Promise<void> {
     return this.#store(
       Ask.acceptOutboxMessages,
-      (w) => w.block(letters),
+      (w) => w.block(batch),
       () => undefined,
     );
   }

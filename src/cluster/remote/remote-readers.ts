@@ -4,10 +4,10 @@ import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.js';
 import { NotHere } from '../partitions/partition.js';
 import { readDeliveries, readEvents, type RemoteDelivery } from './answer-codec.js';
-import type { Attachment, ConsumerEar } from './attachment.js';
+import type { Attachment, ConsumerListener } from './attachment.js';
 import { Ask } from './protocol.js';
 import { leaseMsOf, writeReceive } from './request-codec.js';
-import type { ConsumerTerms } from './served-consumer.js';
+import type { RemoteConsumeRequest } from './served-consumer.js';
 import { writeNumber, writeValue } from './values.js';
 
 export function receive(attachment: Attachment, request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -20,39 +20,40 @@ export function receive(attachment: Attachment, request: ReceiveRequest): Promis
     (r) => {
       isAnswered = true;
       const deliveries = readDeliveries(r, attachment);
-      // What cannot be acknowledged any more comes again from the next owner.
+      // Drop deliveries that the caller no longer wants or that can no longer be acknowledged. They will be delivered
+      // again.
       if (signal?.aborted === true || (dispatchMode.kind === 'auto' && attachment.isEnded)) {
-        attachment.giveBack(deliveries);
+        attachment.requeue(deliveries);
         return [];
       }
-      attachment.handOn(deliveries, dispatchMode);
+      attachment.ackIfAuto(deliveries, dispatchMode);
       return deliveries;
     },
   );
   if (signal === undefined || attachment.isEnded) return answer;
   const id = attachment.lastId;
   const done = deferred<readonly Delivery[]>();
-  // At once: whoever gives up is not to wait for an owner that hangs.
-  const giveUp = (): void => {
+  // Resolve at once, so that a caller that aborts does not wait for an unresponsive leader.
+  const onAbort = (): void => {
     if (isAnswered) return;
     attachment.tell(Ask.abort, id);
     done.resolve([]);
   };
-  signal.addEventListener('abort', giveUp, { once: true });
+  signal.addEventListener('abort', onAbort, { once: true });
   answer.then(
     (deliveries) => {
-      signal.removeEventListener('abort', giveUp);
+      signal.removeEventListener('abort', onAbort);
       done.resolve(deliveries);
     },
     (caught: unknown) => {
-      signal.removeEventListener('abort', giveUp);
+      signal.removeEventListener('abort', onAbort);
       done.reject(BrokerError.from(caught));
     },
   );
   return done.promise;
 }
 
-export class RemoteConsumer implements Consumer, ConsumerEar {
+export class RemoteConsumer implements Consumer, ConsumerListener {
   readonly #attachment: Attachment;
   readonly #request: ConsumeRequest;
   readonly #id: number;
@@ -63,7 +64,7 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
     this.#request = request;
     this.#id = attachment.nextId();
     this.#isActive = request.single !== true;
-    const terms: ConsumerTerms = {
+    const remoteRequest: RemoteConsumeRequest = {
       channel: request.channel,
       leaseMs: leaseMsOf(request.dispatchMode),
       credit: request.credit,
@@ -75,9 +76,9 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
       consumer: request.consumer,
       isIntermediary: request.isIntermediary,
     };
-    attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, terms));
+    attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));
     attachment.consumers.set(this.#id, this);
-    // The holder gets its handle first.
+    // Defer the cancellation, so that the caller has the consumer object before `onCancel` runs.
     if (attachment.isEnded) queueMicrotask(() => this.cancelled(new NotHere()));
   }
 
@@ -98,7 +99,7 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
   }
 
   deliver(deliveries: RemoteDelivery[]): void {
-    this.#attachment.handOn(deliveries, this.#request.dispatchMode);
+    this.#attachment.ackIfAuto(deliveries, this.#request.dispatchMode);
     this.#attachment.guarded(() => this.#request.onDeliveries(deliveries));
   }
 
@@ -110,7 +111,7 @@ export class RemoteConsumer implements Consumer, ConsumerEar {
     if (this.#leave()) this.#attachment.guarded(() => this.#request.onCancel(reason));
   }
 
-  /** False when it had left already. */
+  /** Unregisters the consumer. Returns false if it was already unregistered. */
   #leave(): boolean {
     if (this.#request.single === true) this.#isActive = false;
     return this.#attachment.consumers.delete(this.#id);

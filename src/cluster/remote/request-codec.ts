@@ -38,7 +38,9 @@ const TOGETHER = 4;
 const ACKS = 8;
 const APPEND = 16;
 
-/** Without `early`: it is for a sender and a consumer on the owner's own node. */
+/**
+ * The `early` option is not sent, because early dispatch needs both the sender and the consumer on the leader's node.
+ */
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
   const { acks, append } = options;
   w.u8(
@@ -64,8 +66,9 @@ export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
 }
 
 /**
- * Nothing is removed as it leaves the owner: it might meet a cancel, or a link that breaks. What is to be handed out `auto` is leased
- * without an end, and acknowledged by the node that hands it on.
+ * The leader never removes a message when it dispatches it to another node, because the consumer may be cancelled or
+ * the link may break meanwhile. So `auto` mode becomes a lease without a deadline, and the receiving node acknowledges
+ * the message when it passes it to the consumer.
  */
 export function leaseMsOf(dispatchMode: DispatchMode): number {
   return dispatchMode.kind === 'auto' ? 0 : dispatchMode.leaseMs;
@@ -104,8 +107,8 @@ export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveReque
 }
 
 export const ACK: Settlement = { kind: 'ack' };
-/** For what never reached a holder. */
-export const UNSEEN: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
+/** The settlement for messages that never reached a consumer: requeue them in place, and do not count the delivery. */
+export const REQUEUE_UNCOUNTED: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
 
 const DURABLE = 1;
 const LATE = 2;

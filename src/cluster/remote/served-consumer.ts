@@ -8,11 +8,11 @@ import { viewOf, writeDeliveries } from './answer-codec.js';
 import type { EndlessLeases } from './endless-leases.js';
 import { PARTITION_LIMITS } from './limits.js';
 import { forCaller } from './link.js';
-import { Tell, type Outlet } from './protocol.js';
+import { Tell, type SessionWriter } from './protocol.js';
 import { writeError } from './values.js';
 
-/** A `ConsumeRequest` as it goes to the owner. */
-export interface ConsumerTerms extends Receiver {
+/** The part of a `ConsumeRequest` that is sent to the partition's leader. */
+export interface RemoteConsumeRequest extends Receiver {
   readonly channel: ChannelName;
   readonly leaseMs: number;
   readonly credit: number;
@@ -25,16 +25,16 @@ export interface ConsumerTerms extends Receiver {
 
 export interface ConsumerHost {
   readonly partition: Partition;
-  readonly out: Outlet;
+  readonly out: SessionWriter;
   readonly leases: EndlessLeases;
   readonly consumers: Map<number, ServedConsumer>;
   readonly clock: Clock;
   readonly log: Log;
-  /** For deliveries that do not leave this node after all. */
-  giveBack(tokens: readonly LeaseToken[]): void;
+  /** Requeues deliveries that cannot be sent to the other node after all. */
+  requeue(tokens: readonly LeaseToken[]): void;
 }
 
-/** A holder's credit, of which the core has a window at a time. */
+/** A remote consumer's credit. The core gets at most one window of it at a time. */
 class Credit {
   readonly #window: number;
   #kept: number;
@@ -53,7 +53,7 @@ class Credit {
     this.#passed -= used;
   }
 
-  /** What the core is to get now. */
+  /** Returns the credit to grant to the core now. */
   pass(): number {
     const more = Math.min(this.#kept, this.#window - this.#passed);
     this.#kept -= more;
@@ -62,7 +62,10 @@ class Credit {
   }
 }
 
-/** Stands in for a consumer on another node. While the link is congested it passes no credit on, so messages stay in their queue. */
+/**
+ * The leader's proxy for a consumer on another node. It grants no credit while the link is congested, so messages stay
+ * in their queue instead of filling the link's buffer.
+ */
 export class ServedConsumer {
   readonly #host: ConsumerHost;
   readonly #id: number;
@@ -70,18 +73,18 @@ export class ServedConsumer {
   readonly #bytes: Credit;
   #consumer: Consumer | undefined;
   #isActive: boolean;
-  #look: Timer | undefined;
-  #waitsForRoom = false;
+  #activePoll: Timer | undefined;
+  #waitsForLink = false;
   #isCancelled = false;
 
-  constructor(host: ConsumerHost, id: number, terms: ConsumerTerms) {
+  constructor(host: ConsumerHost, id: number, request: RemoteConsumeRequest) {
     this.#host = host;
     this.#id = id;
-    this.#messages = new Credit(terms.credit, PARTITION_LIMITS.windowMessages);
-    this.#bytes = new Credit(terms.creditBytes, PARTITION_LIMITS.windowBytes);
-    this.#isActive = !terms.single;
+    this.#messages = new Credit(request.credit, PARTITION_LIMITS.windowMessages);
+    this.#bytes = new Credit(request.creditBytes, PARTITION_LIMITS.windowBytes);
+    this.#isActive = !request.single;
     host.consumers.set(id, this);
-    const { leaseMs, ...rest } = terms;
+    const { leaseMs, ...rest } = request;
     const hasRoom = !host.out.session.isCongested;
     try {
       this.#consumer = host.partition.consume({
@@ -96,7 +99,7 @@ export class ServedConsumer {
       this.#refuse(forCaller(caught, host.log));
     }
     this.#passCredit();
-    if (terms.single) this.#watchActive();
+    if (request.single) this.#watchActive();
   }
 
   grant(messages: number, bytes: number): void {
@@ -108,7 +111,7 @@ export class ServedConsumer {
   cancel(): void {
     this.#isCancelled = true;
     this.#host.consumers.delete(this.#id);
-    this.#look?.cancel();
+    this.#activePoll?.cancel();
     this.#consumer?.cancel();
   }
 
@@ -122,10 +125,10 @@ export class ServedConsumer {
   #deliver(deliveries: readonly Delivery[]): void {
     const host = this.#host;
     if (this.#isCancelled) {
-      host.giveBack(deliveries);
+      host.requeue(deliveries);
       return;
     }
-    this.#tellActive();
+    this.#reportActive();
     let bytes = 0;
     try {
       for (const { message } of deliveries) bytes += viewOf(message).bodyBytes;
@@ -133,22 +136,22 @@ export class ServedConsumer {
       host.out.end();
     } catch (caught) {
       this.#refuse(forCaller(caught, host.log));
-      host.giveBack(deliveries);
+      host.requeue(deliveries);
       return;
     }
-    host.leases.handedOut(deliveries);
+    host.leases.track(deliveries);
     this.#messages.spend(deliveries.length);
     this.#bytes.spend(bytes);
     this.#passCredit();
   }
 
   #passCredit(): void {
-    if (this.#isCancelled || this.#waitsForRoom || this.#consumer === undefined) return;
+    if (this.#isCancelled || this.#waitsForLink || this.#consumer === undefined) return;
     const { session } = this.#host.out;
     if (session.isCongested) {
-      this.#waitsForRoom = true;
-      session.whenRoom(() => {
-        this.#waitsForRoom = false;
+      this.#waitsForLink = true;
+      session.whenUncongested(() => {
+        this.#waitsForLink = false;
         this.#passCredit();
       });
       return;
@@ -160,11 +163,11 @@ export class ServedConsumer {
 
   #watchActive(): void {
     if (this.#isCancelled) return;
-    this.#tellActive();
-    this.#look = this.#host.clock.after(PARTITION_LIMITS.activeLookMs, () => this.#watchActive());
+    this.#reportActive();
+    this.#activePoll = this.#host.clock.after(PARTITION_LIMITS.activePollMs, () => this.#watchActive());
   }
 
-  #tellActive(): void {
+  #reportActive(): void {
     if (this.#consumer === undefined || this.#consumer.active === this.#isActive) return;
     this.#isActive = !this.#isActive;
     this.#host.out.begin(Tell.active, this.#id).u8(this.#isActive ? 1 : 0);

@@ -14,9 +14,9 @@ import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
 import { answerBrowseCall, type BrowseCall } from './browse-calls.js';
 import { writeAnswerInPeek } from './browse-in-peek.js';
-import { Ask, isCall, Outlet, Tell, UNANSWERED } from './protocol.js';
-import { readReceive, readSendOptions, readSettle, UNSEEN } from './request-codec.js';
-import { ServedConsumer, type ConsumerHost, type ConsumerTerms } from './served-consumer.js';
+import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
+import { readReceive, readSendOptions, readSettle, REQUEUE_UNCOUNTED } from './request-codec.js';
+import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
 import { readProvenance } from './provenance-codec.js';
@@ -28,14 +28,17 @@ interface Parts {
   readonly session: Session;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when it makes no more calls. */
+  /** Called when the attachment stops accepting calls. */
   readonly gone: () => void;
 }
 
-/** The owner's side of one attachment: makes the calls as they come, and keeps what has to be undone when the caller is gone. */
+/**
+ * The leader's side of one attachment. It runs calls in the order of their arrival, and tracks the consumers, long
+ * polls and message leases that must be released when the caller disconnects.
+ */
 export class ServedPartition implements SessionListener, ConsumerHost {
   readonly partition: Partition;
-  readonly out: Outlet;
+  readonly out: SessionWriter;
   readonly leases: EndlessLeases;
   readonly consumers = new Map<number, ServedConsumer>();
   readonly clock: Clock;
@@ -45,21 +48,23 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly #waits = new NumberMap<AbortController>();
   readonly #subscriptions: ServedSubscriptions;
   #lastCall = UNANSWERED;
-  /** Calls that have not come to their end. */
+  /** The number of calls in progress. */
   #running = 0;
-  /** `ended`: the partition has. `left`: it goes on without this attachment. */
+  /**
+   * `ended`: this node no longer leads the partition. `left`: the attachment was closed, and the partition continues.
+   */
   #state: 'serving' | 'ended' | 'left' = 'serving';
-  #hasToldEnd = false;
+  #hasSentEnd = false;
 
   constructor(parts: Parts) {
     this.partition = parts.partition;
     this.clock = parts.clock;
     this.log = parts.log;
     this.#gone = parts.gone;
-    this.out = new Outlet(parts.session);
+    this.out = new SessionWriter(parts.session);
     this.leases = new EndlessLeases(parts.partition, parts.log);
     this.#subscriptions = new ServedSubscriptions(parts.partition);
-    this.out.say(Tell.attached, 0);
+    this.out.writeEmpty(Tell.attached, 0);
   }
 
   message(r: ByteReader): void {
@@ -67,39 +72,40 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const kind = r.u8();
     const id = r.varint();
     if (!isCall(kind)) {
-      this.#hear(kind, id, r);
+      this.#handleOneWay(kind, id, r);
       return;
     }
     if (id !== UNANSWERED) this.#lastCall = id;
     try {
       this.#call(kind, id, r);
     } catch (caught) {
-      // What was not read to its end may have held names: nothing behind it can be trusted.
+      // The unread rest of the message may define names, so later messages cannot be decoded. Throwing aborts the link.
       if (!r.done) throw caught;
       this.#answer(id, Promise.reject(BrokerError.from(caught)), writeValue);
     }
   }
 
   closed(): void {
-    this.#hasToldEnd = true;
+    this.#hasSentEnd = true;
     this.#stop('left');
   }
 
   leaving(): void {
     this.#stop('left');
-    this.#tellEnd();
+    this.#sendEnd();
   }
 
   partitionEnded(): void {
     this.#stop('ended');
-    // Behind the partition's own refusals, which are some promises away: the caller makes all of them again, in their order.
-    void nextTurn().then(() => this.#tellEnd());
+    // Wait one tick, so that the partition's own rejections are sent first. The caller then retries all its calls in
+    // their original order.
+    void nextTurn().then(() => this.#sendEnd());
   }
 
-  giveBack(tokens: readonly LeaseToken[]): void {
+  requeue(tokens: readonly LeaseToken[]): void {
     if (tokens.length === 0) return;
-    // Not from within the broker's turn.
-    const settled = Promise.resolve().then(() => this.partition.settle({ tokens, settlement: UNSEEN }));
+    // Yield first, because the broker may still be dispatching in this tick.
+    const settled = Promise.resolve().then(() => this.partition.settle({ tokens, settlement: REQUEUE_UNCOUNTED }));
     this.#answer(UNANSWERED, settled, answers.writeSettled);
   }
 
@@ -161,11 +167,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     }
   }
 
-  #hear(kind: number, id: number, r: ByteReader): void {
+  #handleOneWay(kind: number, id: number, r: ByteReader): void {
     switch (kind) {
       case Ask.consume:
-        // It stands among `consumers` for as long as it lives.
-        new ServedConsumer(this, id, readValue(r) as ConsumerTerms);
+        // The constructor registers the consumer in `consumers`.
+        new ServedConsumer(this, id, readValue(r) as RemoteConsumeRequest);
         return;
       case Ask.grant:
         return this.consumers.get(id)?.grant(readNumber(r), readNumber(r));
@@ -195,7 +201,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const { acks } = options;
     if (acks === undefined) return sent;
     return sent.then((outcomes) => {
-      // In doubt they are remembered: to give back what is gone does nothing.
+      // If any send failed, keep tracking the leases. Requeueing a message that was acknowledged after all does
+      // nothing.
       if (outcomes.every(({ ok }) => ok)) this.leases.forget(acks);
       return outcomes;
     });
@@ -212,17 +219,18 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   }
 
   readonly #writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
-    // A lease without an end does not outlive its owner: whoever got it now would get the message twice.
+    // Deliver nothing if the caller has left. Do the same for leases without a deadline once the leadership has ended:
+    // the next leader requeues those messages, so they would be delivered twice.
     if (this.#state === 'left' || (this.#state === 'ended' && deliveries[0]?.leaseEndsAt === 0)) {
-      this.giveBack(deliveries);
+      this.requeue(deliveries);
       answers.writeDeliveries(w, [], names);
       return;
     }
-    this.leases.handedOut(deliveries);
+    this.leases.track(deliveries);
     answers.writeDeliveries(w, deliveries, names);
   };
 
-  /** Written as soon as it is there: bodies may be views of memory that is used again. */
+  /** Writes the answer as soon as it resolves, because its bodies may be views of buffers that will be reused. */
   #answer<T>(id: number, answer: Promise<T>, write: AnswerWriter<T>): void {
     this.#running++;
     answer.then(
@@ -256,7 +264,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #done(id: number): void {
     this.#waits.delete(id);
     this.#running--;
-    this.#returnLeases();
+    this.#releaseLeases();
   }
 
   #stop(state: 'ended' | 'left'): void {
@@ -266,17 +274,20 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     for (const consumer of this.consumers.values()) consumer.cancel();
     for (const wait of this.#waits.values()) wait.abort();
     this.#subscriptions.closeAll();
-    this.#returnLeases();
+    this.#releaseLeases();
   }
 
-  /** When the last call is over, for a send may be acknowledging them. Those of a partition that ended are its next owner's to return. */
-  #returnLeases(): void {
-    if (this.#state === 'left' && this.#running === 0) void this.leases.giveBack();
+  /**
+   * Requeues the caller's messages once its last call has finished, because a running send may acknowledge some of
+   * them. If the leadership has ended, the next leader requeues them instead.
+   */
+  #releaseLeases(): void {
+    if (this.#state === 'left' && this.#running === 0) void this.leases.requeueAll();
   }
 
-  #tellEnd(): void {
-    if (this.#hasToldEnd) return;
-    this.#hasToldEnd = true;
-    this.out.say(Tell.ended, this.#lastCall);
+  #sendEnd(): void {
+    if (this.#hasSentEnd) return;
+    this.#hasSentEnd = true;
+    this.out.writeEmpty(Tell.ended, this.#lastCall);
   }
 }

@@ -3,13 +3,18 @@ import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log
 import { NotHere, type Partition } from '../partitions/partition.js';
 import { PARTITION_LIMITS } from './limits.js';
 
-/** The subscriptions of one attachment, by their numbers. */
+/** The log subscriptions of one attachment, by id. */
 export class ServedSubscriptions {
   readonly #partition: Partition;
   readonly #open = new Map<number, LogSubscription>();
-  /** Until `next` has told it: nobody closes what never began. */
+  /**
+   * The errors of failed subscriptions. Each is dropped once `next` has reported it, because the caller may never close
+   * it.
+   */
   readonly #refused = new Map<number, BrokerError>();
-  /** The latest ones: a reader may learn that its last events were taken when it has closed already. */
+  /**
+   * The most recently closed subscriptions. A reader may confirm its last events after it has closed the subscription.
+   */
   readonly #closed = new Map<number, LogSubscription>();
   #isOver = false;
 
@@ -33,7 +38,8 @@ export class ServedSubscriptions {
       throw refusal ?? new BrokerError('precondition', "The partition's leader refused the subscription");
     }
     const events = await subscription.next(max);
-    // No events would tell its reader that it has closed it.
+    // An empty answer would mean that the reader closed the subscription. `NotHere` makes it subscribe at the next
+    // leader.
     if (events.length === 0 && this.#isOver) throw new NotHere();
     return events;
   }

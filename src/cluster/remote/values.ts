@@ -2,7 +2,9 @@ import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { NotHere } from '../partitions/partition.js';
 
-/** A number is a varint: one of these two, or a whole number plus `WHOLE`. */
+/**
+ * A number is encoded as a varint: `ABSENT`, `DOUBLE` followed by eight bytes, or a non-negative integer plus `WHOLE`.
+ */
 const ABSENT = 0;
 const DOUBLE = 1;
 const WHOLE = 2;
@@ -10,7 +12,7 @@ const WHOLE_MAX = Number.MAX_SAFE_INTEGER - WHOLE;
 const DOUBLE_BYTES = 8;
 const double = Buffer.alloc(DOUBLE_BYTES);
 
-/** Any number exactly, or none; small whole ones in one byte. */
+/** Writes any number without loss, or undefined. Small integers take one byte. */
 export function writeNumber(w: ByteWriter, value: number | undefined): void {
   if (value === undefined) w.u8(ABSENT);
   else if (value > 0 ? value <= WHOLE_MAX && Number.isInteger(value) : Object.is(value, 0))
@@ -39,7 +41,7 @@ export function readNumber(r: ByteReader): number {
 
 const Tag = { number: 0, false: 1, true: 2, text: 3, list: 4, record: 5, null: 6 } as const;
 
-/** Plain data of calls that are rare. Not JSON, which knows neither Infinity nor undefined. */
+/** Writes plain data, for infrequent calls. JSON is not used because it cannot represent Infinity or undefined. */
 export function writeValue(w: ByteWriter, value: unknown): void {
   if (value === undefined || typeof value === 'number') {
     w.u8(Tag.number);
@@ -95,15 +97,18 @@ export function readError(r: ByteReader): BrokerError {
   return kind === '' ? new NotHere(r.text()) : new BrokerError(kind as ErrorKind, r.text());
 }
 
-/** Names that one direction of a session remembers; then it begins anew. */
+/** The size of the name table for one direction of a session. A full table is cleared. */
 const NAMES_MAX = 4_096;
 const NAME_CHARS_MAX = 1_024;
-/** A name is a varint: one of these two in front of its text, or its place plus `KNOWN`. */
+/** A name is encoded as a varint: `ONCE` and its text, `NEW` with its index and text, or its index plus `KNOWN`. */
 const ONCE = 0;
 const NEW = 1;
 const KNOWN = 2;
 
-/** Writes a name in full the first time, and as a number from then on. All that it writes has to be read, in order, by one `NamesIn`. */
+/**
+ * Writes a name in full the first time, and as an index after that. One `NamesIn` must read everything that this
+ * writes, in the same order.
+ */
 export class NamesOut {
   readonly #codes = new Map<string, number>();
   #last: string | undefined;
@@ -127,7 +132,7 @@ export class NamesOut {
     w.text(name);
   }
 
-  /** For when something that was written will not be read. */
+  /** Clears the table. Call it when something that was written will never reach the reader. */
   forget(): void {
     this.#codes.clear();
     this.#last = undefined;
@@ -140,10 +145,10 @@ export class NamesIn {
   read(r: ByteReader): string {
     const code = r.varint();
     if (code === ONCE) return r.text();
-    const place = code === NEW ? r.varint() : code - KNOWN;
-    if (code === NEW && place < NAMES_MAX) this.#names[place] = r.text();
-    const name = this.#names[place];
-    if (name === undefined) throw new RangeError(`Unknown name index ${place} from another node`);
+    const index = code === NEW ? r.varint() : code - KNOWN;
+    if (code === NEW && index < NAMES_MAX) this.#names[index] = r.text();
+    const name = this.#names[index];
+    if (name === undefined) throw new RangeError(`Unknown name index ${index} from another node`);
     return name;
   }
 }

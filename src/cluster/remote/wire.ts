@@ -5,41 +5,50 @@ import { BrokerError } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import type { LinkLimits } from './limits.js';
 
-/** A chunk takes no more frames from here on: mostly it fits one message of NATS then, and is not put together again. */
+/** A chunk of this size takes no more frames. Most chunks then fit into one NATS message and need no reassembly. */
 const CHUNK_BYTES = 192 << 10;
-/** What is larger goes in parts. Only a chunk's last frame can reach beyond it, so the length of a frame is never cut. */
+/**
+ * Larger chunks are sent in parts of this size. Only a chunk's last frame can be split, and never within its length
+ * prefix.
+ */
 const PART_BYTES = 4 << 20;
 const LENGTH_BYTES = 4;
 const FIRST_BUFFER_BYTES = 16 << 10;
-/** How large a buffer may be that is kept for the next chunks. */
+/** The largest buffer that is kept for reuse. */
 const SPARE_BYTES_MAX = 2 << 20;
 
 interface WireListener {
-  /** The bytes stay as they are: views of them may be kept. What it throws breaks the wire. */
+  /** Receives one frame. Its bytes are never reused, so views of them may be kept. Throwing aborts the stream. */
   frame(r: ByteReader): void;
-  /** Called once, and never from within `begin` or `end`. No cause: one of the two sides ended it. */
+  /**
+   * Called once when the stream has ended, and never from within `begin` or `end`. `cause` is undefined after a clean
+   * close.
+   */
   over(cause: unknown): void;
 }
 
-/** Frames over a stream, each behind its length. They are written straight into the chunk that takes them along. */
+/**
+ * Sends and receives length-prefixed frames over a stream. Frames are encoded directly into the chunk that carries
+ * them.
+ */
 export class Wire {
   readonly #listener: WireListener;
   readonly #limits: LinkLimits;
   #stream: BusStream | undefined;
   readonly #writers = new WriterPool(FIRST_BUFFER_BYTES, SPARE_BYTES_MAX);
   #writer = this.#writers.take();
-  /** Where the last whole frame ends in the writer. */
-  #whole = 0;
+  /** The offset in the writer at which the last complete frame ends. */
+  #completeBytes = 0;
   readonly #full: ByteWriter[] = [];
   #waitingBytes = 0;
-  #framesOfTurn = 0;
-  /** The last turn that wrote anything wrote several frames. */
+  #framesThisTick = 0;
+  /** Whether the most recent tick that wrote any frame wrote more than one. */
   #isBusy = false;
   #isWriting = false;
   #isOver = false;
-  #roomWaiters: (() => void)[] = [];
+  #congestionWaiters: (() => void)[] = [];
   #emptied: Deferred<void> | undefined;
-  /** A frame whose parts are coming. */
+  /** The buffer for a large frame whose remaining parts have not arrived yet. */
   #large: Buffer | undefined;
   #largeAt = 0;
 
@@ -48,7 +57,7 @@ export class Wire {
     this.#limits = limits;
   }
 
-  /** Frames wait until this is called. Resolves when nothing more can be read. */
+  /** Starts to send the buffered frames and to read. Resolves when the stream has ended. */
   async run(stream: BusStream): Promise<void> {
     if (this.#isOver) {
       stream.abort();
@@ -69,46 +78,46 @@ export class Wire {
     return this.#waitingBytes;
   }
 
-  /** Begins a frame. One that was begun and not ended is forgotten. */
+  /** Begins a frame, and discards any frame that was begun but not completed. */
   begin(): ByteWriter {
     const w = this.#writer;
-    w.length = this.#whole;
+    w.length = this.#completeBytes;
     w.u32(0);
     return w;
   }
 
-  /** The frame is whole. Throws `limit`. */
+  /** Completes the frame and schedules its sending. Throws `limit` if it is too large. */
   end(): void {
     if (this.#isOver) return;
     const w = this.#writer;
-    const bytes = w.length - this.#whole;
+    const bytes = w.length - this.#completeBytes;
     if (bytes > this.#limits.frameBytesMax) {
       throw new BrokerError(
         'limit',
         `Cannot send more than ${this.#limits.frameBytesMax} bytes to another node in one call`,
       );
     }
-    w.buffer.writeUInt32LE(bytes - LENGTH_BYTES, this.#whole);
-    this.#whole = w.length;
+    w.buffer.writeUInt32LE(bytes - LENGTH_BYTES, this.#completeBytes);
+    this.#completeBytes = w.length;
     this.#waitingBytes += bytes;
-    if (this.#whole >= CHUNK_BYTES) this.#seal();
-    if (this.#framesOfTurn++ > 0) return;
+    if (this.#completeBytes >= CHUNK_BYTES) this.#seal();
+    if (this.#framesThisTick++ > 0) return;
     if (this.#isBusy) setImmediate(this.#flushRest);
     else queueMicrotask(this.#afterMicrotasks);
   }
 
-  /** Calls once, when the wire is not congested any more. */
-  whenRoom(run: () => void): void {
-    if (!this.#isOver) this.#roomWaiters.push(run);
+  /** Calls `run` once, when the send buffer is no longer congested. */
+  whenUncongested(run: () => void): void {
+    if (!this.#isOver) this.#congestionWaiters.push(run);
   }
 
-  /** Resolves when nothing waits to be written, or nothing will be. */
+  /** Resolves when the send buffer is empty or the stream has ended. */
   emptied(): Promise<void> {
     if (this.#isOver || this.#waitingBytes === 0) return Promise.resolve();
     return (this.#emptied ??= deferred()).promise;
   }
 
-  /** Ends it behind what the stream has taken. */
+  /** Ends the stream after the chunks that it has already accepted. */
   finish(): void {
     if (this.#isOver) return;
     this.#stream?.end();
@@ -124,16 +133,17 @@ export class Wire {
   #over(cause: unknown): void {
     this.#isOver = true;
     this.#full.length = 0;
-    this.#roomWaiters = [];
+    this.#congestionWaiters = [];
     this.#large = undefined;
     this.#emptied?.resolve();
     this.#listener.over(cause);
   }
 
   /*
-   * What the first event of a turn causes goes as soon as its promises have run, and the rest of the turn in one chunk at its end. So a
-   * lone call waits for nothing, and a virtual clock, which may leap between two turns, does not leap over it. While turns are busy all
-   * goes at their end: a message of NATS costs as much as several calls.
+   * The frames caused by the first event of a tick are sent as soon as its microtasks have run, and all others in one
+   * chunk at the end of the tick. So a single call is not delayed, and a virtual clock, which may jump between two
+   * ticks, cannot jump past it. Under load, all frames wait for the end of the tick, because one NATS message costs as
+   * much as several calls.
    */
   readonly #afterMicrotasks = (): void => process.nextTick(this.#flushFirst);
 
@@ -143,8 +153,8 @@ export class Wire {
   };
 
   readonly #flushRest = (): void => {
-    this.#isBusy = this.#framesOfTurn > 1;
-    this.#framesOfTurn = 0;
+    this.#isBusy = this.#framesThisTick > 1;
+    this.#framesThisTick = 0;
     this.#flush();
   };
 
@@ -158,10 +168,10 @@ export class Wire {
   }
 
   #seal(): void {
-    this.#writer.length = this.#whole;
+    this.#writer.length = this.#completeBytes;
     this.#full.push(this.#writer);
     this.#writer = this.#writers.take();
-    this.#whole = 0;
+    this.#completeBytes = 0;
   }
 
   async #write(stream: BusStream): Promise<void> {
@@ -186,10 +196,10 @@ export class Wire {
     this.#emptied = undefined;
   }
 
-  /** In turn: one that fills the wire again stands behind the others next time. */
+  /** Wakes waiters in order. One that fills the buffer again goes to the back of the queue. */
   #wakeWaiters(): void {
-    while (this.#roomWaiters.length > 0 && this.#waitingBytes < this.#limits.congestedBytes)
-      this.#roomWaiters.shift()?.();
+    while (this.#congestionWaiters.length > 0 && this.#waitingBytes < this.#limits.congestedBytes)
+      this.#congestionWaiters.shift()?.();
   }
 
   #take(chunk: Buffer): void {
@@ -209,7 +219,7 @@ export class Wire {
     }
   }
 
-  /** Gives how much of the chunk belonged to the frame. */
+  /** Copies the next part of a large frame. Returns how many bytes of the chunk belonged to that frame. */
   #takePart(large: Buffer, chunk: Buffer): number {
     const taken = chunk.copy(large, this.#largeAt);
     this.#largeAt += taken;

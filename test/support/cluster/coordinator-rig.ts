@@ -7,7 +7,7 @@ import { ProcessClock, SimulatedTime, type ClockFaults } from '../simulated/time
 
 export const times = { leaseMs: 1000, beatMs: 200 };
 
-/** Members on machines of their own. */
+/** Cluster members on a simulated bucket, each with its own clocks. */
 export class Rig {
   readonly time = new SimulatedTime();
   readonly bucket = new SimulatedBucket();
@@ -41,7 +41,7 @@ export class Rig {
     return this.finish(coordinator.claim('p'));
   }
 
-  /** As soon as it can be had. */
+  /** Retries until the member has acquired the leadership. */
   async claimInTime(member: Member): Promise<Claim> {
     for (;;) {
       const claim = await this.claim(member);

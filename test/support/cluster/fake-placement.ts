@@ -40,11 +40,11 @@ function endOf(from: Pipe, to: Pipe): NodeStream {
   };
 }
 
-/** The placements of nodes in one process, of which one has every site. */
+/** The placements of several nodes in one process. One node leads every routing target. */
 export class FakeSites {
-  /** What `current` says. */
+  /** The value that `Placement.current` returns. */
   current: Promise<void> | undefined;
-  /** Streams whose server is not done with them. */
+  /** The number of streams whose handler has not finished. */
   streamsServed = 0;
   #owner: string;
   readonly #handlers = new Map<string, TargetHandlers>();

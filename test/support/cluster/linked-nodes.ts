@@ -13,15 +13,15 @@ import type { Translator } from '../../../src/core/message.js';
 import { createMemoryJournal } from '../../../src/journal/memory/index.js';
 import { MemoryBus } from './memory-bus.js';
 
-/** Enough turns for everything that is under way between two nodes in memory. */
+/** Waits enough ticks for everything in transit between two in-memory nodes to arrive. */
 export async function quiet(): Promise<void> {
   for (let turn = 0; turn < 12; turn++) await nextTurn();
 }
 
-/** A node with links, whose writing can be held up and whose streams can be cut. */
+/** A node with links. A test can block its writes and abort its streams. */
 export class LinkedNode {
   readonly links: Links;
-  /** Bytes of each chunk it wrote. */
+  /** The size of each chunk that this node has written. */
   readonly chunks: number[] = [];
   readonly streams: BusStream[] = [];
   readonly errors: string[] = [];
@@ -48,7 +48,7 @@ export class LinkedNode {
     this.links = new Links({ bus, clock: world.clock, log: this.log, limits });
   }
 
-  /** Returns how to let it write again. */
+  /** Blocks this node's writes. Returns a function that unblocks them. */
   hold(): () => void {
     const held = (this.#held = deferred());
     return () => {
@@ -87,7 +87,7 @@ export class LinkedWorld {
 
 const TRANSLATE: Translator = (origin) => ({ tags: new Map([['origin', Buffer.from(origin).toString()]]) });
 
-/** A broker on a memory journal as a partition that ends when it is told to. */
+/** A partition backed by a broker on a memory journal. Calling `end` ends its leadership. */
 export interface TestPartition extends Partition {
   readonly broker: OpenBroker;
   readonly letters: Uint8Array[];
@@ -127,9 +127,9 @@ export interface AttachedPair {
   readonly world: LinkedWorld;
   readonly owner: LinkedNode;
   readonly caller: LinkedNode;
-  /** Partition 1, as its owner has it. */
+  /** Partition 1, accessed directly on its leader. */
   readonly local: TestPartition;
-  /** The same from the caller. */
+  /** The same partition, accessed from the calling node. */
   readonly remote: Partition;
   readonly attach: (from: LinkedNode, partition?: number) => Promise<Partition>;
   readonly stopServing: () => void;

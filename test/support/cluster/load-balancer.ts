@@ -3,11 +3,11 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
 export interface LoadBalancer {
   readonly port: number;
-  /** Takes nothing new; connections end with their servers. */
+  /** Stops accepting connections. Open ones end when their servers close them. */
   close(): void;
 }
 
-/** Gives each TCP connection to the next of these ports of the loopback. */
+/** Distributes TCP connections round-robin over these loopback ports. */
 export async function startLoadBalancer(ports: readonly number[]): Promise<LoadBalancer> {
   const options = { allowHalfOpen: true, noDelay: true };
   let connections = 0;
@@ -22,6 +22,6 @@ export async function startLoadBalancer(ports: readonly number[]): Promise<LoadB
 
 function pass(from: Socket, to: Socket): void {
   from.on('error', () => undefined).pipe(to);
-  // What a server said before it closed is to arrive.
+  // Deliver what the server wrote before it closed the connection.
   from.once('close', () => to.resume().destroySoon());
 }

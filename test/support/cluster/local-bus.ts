@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../src/core/errors.js';
 import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
 
-/** The bus of a single machine: services may be registered, but there is nobody to call. */
+/** The bus of a single node. Services can be registered, but there is no other node to call. */
 export class LocalBus implements Bus {
   readonly #services = new Set<string>();
 

@@ -1,8 +1,8 @@
 import type { Claim, Coordinator, Member } from '../../../src/cluster/contract.js';
 
 /**
- * The coordinator of a single machine: one member, every claim is ours unless we hold it already. Epochs begin at the
- * one given (the store's count of its openings), so that they rise over restarts too.
+ * The coordinator of a single node, which acquires every leadership that it does not hold already. Epochs start at the
+ * given number, which is how often the store was opened, so they also rise across restarts.
  */
 export class LocalCoordinator implements Coordinator {
   readonly self: Member;
@@ -21,15 +21,15 @@ export class LocalCoordinator implements Coordinator {
   }
 
   announce(): void {
-    // Nobody else is there.
+    // There is no other member to notify.
   }
 
-  /** The list never changes here. */
+  /** The member list never changes. */
   watchMembers(): () => void {
     return () => undefined;
   }
 
-  /** Nobody else is there to want one. */
+  /** No other member can be waiting for a leadership. */
   watchClaims(): () => void {
     return () => undefined;
   }

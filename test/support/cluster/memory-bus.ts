@@ -2,10 +2,10 @@ import { deferred, type Deferred } from '../../../src/base/deferred.js';
 import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
 import { BrokerError } from '../../../src/core/errors.js';
 
-/** Chunks that were written and not read yet, after which a writer waits. */
+/** A writer blocks when this many chunks are unread. */
 const UNREAD_MAX = 4;
 
-/** Two ends of a stream without a network between them. */
+/** Returns the two ends of an in-memory stream. */
 export function memoryStreams(): readonly [MemoryStream, MemoryStream] {
   const one = new MemoryStream();
   const two = new MemoryStream();
@@ -16,7 +16,7 @@ export function memoryStreams(): readonly [MemoryStream, MemoryStream] {
 
 export class MemoryStream implements BusStream {
   #peer: MemoryStream | undefined;
-  /** What the peer wrote; undefined: its end. */
+  /** The chunks that the other end wrote. Undefined stands for the end of the stream. */
   readonly #arrived: (Uint8Array | undefined)[] = [];
   #reader: Deferred<void> | undefined;
   #room: Deferred<void> | undefined;
@@ -49,7 +49,7 @@ export class MemoryStream implements BusStream {
       await this.#reader.promise;
     }
     const chunk = this.#arrived[0];
-    // An end is read again and again.
+    // Keep the end marker, so that every later read returns it too.
     if (chunk !== undefined) this.#arrived.shift();
     this.#other.#hasRoom();
     return chunk;
@@ -87,11 +87,11 @@ export class MemoryStream implements BusStream {
   }
 }
 
-/** Members of one process that call each other. */
+/** A bus between members that run in one process. */
 export class MemoryBus implements Bus {
   readonly #services = new Map<string, BusHandlers>();
-  /** It can open no stream. */
-  isApart = false;
+  /** When set, this member cannot open streams. */
+  isIsolated = false;
   readonly #streams = new Set<MemoryStream>();
   readonly #self: Member;
   readonly #net: Map<string, MemoryBus>;
@@ -110,7 +110,7 @@ export class MemoryBus implements Bus {
   }
 
   async open(member: Member, service: string): Promise<BusStream> {
-    const handlers = this.isApart ? undefined : this.#net.get(member.id)?.handlersOf(service);
+    const handlers = this.isIsolated ? undefined : this.#net.get(member.id)?.handlersOf(service);
     if (handlers?.stream === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
     const [near, far] = memoryStreams();
     this.#streams.add(near);
@@ -128,7 +128,7 @@ export class MemoryBus implements Bus {
     return () => void this.#services.delete(service);
   }
 
-  /** Breaks all streams that this member has an end of. */
+  /** Aborts all streams to and from this member. */
   cut(): void {
     for (const stream of this.#streams) stream.abort();
     this.#streams.clear();

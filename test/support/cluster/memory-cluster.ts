@@ -14,7 +14,7 @@ import type { RoutingTarget } from '../../../src/core/ports/placement.js';
 import { MemoryBus } from './memory-bus.js';
 import { WatchedJournal } from '../core/watched-journal.js';
 
-/** Short, so that nodes look often; no claim here ends by itself. */
+/** Short, so that nodes poll often. Leases never expire in this cluster. */
 const LEASE_MS = 40;
 const GRANT_MS = 60_000;
 const TURNS = 30;
@@ -22,9 +22,9 @@ const EXTENT_BYTES = 4096;
 
 export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
   Partial<Pick<NodeParts, 'clock' | 'events' | 'limitsOf' | 'largeBytes' | 'controllerPrefixes'>> & {
-    /** What an earlier cluster left. */
+    /** The journals of an earlier cluster, to restart from. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
-    /** How long home waits for a mirror that does not answer. */
+    /** How long the catalog leader waits for a follower that does not answer. */
     readonly grantMs?: number;
   };
 
@@ -35,16 +35,16 @@ export interface MemoryNode {
   readonly bus: MemoryBus;
   /** Completes the node's heartbeat. Replace it to make the node look like an older release. */
   announce: (about: MemberAbout) => MemberAbout;
-  /** Becomes home, which nobody may be. */
-  beHome(): Promise<void>;
-  /** Hands its partitions over, and closes. */
+  /** Makes this node the controller's leader. The controller must have no leader. */
+  leadController(): Promise<void>;
+  /** Hands over the node's partitions and closes it. */
   stop(): Promise<void>;
 }
 
-/** Nodes with several partitions in one process: journals in memory, and nothing goes wrong by itself. */
+/** A cluster with several partitions in one process, with in-memory journals. Nothing fails unless a test causes it. */
 export class MemoryCluster {
   readonly nodes: MemoryNode[] = [];
-  /** The newest of each partition. */
+  /** The most recently opened journal of each partition. */
   readonly journals: Map<number, WatchedJournal>;
   readonly #options: MemoryClusterOptions;
   readonly #clock: Clock = new SystemClock();
@@ -59,8 +59,8 @@ export class MemoryCluster {
   }
 
   /**
-   * The first is home. A `gateway` takes no partitions, nor does one that is `starting` before the test says so. Resolves when all
-   * partitions are where they should be.
+   * Adds a node, and resolves when the partitions are balanced. The first node leads the controller. A `gateway` takes
+   * no partitions, and a `starting` node takes none until the test calls `takePartitions`.
    */
   async join(role: 'owner' | 'gateway' | 'starting' = 'owner'): Promise<MemoryNode> {
     const id = `n${this.#joined++}`;
@@ -84,16 +84,16 @@ export class MemoryCluster {
       ids: new SystemIds(),
       log: silentLog,
     });
-    let home: Claim | undefined;
+    let controllerClaim: Claim | undefined;
     const joined: MemoryNode = {
       id,
       node,
       broker: node.broker,
       bus,
       announce: withFeatures,
-      beHome: async () => {
+      leadController: async () => {
         const claim = (await coordinator.claim(claimOf(CONTROLLER))) as Claim;
-        home = claim;
+        controllerClaim = claim;
         const journal = this.#open(CONTROLLER);
         const broker = await node.open({
           partition: CONTROLLER,
@@ -107,16 +107,16 @@ export class MemoryCluster {
       stop: async () => {
         await node.leave(GRANT_MS);
         await node.close();
-        await home?.release();
+        await controllerClaim?.release();
         await bus.close();
         bus.cut();
         this.nodes.splice(this.nodes.indexOf(joined), 1);
-        this.#tell();
+        this.#notify();
       },
     };
     this.nodes.push(joined);
-    this.#tell();
-    if (this.nodes.length === 1) await joined.beHome();
+    this.#notify();
+    if (this.nodes.length === 1) await joined.leadController();
     if (role === 'owner') node.takePartitions();
     await until(() => node.access.isCurrent && this.#isBalanced());
     return joined;
@@ -128,17 +128,19 @@ export class MemoryCluster {
     return found;
   }
 
-  /** Resolves when what is on its way between nodes has arrived, and what that caused: nothing here takes more than turns. */
+  /**
+   * Resolves when all messages between nodes, and those that they cause, have arrived. That takes only ticks, not time.
+   */
   async arrived(): Promise<void> {
     for (let turns = 0; turns < TURNS; turns++) await nextTurn();
   }
 
-  /** Ends all nodes without a goodbye, and gives what is left. */
+  /** Stops all nodes without a hand-over, and returns their journals as a crash would leave them. */
   crash(): ReadonlyMap<number, WatchedJournal> {
     const left = [...this.journals].map(
       ([at, journal]) => [at, new WatchedJournal({ image: journal.crash(0) })] as const,
     );
-    // For their timers: a journal that has crashed never gets to the end of its close.
+    // Close the nodes only to stop their timers. Do not wait, because a crashed journal never finishes closing.
     for (const { node } of this.nodes.splice(0)) node.close().catch(() => undefined);
     return new Map(left);
   }
@@ -163,7 +165,7 @@ export class MemoryCluster {
     return isEven && shares.reduce((sum, share) => sum + share, 0) === this.#options.partitions - 1;
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const seen of [...this.#watchers]) queueMicrotask(seen);
   }
 
@@ -210,7 +212,7 @@ export class MemoryCluster {
       release: async () => {
         state.owner = undefined;
         lost.resolve('released');
-        this.#tell();
+        this.#notify();
       },
     };
   }

@@ -4,7 +4,7 @@ type KeyPair = ReturnType<typeof nkeys.createUser>;
 
 const encoded = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-/** A claim about `subject`, signed by `issuer`, as NATS's accounts are made of. */
+/** Returns a NATS JWT about `subject`, signed by `issuer`. */
 function token(issuer: KeyPair, subject: KeyPair, nats: object): string {
   const text = `${encoded({ typ: 'JWT', alg: 'ed25519-nkey' })}.${encoded({
     jti: subject.getPublicKey(),
@@ -33,9 +33,9 @@ const UNLIMITED = {
 };
 
 export interface NatsOperator {
-  /** Lines of a server's configuration. */
+  /** Lines for the server's configuration file. */
   readonly config: string;
-  /** Text of a credentials file. */
+  /** The contents of a credentials file. */
   readonly credentials: string;
 }
 

@@ -33,19 +33,19 @@ export interface NatsOptions {
   readonly jetstream?: string;
   /** More lines of configuration, for every server. */
   readonly config?: string;
-  /** Client options a connection needs, when `config` asks for credentials or TLS. */
+  /** The client options that a connection needs when `config` requires credentials or TLS. */
   readonly client?: Parameters<typeof connect>[0];
 }
 
 export interface NatsServers {
-  /** Comma separated, as `NATS_URL` takes them. */
+  /** The servers' URLs, comma-separated as in `NATS_URL`. */
   readonly url: string;
   /** Names of the servers: `n0`, `n1`, `n2`. */
   readonly names: readonly string[];
   signal(index: number, signal: NodeJS.Signals): void;
-  /** SIGKILL, and waits for the end. */
+  /** Kills a server with SIGKILL and waits for it to exit. */
   kill(index: number): Promise<void>;
-  /** Starts a killed one again, on its port and folder. */
+  /** Restarts a killed server with the same port and data folder. */
   restart(index: number): Promise<void>;
   stop(): Promise<void>;
 }
@@ -133,7 +133,7 @@ function launch(node: Node): void {
   node.process = child;
 }
 
-/** JetStream answers: a cluster has chosen its leader. */
+/** Waits until JetStream answers, which in a cluster means that it has elected a leader. */
 async function ready(url: string, nodes: readonly Node[], client: NatsOptions['client']): Promise<void> {
   const deadline = performance.now() + READY_TIMEOUT_MS;
   for (;;) {

@@ -7,7 +7,7 @@ export interface SlowLink {
   stop(): void;
 }
 
-/** A way to the server at `host:port` whose connections share so many bytes a second in each direction. */
+/** A TCP proxy to the server at `host:port`. All its connections share `bytesPerSecond` in each direction. */
 export async function startSlowLink(url: string, bytesPerSecond: number): Promise<SlowLink> {
   const port = Number(url.slice(url.lastIndexOf(':') + 1));
   const [there, back] = [direction(bytesPerSecond), direction(bytesPerSecond)];
@@ -28,7 +28,7 @@ export async function startSlowLink(url: string, bytesPerSecond: number): Promis
   };
 }
 
-/** Connections take turns, a chunk each. */
+/** Throttles one direction. Connections are served round-robin, one chunk at a time. */
 function direction(bytesPerSecond: number): () => Transform {
   let freeAt = 0;
   return () =>

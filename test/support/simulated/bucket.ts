@@ -9,22 +9,24 @@ import type { ProcessClock, SimulatedTime } from './time.js';
 interface Kept {
   readonly key: string;
   readonly revision: number;
-  /** Undefined: deleted. */
+  /** Undefined if the key was deleted. */
   readonly value: string | undefined;
 }
 
 const TRIP_MS_MAX = 5;
 const TIMEOUT_MS = 200;
 
-/** A KV bucket as its servers hold it. */
+/** The servers' state of a simulated KV bucket. */
 export class SimulatedBucket {
   readonly kept = new Map<string, Kept>();
   readonly watchers = new Set<(kept: Kept) => void>();
-  /** The servers answer pings, and nothing of the bucket. */
+  /** When set, the servers answer pings but no requests to the bucket. */
   hasNoLeader = false;
   #revision = 0;
 
-  /** Throws what JetStream answers when `expected` is not the revision; 0 = there is none. */
+  /**
+   * Throws JetStream's conflict error if `expected` is not the current revision. 0 means that the key must not exist.
+   */
   write(key: string, value: string | undefined, expected?: number): number {
     const known = this.kept.get(key);
     const revision = known?.value === undefined ? 0 : known.revision;
@@ -45,15 +47,15 @@ function wrongRevision(): JetStreamApiError {
   });
 }
 
-/** One process's connection to a bucket. What it asks takes time, and may get no answer: before or after it had its effect. */
+/** One process's connection to a bucket. Requests take time, and may be lost before or after they take effect. */
 export class SimulatedBucketClient implements LeaseBucket {
-  /** How often a question, or its answer, is lost. */
+  /** The probability that a request or its reply is lost. */
   lost = 0;
-  /** Nothing comes through, in either direction. */
+  /** When set, no message gets through in either direction. */
   isSevered = false;
   serversLeft = 0;
-  /** News come from a replica that has stored so many messages more than the leader, or fewer. */
-  newsShift = 0;
+  /** Watch updates come from a replica whose revisions differ from the leader's by this number. */
+  revisionShift = 0;
   readonly #bucket: SimulatedBucket;
   readonly #time: SimulatedTime;
   readonly #own: ProcessClock;
@@ -66,7 +68,7 @@ export class SimulatedBucketClient implements LeaseBucket {
     this.#random = parts.random;
   }
 
-  /** For a coordinator. */
+  /** What a coordinator needs to use this connection. */
   get access(): BucketAccess {
     const ping = (): Promise<void> => (this.isSevered ? new Promise(() => undefined) : Promise.resolve());
     return { kv: this, server: { ping, leave: () => this.serversLeft++ } };
@@ -94,12 +96,12 @@ export class SimulatedBucketClient implements LeaseBucket {
   async watch(): Promise<QueuedIterator<KvWatchEntry>> {
     const found = await this.#ask(() => [...this.#bucket.kept.values()]);
     const newsOf = (kept: Kept): KvWatchEntry =>
-      entryOf({ ...kept, revision: kept.revision + this.newsShift });
+      entryOf({ ...kept, revision: kept.revision + this.revisionShift });
     const waiting = found.map(newsOf);
     let wake = (): void => undefined;
     let isStopped = false;
     const hear = (kept: Kept): void => {
-      // Nobody is there any more to say that it watches no longer.
+      // The process has ended, so it cannot stop its watch itself.
       if (this.#own.ended) this.#bucket.watchers.delete(hear);
       if (this.#own.ended || this.isSevered) return;
       this.#trip(() => {

@@ -6,9 +6,12 @@ import type { ProcessClock, SimulatedTime } from './time.js';
 const TRIP_MS_MAX = 6;
 const SLOW_MS_MAX = 300;
 
-/** The network between processes: messages take time, overtake each other, get lost; pairs may be cut off from each other. */
+/**
+ * The network between simulated processes. Messages are delayed, reordered and lost, and pairs of processes can be
+ * partitioned.
+ */
 export class SimulatedNetwork {
-  /** How often a message is lost, and how often it takes long. */
+  /** The probabilities that a message is lost, and that it is delayed for long. */
   lost = 0;
   slow = 0;
   readonly #time: SimulatedTime;
@@ -21,7 +24,7 @@ export class SimulatedNetwork {
     this.#random = random;
   }
 
-  /** A process of this name begins to listen; one of the same name before it does so no longer. */
+  /** Connects a process, and disconnects any earlier process with the same id. */
   join(id: string, own: ProcessClock): SimulatedBus {
     const bus = new SimulatedBus({ id }, own, this);
     this.#there.set(id, bus);
@@ -36,7 +39,7 @@ export class SimulatedNetwork {
     this.#severed.clear();
   }
 
-  /** Carries a message; whether it arrives is anybody's guess. */
+  /** Sends a message, which may or may not arrive. */
   carry(from: string, to: string, arrive: (at: SimulatedBus) => void): void {
     if (this.#random.chance(this.lost)) return;
     const delayMs = this.#random.below(this.#random.chance(this.slow) ? SLOW_MS_MAX : TRIP_MS_MAX);
@@ -51,7 +54,7 @@ function pairOf(one: string, other: string): string {
   return one < other ? `${one} ${other}` : `${other} ${one}`;
 }
 
-/** One process's end of the network. Requests only: nothing that is simulated uses streams yet. */
+/** One process's end of the network. It supports only requests, because no simulation uses it for streams. */
 export class SimulatedBus implements Bus {
   readonly self: Member;
   readonly own: ProcessClock;
@@ -71,7 +74,7 @@ export class SimulatedBus implements Bus {
       );
       const reply = (act: () => void): void =>
         this.#network.carry(member.id, this.self.id, (at) => {
-          // A process that begins anew knows nothing of its former calls.
+          // A restarted process ignores replies to the calls of its predecessor.
           if (at !== this) return;
           timer.cancel();
           act();
@@ -85,7 +88,7 @@ export class SimulatedBus implements Bus {
     });
   }
 
-  /** What this end says to a request. */
+  /** Handles a request that has arrived at this process. */
   async answer(from: Member, service: string, body: Uint8Array): Promise<Uint8Array> {
     const answer = await this.#services.get(service)?.request?.(from, body);
     if (answer === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);

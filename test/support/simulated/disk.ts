@@ -9,19 +9,19 @@ import type {
 import { randomFrom } from '../harness/random.js';
 import type { Random } from '../harness/random.js';
 
-/** What a device writes whole or not at all, in the meaner of its moods. */
+/** The smallest unit that a device writes atomically. */
 const SECTOR_BYTES = 512;
 
 interface Inode {
-  /** What the system shows. */
+  /** The contents as the operating system's cache shows them. */
   bytes: Buffer;
   size: number;
-  /** What is on the device. */
+  /** The contents on the device, which survive a power failure. */
   stored: Buffer;
   storedSize: number;
-  /** Sectors that differ from the device, with the number of the write that made them so. */
+  /** The sectors that differ from the device, each with the number of the write that changed it. */
   readonly dirty: Map<number, number>;
-  /** The number of the newest write that is on the device, by sector: an older one never comes after it. */
+  /** For each sector, the number of the newest write on the device. An older write never replaces it. */
   readonly newest: Map<number, number>;
 }
 
@@ -31,38 +31,38 @@ type DirectoryChange =
   | { readonly kind: 'remove'; readonly path: string };
 
 /**
- * A disk in memory that can lose its power. Then, by seed, every sector that was not synced is the new one or the old one,
- * each for itself; so is the length of every file and every change of a directory. It can also be full, and fail to sync.
- *
- * Writes and syncs complete out of order, some turns of the event loop later.
+ * An in-memory disk that can lose power. The seed then decides for each unsynced sector whether it has the old or the
+ * new contents, and does the same for each file's length and each directory change. The disk can also be full, and
+ * syncs can fail.
+ * Writes and syncs complete out of order, a few ticks later.
  */
 export class SimulatedDisk {
   readonly #random: Random;
-  /** Names as the system shows them, and as they are on the device with what was changed since. */
+  /** The directory as the operating system shows it, followed by its state on the device and the changes since then. */
   #names = new Map<string, Inode>();
   #storedNames = new Map<string, Inode>();
   #changes: DirectoryChange[] = [];
   #writes = 0;
-  /** Rises when a process or the machine ends: what older handles do no longer has any effect. */
+  /** Rises when a process or the machine stops. Operations on older handles then have no effect. */
   #life = 0;
   #locked = false;
-  /** Bytes that all files together may have. */
+  /** The limit on the total size of all files. */
   capacityBytes = Number.POSITIVE_INFINITY;
-  /** So many syncs fail, and what they should have stored is quietly taken for stored. */
+  /** This many syncs fail. As on Linux, their data is then treated as clean although it was never stored. */
   failingSyncs = 0;
 
   constructor(seed: number) {
     this.#random = randomFrom(seed);
   }
 
-  /** The file layer of a new process on this machine; those before it are dead. */
+  /** Returns the file layer for a new process, and kills all earlier processes. */
   boot(): FileLayer {
     this.#life += 1;
     this.#locked = false;
     return new SimulatedFiles(this, this.#life);
   }
 
-  /** Takes the power away. */
+  /** Simulates a power failure. */
   losePower(): void {
     this.#life += 1;
     for (const change of this.#changes) if (this.#random.chance(0.5)) apply(this.#storedNames, change);
@@ -90,7 +90,7 @@ export class SimulatedDisk {
     return life === this.#life;
   }
 
-  /** Calls `done` some turns later, unless its process is gone by then. */
+  /** Calls `done` a few ticks later, unless its process has ended by then. */
   later(life: number, done: () => void): void {
     const turns = this.#random.below(4);
     const step = (left: number): void => {
@@ -125,7 +125,7 @@ export class SimulatedDisk {
     this.#locked = false;
   }
 
-  /** Puts bytes where the system shows them. Returns how many found room. */
+  /** Writes to the operating system's cache. Returns the number of bytes that fitted on the disk. */
   write(inode: Inode, bytes: Uint8Array, offset: number): number {
     const growth = Math.max(0, offset + bytes.length - inode.size);
     const room = Math.max(0, this.capacityBytes - this.usedBytes);
@@ -148,7 +148,10 @@ export class SimulatedDisk {
     inode.size = length;
   }
 
-  /** Notes what is to be stored now; the returned function stores it, but for what was written over meanwhile. */
+  /**
+   * Captures the data to sync. The returned function stores it, except for sectors that a newer write has reached
+   * first.
+   */
   beginSync(inode: Inode, from = 0, to = Number.POSITIVE_INFINITY): () => void {
     const noted = [...inode.dirty].filter(([s]) => (s + 1) * SECTOR_BYTES > from && s * SECTOR_BYTES < to);
     const copy = Buffer.from(inode.bytes);

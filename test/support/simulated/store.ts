@@ -9,7 +9,7 @@ import { RecordingLog } from '../core/disk-store.js';
 import { SimulatedDisk } from './disk.js';
 
 export const STORE_DIRECTORY = '/store';
-/** Turns of the event loop in one simulated step: enough for a few dozen operations of the simulated disk. */
+/** Event-loop ticks in one simulated step, which is enough for a few dozen operations of the simulated disk. */
 const TURNS_PER_STEP = 150;
 const STEP_MS = 250;
 

@@ -8,17 +8,17 @@ import {
 } from '../../../src/journal/jetstream/stream.js';
 import type { Random } from '../harness/random.js';
 
-/** How often things go wrong, each in [0, 1). */
+/** The probability of each fault, from 0 to below 1. */
 export interface StreamFaults {
-  /** A message never arrives. */
+  /** A published message never arrives. */
   readonly lost: number;
-  /** It is stored, but the answer never comes. */
+  /** A message is stored, but its acknowledgement is lost. */
   readonly ackLost: number;
-  /** It arrives long after its publisher gave up waiting. */
+  /** A message arrives long after its publisher has timed out. */
   readonly late: number;
-  /** It is refused for want of space. */
+  /** A message is rejected because the stream is full. */
   readonly full: number;
-  /** A read or a question gets no answer. */
+  /** A read or another query gets no reply. */
   readonly readLost: number;
 }
 
@@ -28,41 +28,44 @@ const TRIP_MS_MAX = 5;
 const TIMEOUT_MS = 50;
 const LATE_MS_MAX = 400;
 
-/** What one server has of a stream. */
+/** One server's copy of a stream. */
 interface Replica {
   readonly messages: readonly StoredMessage[];
   readonly lastSeq: number;
 }
 
-/** Who answers a question; `certain`: the leader, and its answer is not lost. */
+/** Which server answers a query. `certain` means the leader, with a reply that is never lost. */
 type Asked = 'any' | 'leader' | 'certain';
 
-/** What servers hold: shared by all who are connected. */
+/** The servers' state of a stream, which all connections share. */
 export class SimulatedStream {
   messages: StoredMessage[] = [];
-  /** How often the server that fell behind is the one that answers a question, while there is one. */
+  /** The probability that a query is answered by the server that has fallen behind, if there is one. */
   behindShare = 0;
   #behind: Replica | undefined;
-  /** As the journal has it before NATS 2.12: a message is stored whatever last sequence it expects, and replicas may differ. */
+  /**
+   * Behaves as the journal's stream does before NATS 2.12: the expected last sequence is not checked, and replicas may
+   * differ.
+   */
   isOld = false;
   /** Replicas may differ, in any NATS version. */
   isReplicated = false;
-  /** What one replica of three shows in the place of what was stored, by sequence; and whether that one leads. */
+  /** The wrong messages that one of three replicas returns, by sequence, and whether that replica is the leader. */
   readonly wrong = new Map<number, StoredMessage>();
   wrongOneLeads = false;
-  /** How often a message that is lost has reached that one. */
+  /** The probability that a lost message was stored by that one replica. */
   wrongShare = 0;
-  /** A planted fault: takes whatever comes, whatever it expects. */
+  /** An injected fault: the stream accepts every message, whatever sequence it expects. */
   isUnfenced = false;
   #lastSeq = 0;
-  /** What was let in and is not stored yet. */
-  readonly #letIn: (() => void)[] = [];
+  /** Messages that were accepted but are not stored yet. */
+  readonly #accepted: (() => void)[] = [];
 
   get lastSeq(): number {
     return this.#lastSeq;
   }
 
-  /** Whether a message's subject is as it expects. */
+  /** Whether the subject's last sequence is the one that the message expects. */
   admits(subject: string, { lastSubjectSeq }: Expected): boolean {
     if (this.isUnfenced || lastSubjectSeq === undefined) return true;
     const last =
@@ -70,18 +73,21 @@ export class SimulatedStream {
     return last === lastSubjectSeq;
   }
 
-  /** Stores a message unless it expects something else; its sequence, or undefined. */
+  /** Stores a message if its expectations hold. Returns its sequence, or undefined if it was rejected. */
   offer(subject: string, payload: Uint8Array, expected: Expected): number | undefined {
     const compares = !this.isOld && !this.isUnfenced;
     if (compares && expected.lastSeq !== undefined && expected.lastSeq !== this.#lastSeq) return undefined;
     if (!this.admits(subject, expected)) return undefined;
     this.#lastSeq += 1;
-    // As on a wire: what the publisher does to its buffer later changes nothing here.
+    // Copy the payload, as a network would, so that the publisher can reuse its buffer.
     this.messages.push({ seq: this.#lastSeq, subject, payload: Buffer.from(payload) });
     return this.#lastSeq;
   }
 
-  /** A message that only a leader got who was cut off: he will show it under the next sequence, whatever is stored there. */
+  /**
+   * Loses a message that only a cut-off leader received. That replica will return it for the next sequence, whatever is
+   * really stored there.
+   */
   lose(subject: string, payload: Uint8Array, random: Random): void {
     if (this.wrongShare === 0 || !random.chance(this.wrongShare)) return;
     let seq = this.#lastSeq + 1;
@@ -89,27 +95,33 @@ export class SimulatedStream {
     this.wrong.set(seq, { seq, subject, payload });
   }
 
-  /** Runs what was let in `delayMs` later, behind what was let in before: a leader proposes and stores in one order. */
+  /**
+   * Stores an accepted message after `delayMs`, and after all that were accepted earlier, because a leader stores in
+   * the order in which it accepts.
+   */
   inTurn(delayMs: number, clock: Pick<Clock, 'after'>, store: () => void): void {
-    this.#letIn.push(store);
+    this.#accepted.push(store);
     clock.after(delayMs, () => {
-      const upTo = this.#letIn.indexOf(store);
-      for (const due of this.#letIn.splice(0, upTo + 1)) due();
+      const upTo = this.#accepted.indexOf(store);
+      for (const due of this.#accepted.splice(0, upTo + 1)) due();
     });
   }
 
-  /** One server applies nothing from now on, and answers questions all the same: one cut off, or a leader that is new. */
+  /**
+   * Makes one server stop applying messages while it still answers queries, like a server that is cut off or was just
+   * elected.
+   */
   fallBehind(share: number): void {
     this.#behind = { messages: [...this.messages], lastSeq: this.#lastSeq };
     this.behindShare = share;
   }
 
-  /** All servers have everything. */
+  /** Brings all servers up to date. */
   catchUp(): void {
     this.#behind = undefined;
   }
 
-  /** Whoever answers the next question. */
+  /** Chooses the replica that answers the next query. */
   answerer(random: Random, asked: Asked): Replica {
     if (this.#behind !== undefined && random.chance(this.behindShare)) return this.#behind;
     return this.#replica(
@@ -129,23 +141,26 @@ export class SimulatedStream {
 
 export interface ConnectionParts {
   readonly stream: SimulatedStream;
-  /** The world's: of what is on its way. */
+  /** The simulation's global clock, which times the messages in transit. */
   readonly clock: Pick<Clock, 'after'>;
-  /** The process's own, when it is not the world's: its timers, and what comes back to it. */
+  /** The process's own clock, if it has one. It runs the process's timers and delivers its replies. */
   readonly own?: { after: Clock['after']; input(run: () => void): void };
   readonly random: Random;
   readonly payloadBytesMax?: number;
 }
 
-/** One connection to a simulated stream: messages are delayed, reordered, lost; their answers too. Everything by seed and clock. */
+/**
+ * One connection to a simulated stream. Messages and replies are delayed, reordered and lost, depending only on the
+ * seed and the clock.
+ */
 export class SimulatedConnection implements FencedStream {
   readonly payloadBytesMax: number;
   faults: StreamFaults = NO_FAULTS;
-  /** Refuses the next publish for want of space. */
+  /** Rejects the next publish as if the stream were full. */
   failNext = false;
-  /** Nothing comes through, in either direction. */
+  /** When set, no message gets through in either direction. */
   isSevered = false;
-  /** How much longer than usual the servers take to store. */
+  /** Extra time that the servers take to store a message. */
   slowMs = 0;
   readonly #stream: SimulatedStream;
   readonly #clock: Pick<Clock, 'after'>;
@@ -166,7 +181,7 @@ export class SimulatedConnection implements FencedStream {
     return this.#stream.isOld || this.#stream.isReplicated;
   }
 
-  /** The process is gone: what it sent may still arrive, nothing comes back. */
+  /** Simulates the death of the process. What it has sent may still arrive, but it gets no replies. */
   cut(): void {
     this.#isCut = true;
   }
@@ -203,7 +218,7 @@ export class SimulatedConnection implements FencedStream {
         const seq = stored === undefined ? undefined : this.#stream.offer(subject, message, stored);
         if (random.chance(ackLost)) return;
         const fault = isFull ? 'full' : 'conflict';
-        this.#back(() =>
+        this.#reply(() =>
           answer(() => (seq === undefined ? reject(new PublishError(fault, 'refused')) : resolve(seq))),
         );
       };
@@ -212,7 +227,7 @@ export class SimulatedConnection implements FencedStream {
         const { lastSeq, lastSubjectSeq } = expected;
         if (!isAdmitted) store(undefined);
         else if (lastSubjectSeq === undefined) store(expected);
-        // As NATS 2.9: a subject is looked at before what others have under way is stored, and not again.
+        // Like NATS 2.9, check the subject's sequence only once, before concurrent writes are stored.
         else
           this.#stream.inTurn(random.below(TRIP_MS_MAX), this.#clock, () =>
             store(lastSeq === undefined ? {} : { lastSeq }),
@@ -255,11 +270,11 @@ export class SimulatedConnection implements FencedStream {
     return new Promise((resolve, reject) => {
       if (this.#isCut) return;
       this.#clock.after(this.#random.below(TRIP_MS_MAX), () => {
-        // What was asked is looked at when it gets there.
+        // The query is evaluated when it reaches the server, not when it was sent.
         const found = isLost ? undefined : { answer: look(this.#stream.answerer(this.#random, asked)) };
         this.#own.input(() => {
           if (this.#isCut) return;
-          // As the real one, which has tried often by then.
+          // The real stream also rejects in this way, after many retries.
           if (found === undefined) reject(new BrokerError('unavailable', 'no answer'));
           else resolve(found.answer);
         });
@@ -267,8 +282,8 @@ export class SimulatedConnection implements FencedStream {
     });
   }
 
-  /** The way back. */
-  #back(act: () => void): void {
+  /** Delivers a reply to the process. */
+  #reply(act: () => void): void {
     this.#clock.after(this.#random.below(TRIP_MS_MAX), () => {
       if (!this.isSevered) this.#own.input(act);
     });

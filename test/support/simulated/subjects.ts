@@ -3,14 +3,14 @@ import type { Random } from '../harness/random.js';
 import { ProcessClock, type SimulatedTime } from './time.js';
 
 const SLOW_MS_MAX = 300;
-/** What a listener finds who has kept bytes that were only lent. */
+/** Delivered buffers are overwritten with this byte, which exposes a listener that keeps them without copying. */
 const OVERWRITTEN = 0xdd;
 
 /** The process at one end of a connection. */
 export interface Client {
   readonly name: string;
   readonly clock: ProcessClock;
-  /** Nothing comes through, in either direction. */
+  /** When set, no message gets through in either direction. */
   readonly isSevered: boolean;
 }
 
@@ -19,18 +19,25 @@ interface Subscriber {
   readonly client: Client;
   readonly listener: SubjectListener;
   pendingBytes: number;
-  /** When the last message of each publisher comes. */
+  /** The arrival time of the last message from each publisher. */
   readonly lastAt: Map<Client, number>;
 }
 
-/** Core NATS in virtual time: in order between two connections, late by chance, and lost without a word. */
+/**
+ * Core NATS in virtual time. Messages between two connections keep their order, but are randomly delayed or silently
+ * lost.
+ */
 export class SimulatedSubjects {
-  /** Share of the messages that are lost, and of those that take long and hold up what is behind them. */
+  /**
+   * The probabilities that a message is lost, and that it is delayed for long, which also delays the messages after it.
+   */
   lost = 0;
   slow = 0;
-  /** The most that was on its way to one subscriber: a server cuts off whom too much waits for. */
+  /**
+   * The most bytes that were ever in transit to one subscriber. A real server disconnects a subscriber with too many.
+   */
   pendingBytesMax = 0;
-  /** By then all has come that was published so far. */
+  /** The time by which everything published so far will have arrived. */
   lastArrivalAt = 0;
   readonly #time: SimulatedTime;
   readonly #random: Random;
@@ -45,12 +52,14 @@ export class SimulatedSubjects {
     this.#delayMsMax = delayMsMax;
   }
 
-  /** As when the route between their servers is down: neither is told. */
+  /**
+   * Drops all messages between two clients without notifying either, as if the route between their servers were down.
+   */
   sever(one: string, other: string): void {
     this.#severed.add(`${one} ${other}`).add(`${other} ${one}`);
   }
 
-  /** Nothing is lost from one to the other, and nothing comes for so long. */
+  /** Delays all messages from one client to another for `ms`, without losing any. */
   holdUp(from: Client, to: Client, ms: number): void {
     for (const { client, lastAt } of this.#subscribers)
       if (client === to) lastAt.set(from, Math.max(lastAt.get(from) ?? 0, this.#time.now + ms));
@@ -60,12 +69,12 @@ export class SimulatedSubjects {
     this.#severed.clear();
   }
 
-  /** The client's latest connection notices that it broke. */
+  /** Breaks the client's latest connection and notifies its listener. */
   disconnect(client: Client): void {
     client.clock.input(() => this.#disconnects.get(client)?.());
   }
 
-  /** Subjects that are listened to end in `>`. */
+  /** Only subscriptions whose subject ends in `>` are supported. */
   connect(client: Client = { name: '', clock: new ProcessClock(this.#time), isSevered: false }): Subjects {
     let subscriber: Subscriber | undefined;
     return {
@@ -88,7 +97,7 @@ export class SimulatedSubjects {
     };
   }
 
-  /** False: nobody listens. Without `data` it is the server's word that nobody listened to another. */
+  /** Returns false if there is no subscriber. Without `data`, the message is the server's "no responders" reply. */
   #carry(from: Client, subject: string, data: Buffer | undefined): boolean {
     const random = this.#random;
     const bytes = data?.length ?? 0;

@@ -6,7 +6,10 @@ interface Event {
   run: (() => void) | undefined;
 }
 
-/** Virtual time of a whole world: events one after the other, each as early as it is due, those of one moment in the order they came. */
+/**
+ * The virtual time of a simulation. Events run one at a time in order of their due time, and simultaneous ones in the
+ * order in which they were scheduled.
+ */
 export class SimulatedTime {
   now = 0;
   #order = 0;
@@ -22,7 +25,7 @@ export class SimulatedTime {
     return this.at(this.now + Math.max(delayMs, 0), run);
   }
 
-  /** Runs the next event, if it is due by `until`; false when there is none. */
+  /** Runs the next event if it is due by `until`. Returns false if there is none. */
   step(until: number): boolean {
     for (;;) {
       const next = this.#heap[0];
@@ -75,15 +78,15 @@ function isBefore(a: Event, b: Event): boolean {
 
 const EPOCH_MS = 1_700_000_000_000;
 
-/** What is wrong with the clocks of one machine. */
+/** The offset and drift of one machine's clocks. */
 export interface ClockFaults {
-  /** What its wall clock is ahead of the world's. */
+  /** How far the machine's wall clock is ahead of the simulation's time. */
   wallOffsetMs: number;
-  /** Milliseconds it counts in one of the world's. */
+  /** How many milliseconds the machine counts in one simulated millisecond. */
   readonly rate: number;
 }
 
-/** The clocks and the processor of one process: it may be paused, sleep with its machine, or end. */
+/** The clocks and event loop of one process, which can be paused, suspended with its machine, or killed. */
 export class ProcessClock implements Clock {
   readonly #time: SimulatedTime;
   readonly #faults: ClockFaults;
@@ -102,14 +105,14 @@ export class ProcessClock implements Clock {
     return Math.floor(EPOCH_MS + this.#time.now * this.#faults.rate + this.#faults.wallOffsetMs);
   }
 
-  /** Stands still while the machine sleeps, as the system's does. */
+  /** Stops while the machine sleeps, as the real monotonic clock does. */
   readonly monotonicMs = (): number => (this.#time.now - this.#sleptMs) * this.#faults.rate;
 
   after(delayMs: number, run: () => void): Timer {
     return this.#time.after(Math.max(delayMs, 0) / this.#faults.rate, () => this.#do(run, false));
   }
 
-  /** Something came from outside. */
+  /** Delivers an external event, such as a network message. */
   input(run: () => void): void {
     this.#do(run, true);
   }
@@ -123,7 +126,10 @@ export class ProcessClock implements Clock {
     this.#pausedAt = this.#time.now;
   }
 
-  /** `asleep`: the whole machine was. What came meanwhile is looked at before the timers, as an event loop that wakes in its poll does. */
+  /**
+   * Resumes the process. `asleep` means that the whole machine was suspended. Pending input runs before the timers, as
+   * in an event loop that wakes up in its poll phase.
+   */
   resume(asleep: boolean): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
@@ -131,11 +137,11 @@ export class ProcessClock implements Clock {
     const waiting = this.#waiting;
     this.#waiting = [];
     const inOrder = [...waiting.filter((one) => one.isInput), ...waiting.filter((one) => !one.isInput)];
-    // Each in a turn of its own.
+    // Run each one in its own tick.
     for (const { run, isInput } of inOrder) this.#time.after(0, () => this.#do(run, isInput));
   }
 
-  /** The process is gone: nothing of it happens any more. */
+  /** Kills the process. None of its timers or input run any more. */
   end(): void {
     this.#hasEnded = true;
     this.#waiting = [];

@@ -21,7 +21,7 @@ const RIGHTS = {
 };
 
 describe.skipIf(natsMissing !== undefined)('the resource routes in a cluster', () => {
-  it("work through any node, with the caller's rights and the whole cluster's figures", async () => {
+  it("work through any node, with the caller's rights and the whole cluster's stats", async () => {
     const [folder, nats] = [temporaryFolder(), await startNats()];
     const nodes: RunningBroker[] = [];
     onTestFinished(async () => {

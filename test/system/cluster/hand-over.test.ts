@@ -11,7 +11,7 @@ import { natsMissing, startNats, type NatsServers } from '../../support/cluster/
 const on = { enable: true, port: 0 };
 const GRACE_MS = 600_000;
 
-describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves the other nodes', () => {
+describe.skipIf(natsMissing !== undefined)('a stopping leader of the controller keeps serving the other nodes', () => {
   let nats: NatsServers;
   let folder: ReturnType<typeof temporaryFolder>;
   let nodes: ForwardedBroker;
@@ -38,7 +38,7 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
     await expect.poll(async () => (await fetch(status)).text(), { timeout: 30_000 }).toContain('"standby"');
   }
 
-  /** Each confirmed before the next, through another node. */
+  /** Publishes through another node, and waits for each confirmation before the next publish. */
   async function publish(count: number): Promise<void> {
     const connection = await connect(`amqp://127.0.0.1:${nodes.address('amqp').port}`, { noDelay: true });
     const channel = await connection.createConfirmChannel();
@@ -66,7 +66,7 @@ describe.skipIf(natsMissing !== undefined)('home that is asked to stop serves th
     await stopped;
   });
 
-  it('until its own clients of the other protocols are gone', async () => {
+  it('until its own clients of the other protocols have disconnected', async () => {
     await start(3);
     const { owner } = nodes;
     const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');

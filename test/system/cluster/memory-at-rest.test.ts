@@ -6,7 +6,10 @@ import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import type { BrokerProcess, ProcessOptions } from '../../support/broker/process.js';
 import { programArguments, spawnBroker } from '../../support/broker/process.js';
 
-/** Told to, says how large the young generation is, in KiB, then keeps much alive for a while and says it again. */
+/**
+ * On request, prints the size of V8's young generation in KiB, keeps many objects alive for a while, and prints the
+ * size again.
+ */
 const WATCH = `
 import { getHeapSpaceStatistics } from 'node:v8';
 const size = () => getHeapSpaceStatistics().find((one) => one.space_name === 'new_space').space_size / 1024;
@@ -47,7 +50,7 @@ const importing = (script: string): string[] => [
   `data:text/javascript,${encodeURIComponent(script)}`,
 ];
 
-/** KiB of the young generation: at rest, and after use. */
+/** The size of the young generation in KiB, when idle and after use. */
 async function young({ pid, errorOutput }: BrokerProcess): Promise<{ atRest: number; used: number }> {
   process.kill(pid, 'SIGUSR2');
   const said = /young (\d+) (\d+)/;
@@ -57,7 +60,7 @@ async function young({ pid, errorOutput }: BrokerProcess): Promise<{ atRest: num
 }
 
 it.skipIf(!built)(
-  'the optimizing compiler, which rests while the program is loaded, works when it serves',
+  'the optimizing compiler is off while the program loads, and on once it serves',
   async () => {
     const script = `process.on('SIGUSR2', () => {
     const f = () => %IsBeingInterpreted();
@@ -70,11 +73,11 @@ it.skipIf(!built)(
   },
 );
 
-// From the sources, the compiler that runs before the program has grown it already.
+// When run from source, the TypeScript loader has already grown the young generation.
 describe.skipIf(!built)('the young generation', () => {
-  it('is not grown by the start, but by use', async () => {
+  it('grows with use, but not during the start', async () => {
     const { atRest, used } = await young(await start());
-    // A start that grows it leaves 16384; doubled once it may be by what comes behind `ready`.
+    // A start that grows it leaves 16384 KiB. The work after `ready` may double it once.
     expect(atRest).toBeLessThanOrEqual(4096);
     expect(used).toBeGreaterThan(8192);
   });

@@ -13,7 +13,7 @@ import { programArguments, spawnBroker, type BrokerProcess } from '../../support
 const PATIENTLY = { timeout: 60_000 };
 const CREATE = 'Action=CreateQueue&QueueName=late';
 
-/** A request that the owner has begun to read: all but its body. */
+/** Sends the headers of a request without its body, so that the leader has begun to read it. */
 async function halfRequest(node: BrokerProcess): Promise<Socket> {
   const socket = dial(node.port('aws'), '127.0.0.1').on('error', () => undefined);
   socket.write(
@@ -53,10 +53,10 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       line: 'ready' | 'standby',
       more: Record<string, string> = {},
     ): Promise<BrokerProcess> {
-      // A grace that no test outlasts: whoever waits for its end fails.
+      // The grace period is longer than the test's timeout, so a test fails if the node waits for all of it.
       const environment = { ...cluster(), SHUTDOWN_GRACE_MS: '600000', ...more };
       const args = ['--connectors-aws-enable', '--connectors-amqp-enable'];
-      // Among several partitions every node serves.
+      // With several partitions, every node serves clients.
       const started = await spawnBroker({
         folder: folder.path,
         line: partitions > 1 ? 'ready' : line,
@@ -67,7 +67,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       return started;
     }
 
-    it('that forwards answers running calls before it stops, and its clients alone are told to go', async () => {
+    it('as a standby finishes running calls before it stops, and disconnects only its own clients', async () => {
       await node('ready');
       const [standby, other] = await Promise.all([node('standby'), node('standby')]);
       const stays = await connect(`amqp://127.0.0.1:${other.port('amqp')}`);
@@ -86,7 +86,7 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       await stays.close();
     });
 
-    it('that owns the channels lets no client hold up their hand-over', async () => {
+    it('as the leader lets no client delay the hand-over', async () => {
       // On a slow machine, a node that stalls for longer than its lease would leave the cluster.
       const lease = { NATS_LEASE_MS: '15000' };
       const owner = await node('ready', lease);
@@ -97,11 +97,11 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
       const request = await halfRequest(owner);
       const rest = request.toArray().catch(() => []);
       expect(await owner.kill('SIGTERM')).toEqual({ code: 0, signal: null });
-      // Not the 408 of a request that was waited for to its end.
+      // There must be no 408, which would mean that the node waited for the request to time out.
       expect(await rest).toEqual([]);
     });
 
-    it('whose port is taken ends and says so', async () => {
+    it('exits with the reason when its port is taken', async () => {
       const owner = await node('ready');
       const second = node('standby', { CONNECTORS_AWS_PORT: String(owner.port('aws')) });
       const said = await second.then(() => 'it waits', String);
@@ -122,13 +122,13 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
         .toMatchObject({ ready: true, phase: 'serving' });
     });
 
-    it('with fewer partitions than the cluster has ends and says so', async () => {
+    it('exits with the reason when it is configured with fewer partitions than the cluster has', async () => {
       await node('ready', { NATS_PARTITIONS: String(partitions + 1) });
       const said = await node('standby').then(() => 'it serves', String);
       expect(said).toContain(`NATS_PARTITIONS: the cluster polymq has ${partitions + 1} partitions`);
     });
 
-    it('exports nothing under a name that no cluster has', () => {
+    it('refuses to export a cluster that does not exist', () => {
       const file = join(folder.path, 'backup.polymq');
       const env = { ...process.env, ...cluster(), NATS_NAME: 'mistyped' };
       const run = spawnSync(process.execPath, [...programArguments(), 'store', 'export', file], {

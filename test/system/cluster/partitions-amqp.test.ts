@@ -37,7 +37,10 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     return (await connection.createConfirmChannel()).on('error', () => undefined);
   }
 
-  /** A channel of another partition than home, behind the name of a queue that is not declared yet. */
+  /**
+   * Creates a channel outside the controller partition, and aliases it with the name of a queue that is not declared
+   * yet.
+   */
   async function elsewhere(
     queue: string,
     kind: 'queue' | 'log' = 'queue',
@@ -74,7 +77,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
   });
 
   it.each(['other', 'same'] as const)(
-    'refuses a consumer beside an exclusive one instead of consume-ok, on the %s node',
+    'refuses a second consumer of an exclusively consumed queue without sending consume-ok, on the %s node',
     async (node) => {
       const locked = `locked-${node}`;
       const far = await elsewhere(locked, 'queue', node);
@@ -88,7 +91,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     },
   );
 
-  it('lets one expire only when no other protocol waits at it', async () => {
+  it('expires a queue only when no client of another protocol is waiting on it', async () => {
     const far = await elsewhere('idle');
     const leaving = new AbortController();
     const channel = await open();
@@ -132,8 +135,8 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     await expect.poll(() => [fromTime, fromEnd], SOON).toEqual([['d', 'e', 'f'], ['f']]);
   });
 
-  // Last: the third node goes.
-  it('goes on consuming a queue and a stream when their partitions move', async () => {
+  // This test comes last, because it stops the third node.
+  it('keeps consuming a queue and a stream when their partitions move', async () => {
     const [queue, log] = [await elsewhere('moving'), await elsewhere('flowing', 'log')];
     const channel = await open();
     await channel.assertQueue('moving');

@@ -24,7 +24,7 @@ const FIFO = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
 const RAW = { RawMessageDelivery: 'true' };
 const SOON = { timeout: 10_000 };
 
-/** Amazon's clients of one node. */
+/** The AWS SDK clients for one node. */
 class Client {
   readonly url: string;
   readonly sqs: SQSClient;
@@ -46,7 +46,7 @@ class Client {
     this.topics = new Topics(this);
   }
 
-  /** Visible and hidden messages. */
+  /** The numbers of visible and in-flight messages. */
   async counts(QueueUrl: string): Promise<readonly number[]> {
     const { Attributes: all } = await this.sqs.send(
       new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['All'] }),
@@ -54,7 +54,7 @@ class Client {
     return [all?.ApproximateNumberOfMessages, all?.ApproximateNumberOfMessagesNotVisible].map(Number);
   }
 
-  /** Receives and deletes until it has so many. */
+  /** Receives and deletes messages until it has `count` of them. */
   async take(url: string, count: number): Promise<readonly Message[]> {
     const taken: Message[] = [];
     while (taken.length < count) {
@@ -116,7 +116,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect(await one.counts(url)).toEqual([0, 0]);
   });
 
-  it('tells of the bound of messages in flight that the other node reached', async () => {
+  it('reports the in-flight limit that was reached through the other node', async () => {
     const url = await one.queues.create({}, 'bound');
     await Promise.all(Array.from({ length: IN_FLIGHT_MAX + 1 }, () => one.queues.send(url, 'x')));
     for (let held = 0; held < IN_FLIGHT_MAX; held += 10)
@@ -124,7 +124,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect((await refusal(two.queues.receive(url))).code).toBe('OverLimit');
   });
 
-  it('repeats a receive attempt on the other node, until a message of it was changed anywhere', async () => {
+  it('repeats a receive attempt through the other node, until one of its messages is changed on any node', async () => {
     const QueueUrl = await one.queues.create(FIFO, 'attempts');
     const attempt = { ReceiveRequestAttemptId: 'first', WaitTimeSeconds: 5 };
     const waiting = one.queues.receive(QueueUrl, attempt);
@@ -139,7 +139,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect((await refusal(two.queues.receive(QueueUrl, attempt))).message).toMatch(/not retryable/);
   });
 
-  it("ends a poll at the queue's owner when its client leaves", async () => {
+  it("ends a long poll on the queue's leader when its client disconnects", async () => {
     const url = await one.queues.create(FIFO, 'left');
     const waiters = async (): Promise<number | undefined> => {
       const channel = channelName('sqs.left.fifo');
@@ -155,7 +155,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     await expect.poll(waiters, SOON).toBe(0);
   });
 
-  it('allows one purge a minute over all nodes, and a new queue its own', async () => {
+  it('allows one purge a minute across all nodes, counted afresh for a recreated queue', async () => {
     const QueueUrl = await one.queues.create({}, 'purged');
     await one.queues.send(QueueUrl, 'x');
     await one.sqs.send(new PurgeQueueCommand({ QueueUrl }));
@@ -169,7 +169,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     await two.sqs.send(new PurgeQueueCommand({ QueueUrl }));
   });
 
-  it('lets one win when both make a queue or a topic of one name differently', async () => {
+  it('lets one node win when both create the same queue or topic with different attributes', async () => {
     const losers = async (calls: readonly Promise<unknown>[]): Promise<readonly string[]> =>
       (await Promise.allSettled(calls)).flatMap((end) =>
         end.status === 'rejected' ? [(end.reason as Error).name] : [],
@@ -200,7 +200,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     }
   });
 
-  it('gives all queues of a FIFO topic one order, without what both nodes published twice', async () => {
+  it('gives all queues of a FIFO topic the same order, and deduplicates across both nodes', async () => {
     const topic = await one.topics.create(
       { FifoTopic: 'true', ContentBasedDeduplication: 'true' },
       'ordered',
@@ -226,7 +226,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     }
   });
 
-  it('replays an archive into a queue of another partition, and hands over to what is published', async () => {
+  it('replays an archive into a queue of another partition, and then continues with new messages', async () => {
     const ArchivePolicy = '{"MessageRetentionPeriod":"1"}';
     const attributes = { FifoTopic: 'true', ContentBasedDeduplication: 'true', ArchivePolicy };
     const topic = await one.topics.create(attributes, 'archived');
@@ -242,11 +242,12 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect(bodies(await two.take(url, 4))).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('posts once to an endpoint, signed with a key that every node shows', async () => {
+  it('posts once to an endpoint, signed with a key that every node serves', async () => {
     const hook = await Hook.start();
     try {
       const topic = await one.topics.create({}, 'hooked');
-      // A queue first: the entry is written in its partition, and the endpoint's copy has to travel.
+      // Subscribe a queue first, so that the entry is written in its partition and the endpoint's copy has to cross
+      // partitions.
       await one.queues.create({}, 'beside');
       await one.topics.subscribe(topic, queueArn('beside'));
       await two.topics.subscribe(topic, `${hook.url}/in`);
@@ -286,7 +287,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
     expect(await two.queues.receive(url, { WaitTimeSeconds: 20 })).toMatchObject(replaced);
   });
 
-  it('dead-letters into another partition, and moves the letters back', async () => {
+  it('dead-letters into another partition, and moves the messages back', async () => {
     const dead = await one.queues.create({}, 'dead');
     const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: queueArn('dead'), maxReceiveCount: 1 });
     const url = await two.queues.create({ RedrivePolicy }, 'redriven');

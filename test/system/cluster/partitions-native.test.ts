@@ -18,7 +18,7 @@ const texts = (messages: readonly { Body: Buffer }[]): string[] => messages.map(
 const sequences = (events: readonly ReceivedEvent[]): number[] =>
   events.map(({ Sequence }) => Number(Sequence));
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, place) => place + 1);
-/** More channels than there are partitions: no one holds them all. */
+/** More channels than partitions, so that no partition holds them all. */
 const names = (prefix: string): string[] => upTo(17).map((number) => `${prefix}.${number}`);
 
 interface Listed {
@@ -58,7 +58,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     folder.remove();
   });
 
-  /** With a body: a POST. */
+  /** Sends a POST if there is a body, and otherwise a GET. */
   async function admin<T>(node: Pick<ForwardedBroker, 'address'>, path: string, body?: object): Promise<T> {
     const post = {
       method: 'POST',
@@ -68,7 +68,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     return (await (await fetch(`http://${at(node, 'api')}/api/v1/${path}`, body && post)).json()) as T;
   }
 
-  /** A stream of gRPC says nothing before its first message: so it is asked who listens. */
+  /** A gRPC stream sends nothing before its first message, so ask the broker how many subscribers it has. */
   async function listening(channel: string, count: number): Promise<void> {
     const subscribers = async (): Promise<number | undefined> =>
       (await admin<{ channels: { subscribers: number }[] }>(nodes, `channels?prefix=${channel}`)).channels[0]
@@ -89,7 +89,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     for (let left = count; left > 0; left--) await client.sendEvent({ Channel, Body, Store: true });
   }
 
-  it('a batch over many queues is answered in its places, and counted exactly through any node', async () => {
+  it('a batch over many queues gets its results in order, and is counted exactly through any node', async () => {
     const queues = names('batch');
     const messages = [1, 2].flatMap((round) =>
       queues.map((Channel) => ({ Channel, MessageID: `${Channel}/${round}`, Body: Buffer.from(`${round}`) })),
@@ -124,7 +124,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     }
   });
 
-  it('a transaction holds its messages against the other node, and what a stream held goes back', async () => {
+  it("a transaction hides its messages from the other node, and a closed stream's messages are requeued", async () => {
     await one.sendBatch(['a', 'b', 'c'].map((text) => ({ Channel: 'held', Body: Buffer.from(text) })));
     const stream = one.downstream();
     const { TransactionId, Messages } = await stream.get('held');
@@ -140,7 +140,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     expect(texts((await two.receive('held.moved', { waitSeconds: 20 })).Messages)).toEqual(['b']);
   });
 
-  it('messages of many queues that were refused too often come to one MaxReceiveQueue, each once', async () => {
+  it('messages of many queues that were rejected too often reach one MaxReceiveQueue, each once', async () => {
     const queues = names('poison');
     const Policy = { MaxReceiveCount: 1, MaxReceiveQueue: 'dead' };
     await one.sendBatch(queues.map((Channel) => ({ Channel, Body, Policy })));
@@ -154,7 +154,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     expect(Messages.map(({ Attributes }) => Attributes.ReRoutedFromQueue).sort()).toEqual(queues.sort());
   });
 
-  it('the admin API moves, takes and purges messages of other nodes, by a name that another node gave', async () => {
+  it('the admin API moves, takes and purges messages on other nodes, by an alias that another node set', async () => {
     const queues = names('admin').slice(0, 5);
     await one.sendBatch(queues.map((Channel) => ({ Channel, Body })));
     await admin(nodes.third, 'aliases', { alias: 'all', channel: 'admin.1' });
@@ -190,7 +190,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     expect(await tail).toMatchObject({ events: [{ sequence: 6 }], next: 7 });
   });
 
-  it('what is new for a subscriber begins with the event that is sent right behind its subscription', async () => {
+  it('a subscription to new events starts with the event that is sent right after it', async () => {
     await store(two, 'new.old', 2);
     for (const [Channel, first] of [
       ['new.old', 3],
@@ -203,7 +203,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     }
   });
 
-  it('a group of a store shares its events over two nodes', async () => {
+  it('a consumer group of a store shares its events across two nodes', async () => {
     const members = [one, two].map((client) => client.subscribe({ Channel: 'shared', Group: 'g' }));
     const seen = (): number[] => members.flatMap(({ events }) => sequences(events)).sort((a, b) => a - b);
     let sent = 0;
@@ -213,7 +213,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     for (const member of members) member.cancel();
   });
 
-  it('a durable position is held once over all nodes, and found again through another', async () => {
+  it('a durable position has one subscriber across all nodes, and is resumed through another node', async () => {
     const request = { Channel: 'kept', ClientID: 'reader' };
     await store(one, 'kept', 2);
     const first = one.subscribe(request);
@@ -242,7 +242,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     for (const subscription of [...alone, ...group]) subscription.cancel();
   });
 
-  it('who was told that it listens is known to the other nodes', async () => {
+  it('a confirmed subscriber is already known to the other nodes', async () => {
     const query = 'client_id=c&channel=told&subscribe_type=events';
     const socket = new WebSocket(`ws://${at(nodes, 'native-rest')}/subscribe/events?${query}`);
     await once(socket, 'open');
@@ -257,7 +257,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     socket.terminate();
   });
 
-  it('a command is asked at one node, carried out at another and answered through a third', async () => {
+  it('a command is sent to one node, handled on a second and answered through a third', async () => {
     const served = two.serve({ Channel: 'do', SubscribeTypeData: COMMANDS.subscribe });
     await listening('do', 1);
     const reply = one.ask({ Channel: 'do', Body, RequestTypeData: COMMANDS.request, RequestID: 'mine' });
@@ -266,7 +266,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     served.cancel();
   });
 
-  it('the answer to a query is given again from the cache through every node', async () => {
+  it("a query's cached answer is returned through every node", async () => {
     const served = two.serve({ Channel: 'cached' });
     await listening('cached', 1);
     const query = { Channel: 'cached', Body, CacheKey: 'k', CacheTTL: 60 };
@@ -278,8 +278,8 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     served.cancel();
   });
 
-  // Last: it takes a node away.
-  it('subscribers go on at the next owner, and what transactions held comes again', async () => {
+  // This test comes last, because it stops a node.
+  it('subscribers continue on the next leader, and the messages of open transactions are redelivered', async () => {
     const channels = names('moves');
     await one.sendBatch(channels.map((Channel) => ({ Channel, Body })));
     const stream = one.downstream();
@@ -316,7 +316,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     );
     stream.cancel();
     expect(new Set(acks.map(({ IsError }) => IsError)).size).toBe(2);
-    // Acknowledged, or refused and there again: nothing between.
+    // The message was either acknowledged, or the acknowledgement was refused and it is redelivered.
     expect(
       acks.filter(({ IsError, Error }) => IsError && !Error.startsWith('invalid ack sequence id')),
     ).toEqual([]);

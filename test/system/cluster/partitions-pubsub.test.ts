@@ -25,7 +25,7 @@ const textsOf = (messages: readonly Received[]): string[] =>
 const ackIdsOf = (messages: readonly Received[]): string[] => messages.map(({ ackId }) => ackId ?? '');
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
 
-/** A StreamingPull by hand, with everything it got. */
+/** A raw StreamingPull call that records everything that it receives. */
 class Stream {
   readonly messages: Received[] = [];
   readonly failed: Promise<{ readonly code: number }>;
@@ -42,7 +42,10 @@ class Stream {
     this.#call.write({ subscription: subscriptionName(id), streamAckDeadlineSeconds: 60, ...more });
   }
 
-  /** The texts, when that many have come and nothing more: signs of life are answered behind all that was to come. */
+  /**
+   * Returns the bodies once exactly `count` have arrived. A keep-alive is answered after all pending messages, which
+   * proves that no more follow.
+   */
   async texts(count: number): Promise<string[]> {
     await eventually(() => this.messages.length >= count && this.#responses > 0);
     const before = this.#responses;
@@ -84,7 +87,7 @@ describe.skipIf(natsMissing !== undefined)(
     let pushEndpoint: string;
     let nats: NatsServers;
     let cluster: ForwardedBroker;
-    /** At the node that owns nothing, at home, and at the node that has the other partitions. */
+    /** Clients of the gateway, of the controller's leader, and of the node that leads the other partitions. */
     let gateway: Clients;
     let home: Clients;
     let third: Clients;
@@ -112,7 +115,7 @@ describe.skipIf(natsMissing !== undefined)(
 
     const thirdNode = (): RunningBroker => cluster.third.running as RunningBroker;
 
-    /** The id of a new topic in a partition of that node. */
+    /** Creates a topic in a partition that this node leads, and returns its id. */
     async function topicAt(node: RunningBroker): Promise<string> {
       for (;;) {
         const id = `topic-${topics++}`;
@@ -121,7 +124,7 @@ describe.skipIf(natsMissing !== undefined)(
       }
     }
 
-    /** The id of a new topic at the third node, and of a subscription to it. */
+    /** Creates a topic on the third node and a subscription to it, and returns the id that both have. */
     async function subscribed(more: object = {}): Promise<string> {
       const id = await topicAt(thirdNode());
       await gateway.subscriber.createSubscription({
@@ -138,7 +141,7 @@ describe.skipIf(natsMissing !== undefined)(
         .filter(({ json }) => json.subscription === subscriptionName(id))
         .map(({ text }) => text);
 
-    it('have one winner when they make a topic at once, and see it and what was declared', async () => {
+    it('have one winner when they create a topic simultaneously, and all see it and the declared resources', async () => {
       const all = [gateway, home, third];
       for (const id of numbers(5)) {
         const name = topicName(`raced-${id}`);
@@ -156,7 +159,7 @@ describe.skipIf(natsMissing !== undefined)(
         for (const id of ['raced-4', 'declared']) await publisher.getTopic({ topic: topicName(id) });
     });
 
-    it('give a stream its room back by an Acknowledge through another node', async () => {
+    it("free a stream's flow-control credit with an Acknowledge through another node", async () => {
       const id = await subscribed();
       const stream = new Stream(gateway, id, { maxOutstandingMessages: 2 });
       await publish(home, id, numbers(5));
@@ -167,7 +170,7 @@ describe.skipIf(natsMissing !== undefined)(
       expect(await stream.failed).toMatchObject({ code: status.NOT_FOUND });
     });
 
-    it('may repeat an exactly-once acknowledgement anywhere, and hear the details of one that is too late', async () => {
+    it('may repeat an exactly-once acknowledgement on any node, and get error details for a late one', async () => {
       const id = await subscribed({ enableExactlyOnceDelivery: true });
       await publish(gateway, id, ['a']);
       const first = await pull(home, id);
@@ -203,7 +206,7 @@ describe.skipIf(natsMissing !== undefined)(
       expect(textsOf(await pull(home, id, false))).toEqual(['2', '3', '4']);
     });
 
-    it('get message ids that no other node gave, and each message is pushed once', async () => {
+    it('get message ids that are unique across nodes, and each message is pushed once', async () => {
       const id = await subscribed({ pushConfig: { pushEndpoint } });
       const batches = [gateway, home, third].map((clients, node) => ({
         clients,
@@ -242,7 +245,7 @@ describe.skipIf(natsMissing !== undefined)(
       expect(found[0]?.message?.attributes).toMatchObject({ CloudPubSubDeadLetterSourceSubscription: id });
     });
 
-    it('seek to a snapshot that another one made', async () => {
+    it('seek to a snapshot that was created through another node', async () => {
       const id = await subscribed();
       const [subscription, snapshot] = [subscriptionName(id), `projects/${PROJECT}/snapshots/${id}`];
       await publish(home, id, ['a', 'b']);
@@ -267,7 +270,7 @@ describe.skipIf(natsMissing !== undefined)(
       expect(await logged()).toEqual([]);
     });
 
-    it('get the copies of a subscription whose queue lies apart from its topic, and cannot set that back', async () => {
+    it('receive from a subscription whose queue is in another partition than its topic, but cannot seek it', async () => {
       const [id, other] = [await topicAt(thirdNode()), await topicAt(cluster.owner)];
       const subscription = subscriptionName(id);
       await cluster.broker.change([
@@ -284,7 +287,7 @@ describe.skipIf(natsMissing !== undefined)(
       await expect(gateway.subscriber.createSnapshot({ name, subscription })).rejects.toMatchObject(refused);
     });
 
-    it('go on pulling and being pushed to when the partition has moved', async () => {
+    it('keep pulling and receiving pushes after the partition has moved', async () => {
       const [pulledId, pushedId] = [await subscribed(), await subscribed({ pushConfig: { pushEndpoint } })];
       const before = new Stream(gateway, pulledId);
       for (const id of [pulledId, pushedId]) await publish(gateway, id, ['before']);
@@ -295,7 +298,7 @@ describe.skipIf(natsMissing !== undefined)(
       const after = new Stream(gateway, pulledId);
       for (const id of [pulledId, pushedId]) await publish(gateway, id, ['after']);
       expect(await after.texts(1)).toEqual(['after']);
-      // The lease of the last owner holds.
+      // The message leases that the previous leader granted are still valid.
       await acknowledge(gateway, pulledId, [...before.messages, ...after.messages]);
       expect(cluster.broker.queueStats(subscriptionChannel(pulledId))?.inFlight).toBe(0);
       await eventually(() => pushed(pushedId).length >= 2);

@@ -44,7 +44,7 @@ describe.skipIf(natsMissing !== undefined || process.platform === 'win32')(
       return node;
     }
 
-    /** The certificate that a listener shows. */
+    /** Returns the certificate that a listener presents. */
     async function shown(node: BrokerProcess, listener: string): Promise<string> {
       const socket = connect({ host: '127.0.0.1', port: node.port(listener), ca: authority.certificate });
       await once(socket, 'secureConnect');
@@ -56,7 +56,7 @@ describe.skipIf(natsMissing !== undefined || process.platform === 'win32')(
     it.each([
       ['on SIGHUP', '0'],
       ['when the files change', '1'],
-    ])('are read again %s, and clients go on', { timeout: 120_000 }, async (how, autoReload) => {
+    ])('are reloaded %s, without interrupting clients', { timeout: 120_000 }, async (how, autoReload) => {
       const write = async (): Promise<{ readonly certificate: string; readonly key: string }> => {
         const { certificate, key } = await authority.server();
         return writePems(folder.path, { certificate, key });
@@ -80,7 +80,7 @@ describe.skipIf(natsMissing !== undefined || process.platform === 'win32')(
         },
         { timeout: 30_000, interval: 100 },
       );
-      // A pair that does not fit leaves what is in force.
+      // A certificate that does not match its key leaves the current pair in use.
       const now = await shown(standby, 'aws');
       writeFileSync(files.key, 'not a key');
       process.kill(standby.pid, 'SIGHUP');

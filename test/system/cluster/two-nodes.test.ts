@@ -38,7 +38,7 @@ describe.skipIf(natsMissing !== undefined).each([
     folder.remove();
   });
 
-  /** The listener's port on either node. */
+  /** The listener's port on each of the two nodes. */
   const ports = (listener: string): readonly [number, number] => [
     nodes[first].address(listener).port,
     nodes.address(listener).port,
@@ -59,7 +59,7 @@ describe.skipIf(natsMissing !== undefined).each([
       ) as [SQSClient, SQSClient];
     });
 
-    it('a queue made on one is there on the other at once, and a handle is good on both', async () => {
+    it('a queue created on one node exists on the other at once, and a receipt handle works on both', async () => {
       const { QueueUrl } = await two.send(new CreateQueueCommand({ QueueName: 'shared' }));
       await one.send(new SendMessageCommand({ QueueUrl, MessageBody: 'x' }));
       const receive = new ReceiveMessageCommand({ QueueUrl, WaitTimeSeconds: 5 });
@@ -73,7 +73,7 @@ describe.skipIf(natsMissing !== undefined).each([
       expect((await one.send(empty)).Messages).toBeUndefined();
     });
 
-    it('of two that make a queue at once with different attributes one wins, and the other hears why not', async () => {
+    it('when both nodes create a queue with different attributes, one wins and the other gets the reason', async () => {
       for (let i = 0; i < 10; i++) {
         const QueueName = `raced-${i}`;
         const made = await Promise.allSettled(
@@ -88,7 +88,7 @@ describe.skipIf(natsMissing !== undefined).each([
       }
     });
 
-    it('a FIFO group that is out on one node is not handed out on the other', async () => {
+    it('a FIFO group that is in flight on one node is not dispatched on the other', async () => {
       const QueueName = 'ordered.fifo';
       const Attributes = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
       const { QueueUrl } = await one.send(new CreateQueueCommand({ QueueName, Attributes }));
@@ -120,7 +120,7 @@ describe.skipIf(natsMissing !== undefined).each([
     });
     afterAll(() => Promise.all([one.close(), two.close()]));
 
-    it('what one pulls the other acknowledges, for certain, and ordering keys hold', async () => {
+    it('a message pulled on one node can be acknowledged exactly once on the other, and ordering keys hold', async () => {
       const [topic, subscription] = [topicName('two-nodes'), subscriptionName('two-nodes')];
       await one.publisher.createTopic({ name: topic });
       const ordered = { enableMessageOrdering: true, enableExactlyOnceDelivery: true };
@@ -162,7 +162,7 @@ describe.skipIf(natsMissing !== undefined).each([
     });
     afterAll(() => Promise.all(models.map((model) => model.close())));
 
-    it('an exclusive queue of one is locked for the other, and goes with its connection', async () => {
+    it('an exclusive queue is locked for clients of the other node, and is deleted with its connection', async () => {
       const own = await connect(`amqp://127.0.0.1:${ports('amqp')[1]}`);
       await (await own.createChannel()).assertQueue('mine', { exclusive: true });
       const other = await (models[0] as ChannelModel).createChannel();
@@ -173,7 +173,7 @@ describe.skipIf(natsMissing !== undefined).each([
       await one.assertQueue('mine', { exclusive: false });
     });
 
-    it('consumers on both share a queue, and a prefetch holds on each', async () => {
+    it('consumers on both nodes share a queue, each within its prefetch limit', async () => {
       await one.assertQueue('shared');
       const taken: [string[], string[]] = [[], []];
       for (const [place, channel] of [one, two].entries()) {
@@ -182,13 +182,13 @@ describe.skipIf(natsMissing !== undefined).each([
       }
       for (let i = 0; i < 10; i++) two.sendToQueue('shared', Buffer.from(`${i}`));
       while (taken[0].length + taken[1].length < 4) await new Promise((resolve) => setImmediate(resolve));
-      // A question behind everything: what was to come has come.
+      // The reply to this request follows all earlier deliveries, so none is still in transit.
       expect((await two.checkQueue('shared')).messageCount).toBe(6);
       expect(taken.map((texts) => texts.length)).toEqual([2, 2]);
     });
   });
 
-  it('native: what one sends the other receives, and a request is answered from the other node', async () => {
+  it('native: a message sent to one node is received on the other, and a request is answered from the other node', async () => {
     const [one, two] = ports('native-grpc').map((port) => new NativeClient(`127.0.0.1:${port}`)) as [
       NativeClient,
       NativeClient,
@@ -200,7 +200,7 @@ describe.skipIf(natsMissing !== undefined).each([
       const asked = (async () => {
         for (;;) {
           const question = { Channel: 'q', Body: Buffer.from('why'), Timeout: 300 };
-          // The first ones may come before there is anybody to answer.
+          // The first requests may arrive before the responder has subscribed.
           const answer = await one.ask(question).catch(() => undefined);
           if (answer !== undefined) return answer;
         }

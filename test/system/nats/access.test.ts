@@ -22,14 +22,14 @@ import {
 
 type NatsAccess = NonNullable<ConfigOverrides['nats']>;
 
-/** How a server asks who is there, what answers it, and what does not. */
+/** A server's authentication settings, with credentials that it accepts and credentials that it rejects. */
 interface Case {
   readonly server: NatsOptions;
   readonly good: NatsAccess;
   readonly bad: NatsAccess;
 }
 
-describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not everybody in', () => {
+describe.skipIf(natsMissing !== undefined)('a node and NATS servers with access restrictions', () => {
   const folder = temporaryFolder();
   let authority: TestAuthority;
   let nats: NatsServers | undefined;
@@ -78,7 +78,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     await checkBus(good);
   }
 
-  /** The bus has a connection of its own, with a handshake of its own. */
+  /** The bus has its own connection, so its handshake is checked separately. */
   async function checkBus(access: NatsAccess): Promise<void> {
     const config = configFrom({
       store: { engine: 'nats' },
@@ -95,12 +95,12 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     }
   }
 
-  it('says so when they take messages of a few bytes only', async () => {
+  it('is refused with the reason when max_payload is too small', async () => {
     nats = await startNats({ config: 'max_payload: 1024' });
     await expect(start({})).rejects.toThrow('max_payload');
   });
 
-  it('by user and password', () =>
+  it('logs in with a user and password', () =>
     check({
       server: {
         config: 'authorization { user: poly, password: secret }',
@@ -110,14 +110,14 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
       bad: { user: 'poly', password: 'wrong' },
     }));
 
-  it('by token', () =>
+  it('logs in with a token', () =>
     check({
       server: { config: 'authorization { token: secret }', client: { token: 'secret' } },
       good: { token: 'secret' },
       bad: {},
     }));
 
-  it('by NKey', () => {
+  it('logs in with an NKey', () => {
     const [user, other] = [nkeys.createUser(), nkeys.createUser()];
     const seedOf = (pair: typeof user): string => Buffer.from(pair.getSeed()).toString();
     return check({
@@ -130,7 +130,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     });
   });
 
-  it('by credentials file', () => {
+  it('logs in with a credentials file', () => {
     const { config, credentials } = createOperator();
     return check({
       server: { config, client: { authenticator: credsAuthenticator(Buffer.from(credentials)) } },
@@ -139,7 +139,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     });
   });
 
-  it('over TLS, by an authority of one’s own', async () => {
+  it('connects over TLS with a private certificate authority', async () => {
     const { certificate: cert, key } = await authority.server();
     const { ca, ...own } = writePems(folder.path, { ca: authority.certificate, cert, key });
     const stranger = await TestAuthority.create('stranger');
@@ -154,7 +154,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     });
   });
 
-  it('over TLS, with a certificate of the node', async () => {
+  it('connects over TLS with a client certificate', async () => {
     const server = await authority.server();
     const client = await authority.client('polymq');
     const paths = writePems(folder.path, {
@@ -175,12 +175,12 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     });
   });
 
-  it('says which file cannot be read', async () => {
+  it('names a file that cannot be read', async () => {
     nats = await startNats();
     await expect(start({ credentialsFilename: '/nowhere/x.creds' })).rejects.toThrow(/\/nowhere\/x\.creds/);
   });
 
-  it('is connected to the first server that answers, when they are to be taken in order', async () => {
+  it('connects to the first server that answers when the servers are tried in order', async () => {
     nats = await startNats();
     const other = await startNats();
     onTestFinished(() => other.stop());
@@ -189,13 +189,13 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
     const parts = { config, about: () => ({}), clock: new SystemClock(), log: silentLog };
     const clusters = [];
     for (let i = 0; i < 8; i++) clusters.push(await joinCluster({ ...parts, id: `n${i}` }));
-    // The two servers know nothing of each other.
+    // The two servers are not clustered, so a leadership shows which one a node is using.
     await clusters[0]?.coordinator.claim('p');
     for (const { coordinator } of clusters) expect(await coordinator.owner('p')).toEqual({ id: 'n0' });
     await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 
-  it('goes on with another server when its connection ends: the same one may be silent', async () => {
+  it('reconnects to another server when its connection ends, because the same one may be unresponsive', async () => {
     nats = await startNats();
     const other = await startNats();
     onTestFinished(() => other.stop());
@@ -205,7 +205,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers that let not
       name: 'n',
       log: silentLog,
     });
-    // Any sooner the client passes over it by itself: its pause has a jitter, too.
+    // Wait out the reconnect pause and its jitter. Any sooner, the client would skip this server anyway.
     await setTimeout(NATS_CONNECTION_LIMITS.reconnectMs * 2);
     const news = nc.status();
     await nc.reconnect();

@@ -14,7 +14,7 @@ async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerH
   const stream = await streamOf(names.stream, names.all);
   const checkpoints = await streamOf(names.checkpoints, names.allCheckpoints);
   const options = { ...JOURNAL, names, stream, checkpoints, monotonicMs: () => performance.now() };
-  // A later claim fences the broker before.
+  // A later epoch fences the previous broker.
   return lasting({ open: (claim) => openJetStreamJournal({ ...options, claim }) });
 }
 

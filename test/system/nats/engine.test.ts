@@ -18,10 +18,10 @@ import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js
 const SENDERS = 4;
 const QUEUE = 'orders';
 
-/** Sends until it is stopped, to whoever serves; knows what was confirmed. */
+/** Sends messages through any serving node until it is stopped, and records which were confirmed. */
 class Load {
   readonly confirmed = new Set<string>();
-  /** When the last send before now was confirmed, and the longest time without one. */
+  /** The longest time without a confirmed send, and the time of the last one. */
   longestPauseMs = 0;
   readonly #client: () => SQSClient;
   #isStopped = false;
@@ -64,14 +64,14 @@ class Load {
 
 const clients = new Map<number, SQSClient>();
 
-/** The port that the node named last. */
+/** The port that the node logged most recently. */
 function portOf(broker: BrokerProcess, listener: string): number {
   const line = broker.lines.findLast(({ addresses }) => addresses !== undefined);
   const addresses = line?.['addresses'] as Readonly<Record<string, string>>;
   return Number(addresses[listener]?.split(':').at(-1));
 }
 
-/** A client of the port that the node named last: a node that begins again has new ones. */
+/** A client for the node's most recent port. A node that restarts gets new ports. */
 function clientOf(broker: BrokerProcess): SQSClient {
   const port = portOf(broker, 'aws');
   const client = clients.get(port) ?? newClient(port);
@@ -90,7 +90,7 @@ function newClient(port: number): SQSClient {
   });
 }
 
-/** Takes everything out of the queue. */
+/** Receives and deletes all messages of the queue. */
 async function drain(client: SQSClient): Promise<Set<string>> {
   const found = new Set<string>();
   const take = async (): Promise<void> => {
@@ -108,7 +108,7 @@ async function drain(client: SQSClient): Promise<Set<string>> {
   return found;
 }
 
-/** Runs a command in this process; what it printed. */
+/** Runs a command in this process and returns its output. */
 async function runCli(args: readonly string[]): Promise<string> {
   let printed = '';
   const code = await runProgram(args, {
@@ -153,18 +153,18 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     return started;
   }
 
-  /** Whether the node is the owner and its connectors are there. */
+  /** Whether the node is the leader and its connectors are running. */
   function serves(broker: BrokerProcess): boolean {
     return broker.lines.some((line) => line['message'] === 'ready');
   }
 
-  /** Unix time in ms at which the node became the owner, by its log. */
+  /** The Unix time in ms at which the node became the leader, according to its log. */
   function whenOwner(broker: BrokerProcess): number {
     const line = broker.lines.findLast((one) => one['message'] === 'This node is now the leader');
     return line === undefined ? 0 : Date.parse(String(line['time']));
   }
 
-  /** Unix time in ms at which the node had given everything back, by its log. */
+  /** The Unix time in ms at which the node had released its leadership, according to its log. */
   function stoppedWallMs(broker: BrokerProcess): number {
     return Date.parse(String(broker.lines.findLast((one) => one['message'] === 'stopped')?.['time']));
   }
@@ -180,11 +180,11 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     }
   }
 
-  it('serves through every node, moves on when the owner is killed, says goodbye, or a NATS server is killed, and loses nothing confirmed', async ({
+  it('serves through every node, and loses no confirmed message when the leader is killed or stopped or a NATS server is killed', async ({
     onTestFailed,
   }) => {
     let stage = 'the start';
-    // Which of the waits did not end, and what the nodes said last.
+    // On failure, print which wait timed out and each node's last log lines.
     onTestFailed(() => {
       const said = nodes.map(({ lines }, i) => `node ${i + 1}: ${JSON.stringify(lines.slice(-8), null, 1)}`);
       console.error(`it failed during ${stage}\n${said.join('\n')}`);
@@ -194,7 +194,7 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     const second = await node('standby');
     const third = await node('standby');
 
-    // What one node hands out is settled through another.
+    // A message received through one node is settled through another.
     await clientOf(second).send(new SendMessageCommand({ QueueUrl: QUEUE, MessageBody: 'x' }));
     const receive = new ReceiveMessageCommand({ QueueUrl: QUEUE, WaitTimeSeconds: 5 });
     const { Messages: [taken] = [] } = await clientOf(first).send(receive);
@@ -209,7 +209,7 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     for (const path of ['/ready', '/health'])
       expect((await fetch(`http://127.0.0.1:${portOf(second, 'api')}${path}`)).status).toBe(200);
 
-    // All nodes tell the same of the cluster, by the command too.
+    // All nodes report the same cluster status, also through the command line.
     for (const asked of [first, second]) {
       const shown = await status(asked);
       expect(shown).toMatch(/ owner +1 +0\n/);
@@ -220,7 +220,8 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     expect(metrics).toContain('polymq_cluster_members{role="standby"} 2');
     expect(metrics).toMatch(/polymq_cluster_lease_left_seconds [01]\.\d+/);
 
-    // From here on nodes come and go, and the clients stay with one that lives; only its ports change when it becomes the owner.
+    // From here on, nodes stop and start while the clients stay with one surviving node. Its ports change when it
+    // becomes the leader.
     const owner = (): BrokerProcess => [second, third].find(serves) ?? second;
     const other = (): BrokerProcess => (owner() === second ? third : second);
     stage = 'the load in front of the kill';
@@ -258,7 +259,7 @@ describe.skipIf(natsMissing !== undefined)('nodes with one partition on three NA
     await server.until(server.confirmed.size + 100);
     await server.stop();
 
-    // Figures, not verdicts: they are of the machine that runs this.
+    // The pauses are reported but not asserted, because they depend on the machine.
     const pauses = [killed, polite, server].map(({ longestPauseMs }) => longestPauseMs.toFixed(0));
     console.log(
       `takeover after a crash ${takeoverMs.toFixed(0)} ms, owner ${handOverMs} ms after the other had stopped; longest pause of ` +

@@ -15,7 +15,7 @@ import { busContract } from '../../contract/bus.contract.js';
 import { coordinatorContract } from '../../contract/coordinator.contract.js';
 import { journalContract } from '../../contract/journal.contract.js';
 
-// One server for the file; every test has a cluster of its own in it, told apart by names.
+// One server for the whole file. Each test uses its own cluster name on it.
 describe.skipIf(natsMissing !== undefined)('NATS', () => {
   let nats: NatsServers;
   let fresh = 0;
@@ -99,14 +99,14 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
           monotonicMs: () => performance.now(),
           log: silentLog,
         }),
-      // The next owner takes the journal over while this one still runs.
+      // The next leader takes over the journal while this one is still running.
       crash: async () => undefined,
       failNextGroup: () => void (isFull = true),
       dispose: () => nc.close(),
     };
   });
 
-  it('a stream loses the messages of a subject in front of a sequence, and no others', async () => {
+  it("a purge removes a subject's messages below a sequence, and no others", async () => {
     const nc = await connectNats({ servers: nats.url.split(','), name: 'test', log: silentLog });
     const name = `purged-${fresh++}`;
     const stream = await openNatsStream({
@@ -130,7 +130,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     expect(await seqs()).toEqual([1, 2, 3, 4, 5]);
     await stream.purge(`${name}.a`, 5);
     expect(await seqs()).toEqual([2, 4, 5]);
-    // What is expected of the subject is still its last one.
+    // The purge has not changed the subject's last sequence.
     await expect(stream.publish(`${name}.a`, Buffer.from('x'), { lastSubjectSeq: 0 })).rejects.toThrow();
     expect(await stream.publish(`${name}.a`, Buffer.from('x'), { lastSubjectSeq: 5 })).toBe(6);
     await stream.purge(`${name}.b`);
@@ -138,7 +138,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     await nc.close();
   });
 
-  describe('parts that were lost on the way', () => {
+  describe('frames that were lost in transit', () => {
     const service = 'echo';
     const part = (number: number, last: boolean) => ({
       call: 1,
@@ -152,7 +152,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
     it.each([
       ['from the middle', [part(0, false), part(2, true)]],
       ['from the front', [part(1, true)]],
-    ])('%s, the rest is no request', async (_where, parts) => {
+    ])('%s, the remaining frames are not treated as a request', async (_where, parts) => {
       const cluster = `cluster-${fresh++}`;
       const coordinator = await member(cluster);
       const nc = connections.get(coordinator)!;
@@ -174,13 +174,13 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
       await coordinator.close();
     });
 
-    it('from a reply or a chunk, it fails', async () => {
+    it('from a reply or a chunk make the call or stream fail', async () => {
       const cluster = `cluster-${fresh++}`;
       const coordinator = await member(cluster);
       const nc = connections.get(coordinator)!;
       const bus = await busOf(coordinator);
       const self = coordinator.self.id;
-      // A peer by hand: answers with the second part of two only.
+      // A hand-written peer that replies with only the second of two frames.
       nc.subscribe(`${cluster}.bus.m.>`, {
         callback: (_error, { data }) => {
           const { kind, call, caller } = decodeFrame(Buffer.from(data))!;
@@ -206,7 +206,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
           say({ kind: FrameKind.data, part: 2 });
         },
       });
-      // The bus has another connection, and could be ahead of the subscription.
+      // The bus uses another connection, so its request could otherwise arrive before the subscription.
       await nc.flush();
       const peer = { id: 'm' };
       await expect(bus.request(peer, service, Buffer.from('x'), 5000)).rejects.toThrow('lost');

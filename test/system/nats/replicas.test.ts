@@ -1,4 +1,5 @@
-// What replicas of a real NATS do wrong when they restart or lead again, and that a journal's stream is not touched by it.
+// Replicas of a real NATS can diverge when they restart or become the leader again. These tests check that a journal's
+// stream is not affected.
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -14,10 +15,10 @@ import {
 
 const EACH = 10;
 const PATIENTLY = { timeout: 60_000 };
-/** What a deposed owner expects. */
+/** The expectation that a fenced leader would send. */
 const STALE: Expected = { lastSeq: 999 };
 
-/** A stream with three replicas, and what it has acknowledged. */
+/** A stream with three replicas, and the messages that it has acknowledged. */
 class Replicated {
   readonly acknowledged = new Map<number, string>();
   readonly #nc: NatsConnection;
@@ -55,12 +56,12 @@ class Replicated {
     return seq;
   }
 
-  /** As an owner does: each expects the one before. */
+  /** Appends as a leader does: each message expects the sequence of the previous one. */
   async append(count: number): Promise<void> {
     for (let i = 0; i < count; i++) await this.publish('entries', { lastSeq: this.lastSeq });
   }
 
-  /** What the leader has. */
+  /** The messages that the stream's leader has. */
   async held(): Promise<ReadonlyMap<number, string>> {
     const held = new Map<number, string>();
     for (let one = await this.stream.next(1); one !== undefined; one = await this.stream.next(one.seq + 1))
@@ -72,7 +73,7 @@ class Replicated {
     return (await this.#manager.streams.info(this.#name)).cluster?.leader;
   }
 
-  /** Resolves when all replicas have everything. */
+  /** Resolves when all replicas are up to date. */
   async current(): Promise<void> {
     const areCurrent = async (): Promise<boolean> => {
       const { cluster } = await this.#manager.streams.info(this.#name);
@@ -81,7 +82,7 @@ class Replicated {
     await vi.waitUntil(() => areCurrent().catch(() => false), PATIENTLY);
   }
 
-  /** Has leaders step down until one leads that is `wanted`. */
+  /** Makes the stream's leaders step down until `wanted` accepts the current one. */
   async ledBy(wanted: (server: string) => boolean): Promise<void> {
     const leads = async (): Promise<boolean> => {
       const leader = await this.leader();
@@ -113,7 +114,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
       expect(stream.mayDiffer).toBe(true);
     });
 
-    it('loses no message to a leader that is chosen again, after a deposed owner wrote', async () => {
+    it('loses no message when a server is re-elected after a fenced leader has written', async () => {
       const one = await Replicated.open(nc, 'again');
       const first = await one.leader();
       for (let i = 0; i < EACH; i++) await one.publish('entries', STALE).catch(() => undefined);
@@ -125,7 +126,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
       expect(await one.held()).toEqual(one.acknowledged);
     });
 
-    describe('after one of them has restarted, and leads', () => {
+    describe("after one of them has restarted and become the stream's leader", () => {
       let purged: Replicated;
       let deposed: Replicated;
       let full: Replicated;
@@ -140,7 +141,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
         await purged.append(1);
       }
 
-      /** Two messages that a server would refuse, and a change of owner among the last two. */
+      /** Publishes two messages that a server would reject, with a change of leader among the last two. */
       async function refuse(one: Replicated, refused: () => Promise<number>): Promise<void> {
         const mark = await one.publish('mark', { lastSubjectSeq: 0 });
         for (let i = 0; i < 2; i++) await refused().catch(() => undefined);
@@ -158,7 +159,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
         ]);
         const each = (work: (one: Replicated) => Promise<void>): Promise<unknown> =>
           Promise.all([purged, deposed, full].map(work));
-        // So that nobody has to be elected.
+        // Move the leadership away first, so that the restart causes no election.
         await each((one) => one.ledBy((server) => server !== restarted));
         await purge();
         await refuse(deposed, () => deposed.publish('entries', STALE));
@@ -172,15 +173,15 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
         });
       }, PATIENTLY.timeout * 2);
 
-      it('has what was not removed', async () => {
+      it('has all messages that were not removed', async () => {
         expect(await purged.held()).toEqual(purged.acknowledged);
       });
 
-      it('has every message under its sequence, though a deposed owner wrote', async () => {
+      it('has every message at its sequence, although a fenced leader has written', async () => {
         expect(await deposed.held()).toEqual(deposed.acknowledged);
       });
 
-      it('has every message under its sequence, though some found no room', async () => {
+      it('has every message at its sequence, although some were rejected for lack of space', async () => {
         expect(full.lastSeq).toBe(10);
         expect(await full.held()).toEqual(full.acknowledged);
       });

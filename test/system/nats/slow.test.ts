@@ -19,12 +19,12 @@ async function publish(port: number, messages: number): Promise<void> {
   await connection.close();
 }
 
-describe.skipIf(natsMissing !== undefined)('when NATS takes less than clients send', () => {
+describe.skipIf(natsMissing !== undefined)('when NATS accepts data more slowly than clients send it', () => {
   it.each([
     { node: 'the owner', clients: 1, mibEach: 8, mibPerSecond: 1.75 },
     { node: 'another node', clients: 32, mibEach: 0.5, mibPerSecond: 3 },
   ])(
-    '$clients at $node wait: nobody is cut off or deposed, and all is stored once',
+    '$clients at $node wait, no node is disconnected or fenced, and every message is stored once',
     async ({ node, clients, mibEach, mibPerSecond }) => {
       const nats = await startNats();
       onTestFinished(() => nats.stop());
@@ -37,7 +37,7 @@ describe.skipIf(natsMissing !== undefined)('when NATS takes less than clients se
       const config = { host: '127.0.0.1', api: { port: 0 }, connectors, nats: { replicas: 1 } } as const;
       const nodes = await startForwarded({ config, log }, node, link.url);
       onTestFinished(() => nodes.stop(0));
-      // All nodes share the one link.
+      // All nodes share the same slow link.
       await nodes.third.instance.stop(0);
       void nodes.ended.then(note);
 

@@ -12,14 +12,14 @@ const { pingIntervalMs, pingsUnanswered, reconnectMs } = NATS_CONNECTION_LIMITS;
 const NOTHING = new Uint8Array(0);
 const PATIENTLY = { timeout: 10_000, interval: 5 };
 
-/** A way to a server on which single connections can fail. */
-async function startWay(url: string) {
+/** A TCP proxy to a server, on which single connections can be made to fail. */
+async function startProxy(url: string) {
   const ends: Socket[] = [];
-  const way = { url: '', ends, next: 'passes' as 'passes' | 'is refused' | 'hangs' };
+  const proxy = { url: '', ends, next: 'passes' as 'passes' | 'is refused' | 'hangs' };
   const server = createServer((near) => {
     ends.push(near.on('error', () => undefined));
-    if (way.next === 'is refused') near.end("-ERR 'maximum connections exceeded'\r\n");
-    if (way.next !== 'passes') return;
+    if (proxy.next === 'is refused') near.end("-ERR 'maximum connections exceeded'\r\n");
+    if (proxy.next !== 'passes') return;
     const far = connect(Number(url.split(':')[1]), '127.0.0.1').on('error', () => undefined);
     near.on('close', () => far.destroy()).pipe(far);
     far.pipe(near);
@@ -29,8 +29,8 @@ async function startWay(url: string) {
     server.close();
     for (const end of ends) end.destroy();
   });
-  way.url = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return way;
+  proxy.url = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return proxy;
 }
 
 /** Holds back the NATS client's timers of exactly `ms`, so that the test decides when the latest one fires. */
@@ -60,7 +60,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     return nc;
   }
 
-  /** A node that listens on a subject of its own. */
+  /** A node that subscribes to its own subject. */
   async function node(...servers: string[]) {
     return nodeBeside(await client(...servers));
   }
@@ -78,7 +78,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
       broke: () => heard.push('broke'),
     });
     await subjects.flush();
-    /** Resolves when it hears itself; time passes while it is not connected. */
+    /** Resolves when the node receives its own message. The clock advances while it is disconnected. */
     const echoes = async (text: string): Promise<void> => {
       await vi.waitFor(() => {
         clock.advance(reconnectMs);
@@ -90,7 +90,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
   }
 
   it('reconnects to the server that was dialled longest ago, not to the one it has just left', async () => {
-    const [first, second] = [await startWay(nats.url), await startWay(nats.url)];
+    const [first, second] = [await startProxy(nats.url), await startProxy(nats.url)];
     const nc = await client(first.url, second.url);
     const visited = [nc.getServer()];
     await nc.reconnect();
@@ -102,7 +102,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     expect(visited).toEqual([first.url, second.url, first.url]);
   });
 
-  it("is understood by NATS's own client, and understands it", async () => {
+  it('exchanges messages with a plain NATS client', async () => {
     const { subjects, subject, heard, beside } = await node(nats.url);
     const texts = Array.from({ length: 300 }, (_, i) => `${i} `.repeat(i * 20));
     beside.subscribe('mirror', { callback: (_error, message) => void message.respond(message.data) });
@@ -116,7 +116,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     expect(heard).toEqual(texts.map((text, i) => `${i % 10}${text}`));
   });
 
-  it('is told when nobody listens', async () => {
+  it('is notified when a subject has no subscriber', async () => {
     const { subjects, subject, heard } = await node(nats.url);
     subjects.publish('nobody', NOTHING, NOTHING, `${subject}.7`);
     await subjects.flush();
@@ -132,25 +132,25 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     expect(() => from.subjects.publish('a', NOTHING, NOTHING)).toThrow('Not connected to NATS');
   });
 
-  it('says why when it is not let in', async () => {
-    const way = await startWay(nats.url);
-    const [beside, clock] = [await client(way.url), new ManualClock()];
-    way.next = 'is refused';
+  it('reports the reason when its login is refused', async () => {
+    const proxy = await startProxy(nats.url);
+    const [beside, clock] = [await client(proxy.url), new ManualClock()];
+    proxy.next = 'is refused';
     await expect(
       connectSubjects({ beside, identity: { name: 'bus' }, clock, log: silentLog }),
     ).rejects.toThrow(/Cannot open a second connection.*maximum connections/);
     expect(clock.pending).toBe(0);
   });
 
-  it('gives nothing away to a server without TLS when TLS is asked for', async () => {
+  it('sends no credentials to a server without TLS when TLS is required', async () => {
     const parts = { beside: await client(nats.url), clock: new ManualClock(), log: silentLog };
     await expect(connectSubjects({ ...parts, identity: { name: 'bus', tls: {} } })).rejects.toThrow('no TLS');
   });
 
-  it('says that it broke, refuses meanwhile, and listens again', async () => {
-    const way = await startWay(nats.url);
-    const { subjects, heard, echoes } = await node(way.url);
-    way.ends[1]?.destroy();
+  it('reports a lost connection, refuses to publish meanwhile, and subscribes again', async () => {
+    const proxy = await startProxy(nats.url);
+    const { subjects, heard, echoes } = await node(proxy.url);
+    proxy.ends[1]?.destroy();
     await expect(subjects.flush()).rejects.toMatchObject({ kind: 'unavailable' });
     expect(() => subjects.publish('a', NOTHING, NOTHING)).toThrow('Not connected to NATS');
     await echoes('again');
@@ -158,9 +158,9 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
   });
 
   it('stays with a server that answers, and leaves one that has stopped reading', async () => {
-    const way = await startWay(nats.url);
+    const proxy = await startProxy(nats.url);
     // Only the bus's connection uses this ping interval.
-    const beside = await connectPlain({ servers: way.url });
+    const beside = await connectPlain({ servers: proxy.url });
     onTestFinished(() => beside.close());
     const pings = interceptTimers(pingIntervalMs);
     const { subjects, heard, echoes } = await nodeBeside(beside);
@@ -168,7 +168,7 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
       pings.fire();
       await subjects.flush();
     }
-    way.ends[1]?.unpipe();
+    proxy.ends[1]?.unpipe();
     // More than the socket buffers hold.
     for (let i = 0; i < 64; i++) subjects.publish('nobody', NOTHING, Buffer.alloc(1 << 19));
     const flushed = subjects.flush();
@@ -178,16 +178,16 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     await echoes('again');
   });
 
-  it('gives up on a server that does not greet, closes that socket, and tries again', async () => {
-    const way = await startWay(nats.url);
-    const { clock, heard, echoes } = await node(way.url);
-    way.next = 'hangs';
-    way.ends[1]?.destroy();
+  it('gives up on a server that sends no greeting, closes that socket, and tries again', async () => {
+    const proxy = await startProxy(nats.url);
+    const { clock, heard, echoes } = await node(proxy.url);
+    proxy.next = 'hangs';
+    proxy.ends[1]?.destroy();
     await vi.waitFor(() => expect(heard).toEqual(['broke']), PATIENTLY);
     clock.advance(reconnectMs);
-    await vi.waitFor(() => expect(way.ends).toHaveLength(3), PATIENTLY);
-    way.next = 'passes';
-    await vi.waitFor(() => expect(way.ends[2]?.resume().closed).toBe(true), PATIENTLY);
+    await vi.waitFor(() => expect(proxy.ends).toHaveLength(3), PATIENTLY);
+    proxy.next = 'passes';
+    await vi.waitFor(() => expect(proxy.ends[2]?.resume().closed).toBe(true), PATIENTLY);
     await echoes('again');
   });
 
@@ -198,8 +198,8 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     await echoes('again');
   });
 
-  it('goes where the other connection goes, and ends with it', async () => {
-    const [first, second] = [await startWay(nats.url), await startWay(nats.url)];
+  it('follows the main connection to another server, and closes with it', async () => {
+    const [first, second] = [await startProxy(nats.url), await startProxy(nats.url)];
     const { beside, heard, echoes, clock } = await node(first.url, second.url);
     await beside.reconnect();
     await vi.waitFor(() => expect(heard).toEqual(['broke']), PATIENTLY);
@@ -210,8 +210,8 @@ describe.skipIf(natsMissing !== undefined)("the bus's own connection to NATS", (
     expect(clock.pending).toBe(0);
   });
 
-  it('takes the other connection along from a server that keeps refusing it', async () => {
-    const [first, second] = [await startWay(nats.url), await startWay(nats.url)];
+  it('makes the main connection leave a server that keeps refusing the bus', async () => {
+    const [first, second] = [await startProxy(nats.url), await startProxy(nats.url)];
     const { beside, heard, echoes } = await node(first.url, second.url);
     first.next = 'is refused';
     first.ends[1]?.destroy();

@@ -14,7 +14,7 @@ import { configFrom } from '../../read-config.js';
 import { StandbyListeners } from './listeners.js';
 import { STANDBY_LIMITS, type Admit } from './options.js';
 
-/** A node that owns nothing, beside another that may be the owner. */
+/** A standby, and a second node that may be the leader. */
 class Standby {
   readonly clock = new ManualClock();
   readonly ownConnectors = deferred<Admit>();
@@ -23,7 +23,7 @@ class Standby {
   readonly #listeners: StandbyListeners;
   readonly #owner: ForwardedConnections;
   #ports: ReadonlyMap<string, number> = new Map();
-  /** Moves time on while a test waits for what real sockets bring. */
+  /** Keeps the clock moving while a test waits for real sockets. */
   readonly #moving = setInterval(() => this.clock.advance(50), 5);
 
   constructor() {
@@ -69,7 +69,7 @@ class Standby {
     this.#ports = new Map(bound.map(({ name, port }) => [name, port]));
   }
 
-  /** The other node serves, each connection with `serve`. */
+  /** Makes the other node the leader, which handles each connection with `serve`. */
   serve(serve: (socket: ForwardedSocket, listener: string) => void): void {
     this.owner = 'other';
     this.#owner.serve(
@@ -116,15 +116,15 @@ async function start(): Promise<Standby> {
 }
 afterEach(() => standby.stop());
 
-/** What comes until the end. */
+/** Reads everything until the socket ends. */
 async function rest(socket: Socket): Promise<string> {
   let text = '';
   for await (const chunk of socket) text += String(chunk);
   return text;
 }
 
-describe('a node that owns nothing', () => {
-  it('forwards connections of every listener, and says which', async () => {
+describe('a standby', () => {
+  it("forwards the connections of every listener, with the listener's name", async () => {
     await start();
     standby.serve((socket, listener) => {
       socket.write(`${listener} `);
@@ -137,7 +137,7 @@ describe('a node that owns nothing', () => {
     }
   });
 
-  it('brings the last words of a client that leaves at once', async () => {
+  it('forwards the last bytes of a client that disconnects at once', async () => {
     await start();
     const heard = new Promise<string>((resolve) => {
       standby.serve((socket) => {
@@ -151,7 +151,7 @@ describe('a node that owns nothing', () => {
     expect((await heard).length).toBe(300_000);
   });
 
-  it('cuts its clients when the owner is gone', async () => {
+  it('disconnects its clients when the leader is gone', async () => {
     await start();
     const served = new Promise<ForwardedSocket>((resolve) => standby.serve(resolve));
     const socket = await standby.dial('amqp');
@@ -161,7 +161,7 @@ describe('a node that owns nothing', () => {
     await closed;
   });
 
-  it('tells the owner that its client is gone', async () => {
+  it('tells the leader when a client disconnects', async () => {
     await start();
     const closed = new Promise<void>((resolve) => {
       standby.serve((socket) => {
@@ -173,7 +173,7 @@ describe('a node that owns nothing', () => {
     await closed;
   });
 
-  it('lets clients wait for an owner, for a while', async () => {
+  it('holds clients for a limited time while there is no leader', async () => {
     await start();
     const socket = await standby.dial('amqp');
     socket.write('early');
@@ -184,7 +184,7 @@ describe('a node that owns nothing', () => {
     socket.destroy();
   });
 
-  it('hands those who waited to its own connectors when it becomes the owner, and gives its ports back', async () => {
+  it('passes waiting clients to its own connectors and releases its ports when it becomes the leader', async () => {
     await start();
     const socket = await standby.dial('aws');
     socket.write('early');
@@ -204,8 +204,8 @@ describe('a node that owns nothing', () => {
   });
 });
 
-describe('while this node is the owner and cannot serve yet', () => {
-  it('clients wait for it no longer than for another one', async () => {
+describe('while this node is the leader and cannot serve yet', () => {
+  it('clients wait no longer than they would for another leader', async () => {
     await start();
     standby.owner = 'self';
     expect((await fetch(standby.url('aws'), { method: 'POST', body: 'Action=ListQueues' })).status).toBe(503);
@@ -214,7 +214,7 @@ describe('while this node is the owner and cannot serve yet', () => {
   });
 });
 
-describe('while nobody owns the channels', () => {
+describe('while there is no leader', () => {
   it('AWS clients get 503 in their own protocol', async () => {
     await start();
     const json = await fetch(standby.url('aws'), {
@@ -244,7 +244,7 @@ describe('while nobody owns the channels', () => {
     }
   });
 
-  it('AMQP clients are closed', async () => {
+  it('AMQP connections are closed', async () => {
     await start();
     const socket = await standby.dial('amqp');
     socket.write('AMQP\0\0\x09\x01');
@@ -252,7 +252,7 @@ describe('while nobody owns the channels', () => {
   });
 });
 
-describe('the API of a node that owns nothing', () => {
+describe('the API of a standby', () => {
   it('refuses foreign web pages and serves those on localhost', async () => {
     await start();
     const ask = (origin: string) => fetch(standby.url('api', '/api/v1/cluster'), { headers: { origin } });
@@ -261,7 +261,7 @@ describe('the API of a node that owns nothing', () => {
     expect([status, headers.get('access-control-allow-origin')]).toEqual([200, 'http://localhost:3000']);
   });
 
-  it('tells of itself', async () => {
+  it('answers requests about its own state', async () => {
     await start();
     const health = await fetch(standby.url('api', '/health'));
     expect([health.status, await health.json()]).toEqual([200, { status: 'healthy', version: '1.2.3' }]);
@@ -292,7 +292,7 @@ describe('the API of a node that owns nothing', () => {
     }
   });
 
-  it('passes everything else on, whatever it is', async () => {
+  it('forwards every other request to the leader', async () => {
     await start();
     const { createServer } = await import('node:http');
     const server = createServer((request, response) => {
@@ -316,7 +316,7 @@ describe('the API of a node that owns nothing', () => {
     }
   });
 
-  it('begins nothing for a client that has gone while it waited for an owner', async () => {
+  it('forwards nothing for a client that disconnected while waiting for a leader', async () => {
     await start();
     const client = await standby.dial('api');
     client.write('GET /api/v1/queues HTTP/1.1\r\nhost: a\r\n\r\n');
@@ -331,7 +331,7 @@ describe('the API of a node that owns nothing', () => {
     });
   });
 
-  it('says 503 when there is nobody to pass it on to', async () => {
+  it('answers 503 when there is no leader to forward to', async () => {
     await start();
     expect((await fetch(standby.url('api', '/api/v1/queues'))).status).toBe(503);
   });

@@ -1,0 +1,287 @@
+import type { Clock, Timer } from '../../base/clock.js';
+import { within } from '../../base/within.js';
+import { WriterPool } from '../../base/writer-pool.js';
+import { BrokerError } from '../../core/errors.js';
+import type { BusStream, Member } from '../contract.js';
+import { partLost } from './assembly.js';
+import { keyOf, type HandlersOf } from './bus-calls.js';
+import { BUS_LIMITS } from './bus-limits.js';
+import { NatsBusStream, type StreamWire } from './bus-stream.js';
+import type { CallName, FrameSender } from './frame-sender.js';
+import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
+import { StreamSendQueue } from './stream-send-queue.js';
+import { PeerWindow } from './peer-window.js';
+
+/** The initial size of a buffer that reassembles a chunk, and the largest such buffer that is kept for reuse. */
+const ASSEMBLY_BUFFER_BYTES = 64 << 10;
+const ASSEMBLY_BUFFER_BYTES_MAX = 1 << 20;
+
+type Ping = (peer: string) => Promise<unknown>;
+
+/** This node's end of one stream. */
+interface StreamEnd {
+  readonly stream: NatsBusStream;
+  readonly sendQueue: StreamSendQueue;
+  readonly peer: string;
+  /** The number of the next expected data or end frame. */
+  nextPart: number;
+  /** The total credit, in bytes, that has arrived from the other end. */
+  creditReceived: number;
+  /** Whether data was sent or received since the last probe. */
+  wasActive: boolean;
+  /** Asks the other end to check that it has received all frames and all credit. */
+  readonly probe: () => void;
+  /** Set while this node waits for the other node to accept the stream. */
+  opening: { readonly done: () => void; readonly failed: (error: BrokerError) => void } | undefined;
+}
+
+/**
+ * All streams of this node, whichever node opened them. NATS may lose messages when any connection on their path
+ * breaks, and neither node notices if that connection is between two servers. So frames are numbered: the next frame
+ * reveals a gap, and a periodic probe reveals the loss of the last frame. A probe also fails a stream that the other
+ * node has forgotten.
+ */
+export class BusStreams {
+  readonly #sender: FrameSender;
+  readonly #handlersOf: HandlersOf;
+  readonly #clock: Clock;
+  readonly #streams = new Map<string, StreamEnd>();
+  readonly #ping: Ping;
+  readonly #assemblyBuffers = new WriterPool(ASSEMBLY_BUFFER_BYTES, ASSEMBLY_BUFFER_BYTES_MAX);
+  readonly #windows = new Map<string, PeerWindow>();
+  /** For each node with open streams, the number of probe intervals since its last frame arrived. */
+  readonly #silentIntervals = new Map<string, number>();
+  #probes: Timer | undefined;
+  #probed = 0;
+
+  constructor(sender: FrameSender, handlersOf: HandlersOf, clock: Clock, ping: Ping) {
+    this.#ping = ping;
+    this.#sender = sender;
+    this.#handlersOf = handlersOf;
+    this.#clock = clock;
+  }
+
+  async open(call: number, member: Member, service: string): Promise<BusStream> {
+    const name = { call, caller: this.#sender.self, service };
+    const local = this.#make(member.id, name);
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.after(BUS_LIMITS.openTimeoutMs, () =>
+        local.stream.fail(new BrokerError('unavailable', `Timed out opening a stream to node ${member.id}`)),
+      );
+      local.opening = {
+        done: () => {
+          timer.cancel();
+          resolve(local.stream);
+        },
+        failed: (error) => {
+          timer.cancel();
+          reject(error);
+        },
+      };
+      this.#sender
+        .send(member.id, { ...name, kind: FrameKind.open })
+        .catch((error: unknown) => local.stream.fail(BrokerError.from(error)));
+    });
+  }
+
+  /** Fails the stream that this node opened with this id, if there is one. */
+  fail(call: number, error: BrokerError): void {
+    this.#streams.get(keyOf({ caller: this.#sender.self, call }))?.stream.fail(error);
+  }
+
+  failAll(error: BrokerError): void {
+    for (const local of [...this.#streams.values()]) local.stream.fail(error);
+  }
+
+  /** Stops the probes. */
+  close(): void {
+    this.#probes?.cancel();
+    this.#probes = undefined;
+  }
+
+  /** Ends every stream after its remaining data. Resolves when that is sent, or after `closeTimeoutMs`. */
+  async endAll(): Promise<void> {
+    const ends = [...this.#streams.values()];
+    for (const { stream } of ends) stream.end();
+    await within(
+      this.#clock,
+      BUS_LIMITS.closeTimeoutMs,
+      Promise.all(ends.map(({ sendQueue }) => sendQueue.flushed)),
+    );
+  }
+
+  /** Fails the streams to nodes that are not in `members`. */
+  keepOnly(members: readonly Member[]): void {
+    for (const peer of this.#windows.keys())
+      if (!members.some(({ id }) => id === peer)) this.#windows.delete(peer);
+    for (const local of [...this.#streams.values()]) {
+      if (members.some(({ id }) => id === local.peer)) continue;
+      local.stream.fail(new BrokerError('unavailable', `Node ${local.peer} has left the cluster`));
+    }
+  }
+
+  onOpen(frame: Frame): void {
+    this.#silentIntervals.delete(frame.sender);
+    const handlers = this.#handlersOf(frame.service);
+    if (handlers?.stream === undefined) {
+      this.#sender.sendFailure(
+        frame,
+        new BrokerError('unavailable', `The target node does not provide service ${frame.service}`),
+      );
+      return;
+    }
+    const { call, caller, service } = frame;
+    let local: StreamEnd;
+    try {
+      local = this.#make(frame.sender, { call, caller, service });
+    } catch (error) {
+      this.#sender.sendFailure(frame, BrokerError.from(error));
+      return;
+    }
+    this.#sender
+      .send(frame.sender, { call, caller, service, kind: FrameKind.opened })
+      .catch((error: unknown) => local.stream.fail(BrokerError.from(error)));
+    handlers.stream({ id: frame.sender }, local.stream).then(
+      () => local.stream.end(),
+      (error: unknown) => local.stream.fail(BrokerError.from(error)),
+    );
+  }
+
+  onFrame(frame: Frame): void {
+    this.#silentIntervals.delete(frame.sender);
+    const local = this.#streams.get(keyOf(frame));
+    if (local === undefined && frame.kind === FrameKind.probe)
+      this.#sender.sendFailure(
+        frame,
+        new BrokerError('unavailable', 'The stream no longer exists on the other node'),
+      );
+    if (local?.peer !== frame.sender) return;
+    switch (frame.kind) {
+      case FrameKind.opened:
+        local.opening?.done();
+        local.opening = undefined;
+        return;
+      case FrameKind.data:
+        local.wasActive = true;
+        if (frame.part === local.nextPart++) local.stream.arrived(frame.payload, frame.last);
+        else local.stream.fail(partLost());
+        return;
+      case FrameKind.credit:
+        local.creditReceived += Buffer.from(frame.payload).readUInt32LE(0);
+        local.stream.credited(Buffer.from(frame.payload).readUInt32LE(0));
+        return;
+      case FrameKind.probe:
+        if (frame.part !== local.nextPart || Buffer.from(frame.payload).readDoubleLE(0) !== local.creditReceived)
+          local.stream.fail(partLost());
+        return;
+      case FrameKind.end:
+        if (frame.part === local.nextPart++) local.stream.peerEnded();
+        else local.stream.fail(partLost());
+        return;
+      case FrameKind.fail:
+        local.stream.fail(decodeFailure(frame.payload));
+        return;
+      default:
+    }
+  }
+
+  #make(peer: string, name: CallName): StreamEnd {
+    if (this.#streams.size >= BUS_LIMITS.streamsMax)
+      throw new BrokerError(
+        'unavailable',
+        `Too many streams between nodes are open (limit ${BUS_LIMITS.streamsMax})`,
+      );
+    const key = keyOf(name);
+    const sendFrame = (kind: FrameKind, payload?: Uint8Array): void => {
+      if (this.#sender.closed) return;
+      this.#sender
+        .send(peer, { ...name, kind }, payload)
+        .catch((error: unknown) => stream.fail(BrokerError.from(error)));
+    };
+    let creditSent = 0;
+    const sendQueue: StreamSendQueue = new StreamSendQueue({
+      send: (kind, body, part) => this.#sender.send(peer, { ...name, kind }, body, part),
+      window: this.#windowOf(peer),
+      failed: (error) => stream.fail(error),
+    });
+    const wire: StreamWire = {
+      data: (chunk) => {
+        local.wasActive = true;
+        return sendQueue.data(chunk);
+      },
+      credit: (bytes) => {
+        creditSent += bytes;
+        const payload = Buffer.alloc(4);
+        payload.writeUInt32LE(bytes);
+        sendFrame(FrameKind.credit, payload);
+      },
+      end: () => {
+        local.wasActive = true;
+        sendQueue.end();
+      },
+      closed: (error) => {
+        if (error === undefined) {
+          // Keep the stream registered until its data is sent, or a probe from the other end would be told that it is
+          // gone.
+          void sendQueue.flushed.then(() => this.#streams.delete(key));
+          return;
+        }
+        this.#streams.delete(key);
+        sendQueue.drop();
+        local.opening?.failed(error);
+        local.opening = undefined;
+        sendFrame(FrameKind.fail, encodeFailure(error));
+      },
+    };
+    const stream = new NatsBusStream(wire, this.#assemblyBuffers);
+    const probe = (): void =>
+      sendQueue.probe(() => {
+        const payload = Buffer.alloc(8);
+        payload.writeDoubleLE(creditSent);
+        return payload;
+      });
+    const local: StreamEnd = { stream, sendQueue, peer, nextPart: 0, creditReceived: 0, wasActive: true, probe, opening: undefined };
+    this.#streams.set(key, local);
+    this.#armProbes();
+    return local;
+  }
+
+  #windowOf(peer: string): PeerWindow {
+    let window = this.#windows.get(peer);
+    if (window === undefined)
+      this.#windows.set(peer, (window = new PeerWindow(() => this.#ping(peer), this.#clock)));
+    return window;
+  }
+
+  #armProbes(): void {
+    if (this.#probes !== undefined || this.#streams.size === 0 || this.#sender.closed) return;
+    this.#probes = this.#clock.after(BUS_LIMITS.probeMs, () => {
+      this.#probes = undefined;
+      this.#probed += 1;
+      const all = this.#probed % BUS_LIMITS.probesWhenIdle === 0;
+      for (const local of this.#streams.values()) {
+        // A stream that is still being opened is not probed, because its other end may not exist yet.
+        if (local.opening !== undefined || !(local.wasActive || all)) continue;
+        local.wasActive = false;
+        local.probe();
+      }
+      this.#endSilent();
+      this.#armProbes();
+    });
+  }
+
+  /**
+   * Fails the streams to silent nodes. The other end sends probes too, so a long silence means that the node is
+   * unreachable, even if it is still a member.
+   */
+  #endSilent(): void {
+    const peers = new Set([...this.#streams.values()].map(({ peer }) => peer));
+    for (const peer of this.#silentIntervals.keys()) if (!peers.has(peer)) this.#silentIntervals.delete(peer);
+    for (const peer of peers) this.#silentIntervals.set(peer, (this.#silentIntervals.get(peer) ?? 0) + 1);
+    for (const { peer, stream } of [...this.#streams.values()]) {
+      if ((this.#silentIntervals.get(peer) ?? 0) <= BUS_LIMITS.probesUnansweredMax) continue;
+      stream.fail(new BrokerError('unavailable', `Node ${peer} is not responding`));
+    }
+    if (this.#streams.size === 0) this.#silentIntervals.clear();
+  }
+}
