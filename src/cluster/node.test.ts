@@ -84,7 +84,7 @@ describe('the catalog', () => {
     await gateway.broker.change([
       { do: 'create-log', channel: log! },
       { do: 'create-queue', channel: beside!, at: { log: log! } },
-      { do: 'create-queue', channel: asked!, at: 'controller' },
+      { do: 'create-queue', channel: asked!, at: 'home' },
       { do: 'create-queue', channel: fleeting!, settings: { durable: false } },
       ...make(kept!),
     ]);
@@ -137,8 +137,8 @@ describe('calls', () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [controller, { broker }] = [await cluster.join('starting'), await cluster.join('gateway')];
     await broker.change([
-      { do: 'create-log', channel: a, at: 'controller' },
-      { do: 'create-queue', channel: b, at: 'controller' },
+      { do: 'create-log', channel: a, at: 'home' },
+      { do: 'create-queue', channel: b, at: 'home' },
     ]);
     const appended = broker.append([to(a, 'event')]);
     await cluster.arrived();

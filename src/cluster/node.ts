@@ -287,7 +287,7 @@ export class ClusterNode {
     return {
       partition,
       ...knownBy(access.catalog),
-      deliver: (target, letters) => this.#routes.run(target, (one) => one.acceptOutboxMessages(letters)),
+      deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch)),
       createOnController: async (queues) => {
         await access.change(
           queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: ON_CONTROLLER })),

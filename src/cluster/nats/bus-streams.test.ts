@@ -62,7 +62,7 @@ class Network {
   }
 }
 
-const REST_MS = BUS_LIMITS.probeMs * BUS_LIMITS.probesWhenIdle;
+const IDLE_MS = BUS_LIMITS.probeMs * BUS_LIMITS.probesWhenIdle;
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
 
 describe('a stream between two nodes', () => {
@@ -80,15 +80,15 @@ describe('a stream between two nodes', () => {
       expect(text(await there.read())).toBe(`to ${i}`);
       expect(text(await here.read())).toBe(`back ${i}`);
     }
-    await network.pass(REST_MS * 2);
+    await network.pass(IDLE_MS * 2);
     expect(network.probes()).toBeGreaterThan(4);
     await here.write(Buffer.from('last'));
     expect(text(await there.read())).toBe('last');
   });
 
   it.each([
-    ['the last part of what was said', FrameKind.data],
-    ['room that was given', FrameKind.credit],
+    ['the last data frame', FrameKind.data],
+    ['a credit frame', FrameKind.credit],
   ])('fails at both ends when %s is lost and no later frame reveals the gap', async (_, kind) => {
     const [here, there] = await network.open();
     await here.write(Buffer.from('one'));
@@ -148,34 +148,37 @@ describe('a stream between two nodes', () => {
     here.end();
     expect(text(await there.read())).toBe('one');
     expect(await there.read()).toBeUndefined();
-    await network.pass(REST_MS * 2);
+    await network.pass(IDLE_MS * 2);
     await there.write(Buffer.from('two'));
     there.end();
     expect(text(await here.read())).toBe('two');
     expect(await here.read()).toBeUndefined();
   });
 
-  it.each(['a', 'b'] as const)('fails when the other end (%s) has disappeared without notice', async (gone) => {
-    const [here, there] = await network.open();
-    await network.pass(REST_MS);
-    const waiting = gone === 'a' ? there.read() : here.read();
-    const failed = expect(waiting).rejects.toMatchObject({ kind: 'unavailable' });
-    network.loses = () => true;
-    const own = expect((gone === 'a' ? here : there).read()).rejects.toMatchObject({ kind: 'unavailable' });
-    network[gone].failAll(new BrokerError('unavailable', 'the connection broke'));
-    await own;
-    network.loses = () => false;
-    await network.pass(REST_MS);
-    await failed;
-  });
+  it.each(['a', 'b'] as const)(
+    'fails when the other end (%s) has disappeared without notice',
+    async (gone) => {
+      const [here, there] = await network.open();
+      await network.pass(IDLE_MS);
+      const waiting = gone === 'a' ? there.read() : here.read();
+      const failed = expect(waiting).rejects.toMatchObject({ kind: 'unavailable' });
+      network.loses = () => true;
+      const own = expect((gone === 'a' ? here : there).read()).rejects.toMatchObject({ kind: 'unavailable' });
+      network[gone].failAll(new BrokerError('unavailable', 'the connection broke'));
+      await own;
+      network.loses = () => false;
+      await network.pass(IDLE_MS);
+      await failed;
+    },
+  );
 
   it('needs no probes when none is open, and few while it is idle', async () => {
-    await network.pass(REST_MS * 4);
+    await network.pass(IDLE_MS * 4);
     expect(network.probes()).toBe(0);
     await network.open();
-    await network.pass(REST_MS);
+    await network.pass(IDLE_MS);
     const before = network.probes();
-    await network.pass(REST_MS * 3);
+    await network.pass(IDLE_MS * 3);
     // Each end sends one probe in each idle period.
     expect(network.probes() - before).toBe(2 * 3);
   });

@@ -19,7 +19,7 @@ const ASSEMBLY_BUFFER_BYTES_MAX = 1 << 20;
 type Ping = (peer: string) => Promise<unknown>;
 
 /** This node's end of one stream. */
-interface StreamEnd {
+interface Endpoint {
   readonly stream: NatsBusStream;
   readonly sendQueue: StreamSendQueue;
   readonly peer: string;
@@ -45,7 +45,7 @@ export class BusStreams {
   readonly #sender: FrameSender;
   readonly #handlersOf: HandlersOf;
   readonly #clock: Clock;
-  readonly #streams = new Map<string, StreamEnd>();
+  readonly #streams = new Map<string, Endpoint>();
   readonly #ping: Ping;
   readonly #assemblyBuffers = new WriterPool(ASSEMBLY_BUFFER_BYTES, ASSEMBLY_BUFFER_BYTES_MAX);
   readonly #windows = new Map<string, PeerWindow>();
@@ -63,15 +63,17 @@ export class BusStreams {
 
   async open(call: number, member: Member, service: string): Promise<BusStream> {
     const name = { call, caller: this.#sender.self, service };
-    const local = this.#make(member.id, name);
+    const endpoint = this.#make(member.id, name);
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(BUS_LIMITS.openTimeoutMs, () =>
-        local.stream.fail(new BrokerError('unavailable', `Timed out opening a stream to node ${member.id}`)),
+        endpoint.stream.fail(
+          new BrokerError('unavailable', `Timed out opening a stream to node ${member.id}`),
+        ),
       );
-      local.opening = {
+      endpoint.opening = {
         done: () => {
           timer.cancel();
-          resolve(local.stream);
+          resolve(endpoint.stream);
         },
         failed: (error) => {
           timer.cancel();
@@ -80,7 +82,7 @@ export class BusStreams {
       };
       this.#sender
         .send(member.id, { ...name, kind: FrameKind.open })
-        .catch((error: unknown) => local.stream.fail(BrokerError.from(error)));
+        .catch((error: unknown) => endpoint.stream.fail(BrokerError.from(error)));
     });
   }
 
@@ -90,7 +92,7 @@ export class BusStreams {
   }
 
   failAll(error: BrokerError): void {
-    for (const local of [...this.#streams.values()]) local.stream.fail(error);
+    for (const endpoint of [...this.#streams.values()]) endpoint.stream.fail(error);
   }
 
   /** Stops the probes. */
@@ -101,12 +103,12 @@ export class BusStreams {
 
   /** Ends every stream after its remaining data. Resolves when that is sent, or after `closeTimeoutMs`. */
   async endAll(): Promise<void> {
-    const ends = [...this.#streams.values()];
-    for (const { stream } of ends) stream.end();
+    const endpoints = [...this.#streams.values()];
+    for (const { stream } of endpoints) stream.end();
     await within(
       this.#clock,
       BUS_LIMITS.closeTimeoutMs,
-      Promise.all(ends.map(({ sendQueue }) => sendQueue.flushed)),
+      Promise.all(endpoints.map(({ sendQueue }) => sendQueue.flushed)),
     );
   }
 
@@ -114,9 +116,9 @@ export class BusStreams {
   keepOnly(members: readonly Member[]): void {
     for (const peer of this.#windows.keys())
       if (!members.some(({ id }) => id === peer)) this.#windows.delete(peer);
-    for (const local of [...this.#streams.values()]) {
-      if (members.some(({ id }) => id === local.peer)) continue;
-      local.stream.fail(new BrokerError('unavailable', `Node ${local.peer} has left the cluster`));
+    for (const endpoint of [...this.#streams.values()]) {
+      if (members.some(({ id }) => id === endpoint.peer)) continue;
+      endpoint.stream.fail(new BrokerError('unavailable', `Node ${endpoint.peer} has left the cluster`));
     }
   }
 
@@ -131,61 +133,64 @@ export class BusStreams {
       return;
     }
     const { call, caller, service } = frame;
-    let local: StreamEnd;
+    let endpoint: Endpoint;
     try {
-      local = this.#make(frame.sender, { call, caller, service });
+      endpoint = this.#make(frame.sender, { call, caller, service });
     } catch (error) {
       this.#sender.sendFailure(frame, BrokerError.from(error));
       return;
     }
     this.#sender
       .send(frame.sender, { call, caller, service, kind: FrameKind.opened })
-      .catch((error: unknown) => local.stream.fail(BrokerError.from(error)));
-    handlers.stream({ id: frame.sender }, local.stream).then(
-      () => local.stream.end(),
-      (error: unknown) => local.stream.fail(BrokerError.from(error)),
+      .catch((error: unknown) => endpoint.stream.fail(BrokerError.from(error)));
+    handlers.stream({ id: frame.sender }, endpoint.stream).then(
+      () => endpoint.stream.end(),
+      (error: unknown) => endpoint.stream.fail(BrokerError.from(error)),
     );
   }
 
   onFrame(frame: Frame): void {
     this.#silentIntervals.delete(frame.sender);
-    const local = this.#streams.get(keyOf(frame));
-    if (local === undefined && frame.kind === FrameKind.probe)
+    const endpoint = this.#streams.get(keyOf(frame));
+    if (endpoint === undefined && frame.kind === FrameKind.probe)
       this.#sender.sendFailure(
         frame,
         new BrokerError('unavailable', 'The stream no longer exists on the other node'),
       );
-    if (local?.peer !== frame.sender) return;
+    if (endpoint?.peer !== frame.sender) return;
     switch (frame.kind) {
       case FrameKind.opened:
-        local.opening?.done();
-        local.opening = undefined;
+        endpoint.opening?.done();
+        endpoint.opening = undefined;
         return;
       case FrameKind.data:
-        local.wasActive = true;
-        if (frame.part === local.nextPart++) local.stream.arrived(frame.payload, frame.last);
-        else local.stream.fail(partLost());
+        endpoint.wasActive = true;
+        if (frame.part === endpoint.nextPart++) endpoint.stream.arrived(frame.payload, frame.last);
+        else endpoint.stream.fail(partLost());
         return;
       case FrameKind.credit:
-        local.creditReceived += Buffer.from(frame.payload).readUInt32LE(0);
-        local.stream.credited(Buffer.from(frame.payload).readUInt32LE(0));
+        endpoint.creditReceived += Buffer.from(frame.payload).readUInt32LE(0);
+        endpoint.stream.credited(Buffer.from(frame.payload).readUInt32LE(0));
         return;
       case FrameKind.probe:
-        if (frame.part !== local.nextPart || Buffer.from(frame.payload).readDoubleLE(0) !== local.creditReceived)
-          local.stream.fail(partLost());
+        if (
+          frame.part !== endpoint.nextPart ||
+          Buffer.from(frame.payload).readDoubleLE(0) !== endpoint.creditReceived
+        )
+          endpoint.stream.fail(partLost());
         return;
       case FrameKind.end:
-        if (frame.part === local.nextPart++) local.stream.peerEnded();
-        else local.stream.fail(partLost());
+        if (frame.part === endpoint.nextPart++) endpoint.stream.peerEnded();
+        else endpoint.stream.fail(partLost());
         return;
       case FrameKind.fail:
-        local.stream.fail(decodeFailure(frame.payload));
+        endpoint.stream.fail(decodeFailure(frame.payload));
         return;
       default:
     }
   }
 
-  #make(peer: string, name: CallName): StreamEnd {
+  #make(peer: string, name: CallName): Endpoint {
     if (this.#streams.size >= BUS_LIMITS.streamsMax)
       throw new BrokerError(
         'unavailable',
@@ -206,7 +211,7 @@ export class BusStreams {
     });
     const wire: StreamWire = {
       data: (chunk) => {
-        local.wasActive = true;
+        endpoint.wasActive = true;
         return sendQueue.data(chunk);
       },
       credit: (bytes) => {
@@ -216,7 +221,7 @@ export class BusStreams {
         sendFrame(FrameKind.credit, payload);
       },
       end: () => {
-        local.wasActive = true;
+        endpoint.wasActive = true;
         sendQueue.end();
       },
       closed: (error) => {
@@ -228,8 +233,8 @@ export class BusStreams {
         }
         this.#streams.delete(key);
         sendQueue.drop();
-        local.opening?.failed(error);
-        local.opening = undefined;
+        endpoint.opening?.failed(error);
+        endpoint.opening = undefined;
         sendFrame(FrameKind.fail, encodeFailure(error));
       },
     };
@@ -240,10 +245,19 @@ export class BusStreams {
         payload.writeDoubleLE(creditSent);
         return payload;
       });
-    const local: StreamEnd = { stream, sendQueue, peer, nextPart: 0, creditReceived: 0, wasActive: true, probe, opening: undefined };
-    this.#streams.set(key, local);
+    const endpoint: Endpoint = {
+      stream,
+      sendQueue,
+      peer,
+      nextPart: 0,
+      creditReceived: 0,
+      wasActive: true,
+      probe,
+      opening: undefined,
+    };
+    this.#streams.set(key, endpoint);
     this.#armProbes();
-    return local;
+    return endpoint;
   }
 
   #windowOf(peer: string): PeerWindow {
@@ -259,11 +273,11 @@ export class BusStreams {
       this.#probes = undefined;
       this.#probed += 1;
       const all = this.#probed % BUS_LIMITS.probesWhenIdle === 0;
-      for (const local of this.#streams.values()) {
+      for (const endpoint of this.#streams.values()) {
         // A stream that is still being opened is not probed, because its other end may not exist yet.
-        if (local.opening !== undefined || !(local.wasActive || all)) continue;
-        local.wasActive = false;
-        local.probe();
+        if (endpoint.opening !== undefined || !(endpoint.wasActive || all)) continue;
+        endpoint.wasActive = false;
+        endpoint.probe();
       }
       this.#endSilent();
       this.#armProbes();

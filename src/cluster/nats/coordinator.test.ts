@@ -14,7 +14,7 @@ describe('a leadership', () => {
 
   it.each([
     ['was paused', false],
-    ['slept with its machine, whose clock stood still meanwhile', true],
+    ['was suspended with its machine, which stops the monotonic clock', true],
   ])('is not held by a leader that %s, even before any of its timers run', async (_what, asleep) => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
@@ -135,49 +135,46 @@ describe('a member that is out of contact with the bucket', () => {
   });
 });
 
-describe.each([2, -2])(
-  'a member that watches a replica whose revisions are off by %i',
-  (shift) => {
-    async function shifted(rig: Rig): Promise<Member> {
-      const member = await rig.member('shifted');
-      member.client.revisionShift = shift;
-      await rig.pass(times.leaseMs);
-      return member;
-    }
+describe.each([2, -2])('a member that watches a replica whose revisions are off by %i', (shift) => {
+  async function shifted(rig: Rig): Promise<Member> {
+    const member = await rig.member('shifted');
+    member.client.revisionShift = shift;
+    await rig.pass(times.leaseMs);
+    return member;
+  }
 
-    it('keeps its leaderships', async () => {
-      const rig = new Rig();
-      const member = await shifted(rig);
-      const claim = await rig.claim(member);
-      // The member then restarts its watch, and receives its own leadership record.
-      member.client.isSevered = true;
-      await rig.pass(times.leaseMs);
-      member.client.isSevered = false;
-      await rig.pass(times.leaseMs);
-      expect(claim?.held).toBe(true);
-    });
+  it('keeps its leaderships', async () => {
+    const rig = new Rig();
+    const member = await shifted(rig);
+    const claim = await rig.claim(member);
+    // The member then restarts its watch, and receives its own leadership record.
+    member.client.isSevered = true;
+    await rig.pass(times.leaseMs);
+    member.client.isSevered = false;
+    await rig.pass(times.leaseMs);
+    expect(claim?.held).toBe(true);
+  });
 
-    it('notices that another member has died', async () => {
-      const rig = new Rig();
-      const other = await rig.member('other');
-      const { coordinator } = await shifted(rig);
-      expect(coordinator.members()).toHaveLength(2);
-      other.client.isSevered = true;
-      await rig.pass(times.leaseMs * 3);
-      expect(coordinator.members()).toEqual([{ id: 'shifted' }]);
-    });
+  it('notices that another member has died', async () => {
+    const rig = new Rig();
+    const other = await rig.member('other');
+    const { coordinator } = await shifted(rig);
+    expect(coordinator.members()).toHaveLength(2);
+    other.client.isSevered = true;
+    await rig.pass(times.leaseMs * 3);
+    expect(coordinator.members()).toEqual([{ id: 'shifted' }]);
+  });
 
-    it('releases a leadership again when the first release was lost', async () => {
-      const rig = new Rig();
-      const [other, member] = [await rig.member('other'), await shifted(rig)];
-      const claim = await rig.claim(member);
-      await rig.pass(times.beatMs);
-      member.client.lost = 1;
-      const released = claim?.release() ?? Promise.resolve();
-      member.client.lost = 0;
-      await rig.finish(released);
-      await rig.pass(times.leaseMs);
-      expect(await rig.claim(other)).toBeDefined();
-    });
-  },
-);
+  it('releases a leadership again when the first release was lost', async () => {
+    const rig = new Rig();
+    const [other, member] = [await rig.member('other'), await shifted(rig)];
+    const claim = await rig.claim(member);
+    await rig.pass(times.beatMs);
+    member.client.lost = 1;
+    const released = claim?.release() ?? Promise.resolve();
+    member.client.lost = 0;
+    await rig.finish(released);
+    await rig.pass(times.leaseMs);
+    expect(await rig.claim(other)).toBeDefined();
+  });
+});

@@ -1,6 +1,14 @@
 import type { KvEntry } from '@nats-io/kv';
 import type { Member } from '../contract.js';
-import { isConflict, memberKey, MEMBERS, heartbeatOf, writeAt, type LeaseBucket, type Heartbeat } from './bucket.js';
+import {
+  isConflict,
+  memberKey,
+  MEMBERS,
+  heartbeatOf,
+  writeAt,
+  type LeaseBucket,
+  type Heartbeat,
+} from './bucket.js';
 import { LeaseWatch } from './lease-watch.js';
 import type { CoordinatorTimes } from './own-lease.js';
 
@@ -94,7 +102,12 @@ export class Members {
   async seemsValid(holder: Holder): Promise<boolean> {
     if (this.#isFresh(holder)) return true;
     const entry = await this.#read(holder.id);
-    return entry !== null && !isAfterTerm(entry, holder) && heartbeatOf(entry) !== undefined && !this.#hasExpired(entry);
+    return (
+      entry !== null &&
+      !isAfterTerm(entry, holder) &&
+      heartbeatOf(entry) !== undefined &&
+      !this.#hasExpired(entry)
+    );
   }
 
   /** Ends the holder's lease term if it has expired. Returns true if the term is over and can never be renewed. */
@@ -113,7 +126,8 @@ export class Members {
   #isFresh({ id, term }: Holder): boolean {
     const { times, monotonicMs } = this.#parts;
     return (
-      this.#heartbeats.get(id)?.term === term && this.#watch.isFresh(id, times.beatMs * FRESH_BEATS, monotonicMs())
+      this.#heartbeats.get(id)?.term === term &&
+      this.#watch.isFresh(id, times.beatMs * FRESH_BEATS, monotonicMs())
     );
   }
 

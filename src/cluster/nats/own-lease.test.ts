@@ -41,24 +41,27 @@ describe('a node lease', () => {
   it.each([
     ['no server answers', 3.5, (_: Rig, one: Member) => (one.client.isSevered = true)],
     ['the bucket stays without a leader', 7, (rig: Rig) => (rig.bucket.hasNoLeader = true)],
-  ])('is given up when %s, and its leaderships are free once the node continues', async (_when, leases, strike) => {
-    const rig = new Rig();
-    const [one, two] = [await rig.member('one'), await rig.member('two')];
-    const claim = await rig.claim(one);
-    const lost: string[] = [];
-    void claim?.lost.then((reason) => lost.push(reason));
-    two.clock.pause();
-    strike(rig, one);
-    await rig.pass(times.leaseMs * leases);
-    expect(lost).toEqual([expect.stringContaining('node lease expired')]);
-    if (rig.bucket.hasNoLeader) expect(one.client.serversLeft).toBe(1);
-    one.client.isSevered = rig.bucket.hasNoLeader = false;
-    two.clock.resume(false);
-    await rig.pass(times.leaseMs);
-    expect(await rig.finish(two.coordinator.owner('p'))).toBeUndefined();
-    expect((await rig.claim(two))?.epoch).toBe(2);
-    expect(claim?.held).toBe(false);
-  });
+  ])(
+    'is given up when %s, and its leaderships are free once the node continues',
+    async (_when, leases, inject) => {
+      const rig = new Rig();
+      const [one, two] = [await rig.member('one'), await rig.member('two')];
+      const claim = await rig.claim(one);
+      const lost: string[] = [];
+      void claim?.lost.then((reason) => lost.push(reason));
+      two.clock.pause();
+      inject(rig, one);
+      await rig.pass(times.leaseMs * leases);
+      expect(lost).toEqual([expect.stringContaining('node lease expired')]);
+      if (rig.bucket.hasNoLeader) expect(one.client.serversLeft).toBe(1);
+      one.client.isSevered = rig.bucket.hasNoLeader = false;
+      two.clock.resume(false);
+      await rig.pass(times.leaseMs);
+      expect(await rig.finish(two.coordinator.owner('p'))).toBeUndefined();
+      expect((await rig.claim(two))?.epoch).toBe(2);
+      expect(claim?.held).toBe(false);
+    },
+  );
 
   it('is kept by leaving a silent server before the other nodes end the lease', async () => {
     const rig = new Rig();
@@ -198,8 +201,11 @@ describe('a member that gets no watch updates and relies on reads alone', () => 
   });
 
   it.each([
-    ['an old sign', (sign: KvEntry) => sign],
-    ['the end of an earlier term', (sign: KvEntry): KvEntry => ({ ...sign, operation: 'DEL', revision: 1 })],
+    ['an old heartbeat', (heartbeat: KvEntry) => heartbeat],
+    [
+      'the end of an earlier term',
+      (heartbeat: KvEntry): KvEntry => ({ ...heartbeat, operation: 'DEL', revision: 1 }),
+    ],
   ])('does not take over from a live leader for which a server keeps showing %s', async (_what, shown) => {
     const { rig, two, claim } = await deaf();
     await rig.pass(times.beatMs * 2);

@@ -156,20 +156,23 @@ describe('an aborted receive from another node', () => {
     expect(stats()?.waiters).toBe(0);
   });
 
-  it.each([auto, timed])('requeues the deliveries in transit without counting them: %o', async (dispatchMode) => {
-    const { remote, local, owner, fill, stats } = await start();
-    await fill(['a']);
-    const release = owner.hold();
-    const caller = new AbortController();
-    const waiting = remote.receive({ channel, max: 1, waitMs: 0, dispatchMode, signal: caller.signal });
-    await quiet();
-    expect(stats()?.inFlight).toBe(1);
-    caller.abort();
-    expect(await waiting).toEqual([]);
-    release();
-    await quiet();
-    expect(counted(await take(local, 9))).toEqual(['a1']);
-  });
+  it.each([auto, timed])(
+    'requeues the deliveries in transit without counting them: %o',
+    async (dispatchMode) => {
+      const { remote, local, owner, fill, stats } = await start();
+      await fill(['a']);
+      const release = owner.hold();
+      const caller = new AbortController();
+      const waiting = remote.receive({ channel, max: 1, waitMs: 0, dispatchMode, signal: caller.signal });
+      await quiet();
+      expect(stats()?.inFlight).toBe(1);
+      caller.abort();
+      expect(await waiting).toEqual([]);
+      release();
+      await quiet();
+      expect(counted(await take(local, 9))).toEqual(['a1']);
+    },
+  );
 });
 
 describe('a partition whose leadership ends', () => {

@@ -186,7 +186,7 @@ describe('a partition of another node', () => {
   it('accepts outbox messages', async () => {
     const { local, remote } = await attachedPair();
     await remote.acceptOutboxMessages(Buffer.from('letters'));
-    expect(local.letters.map(String)).toEqual(['letters']);
+    expect(local.outboxBatches.map(String)).toEqual(['letters']);
   });
 
   it('reports a refused subscription as an error of next', async () => {

@@ -105,7 +105,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   requeue(tokens: readonly LeaseToken[]): void {
     if (tokens.length === 0) return;
     // Yield first, because the broker may still be dispatching in this tick.
-    const settled = Promise.resolve().then(() => this.partition.settle({ tokens, settlement: REQUEUE_UNCOUNTED }));
+    const settled = Promise.resolve().then(() =>
+      this.partition.settle({ tokens, settlement: REQUEUE_UNCOUNTED }),
+    );
     this.#answer(UNANSWERED, settled, answers.writeSettled);
   }
 

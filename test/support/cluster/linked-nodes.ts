@@ -90,7 +90,7 @@ const TRANSLATE: Translator = (origin) => ({ tags: new Map([['origin', Buffer.fr
 /** A partition backed by a broker on a memory journal. Calling `end` ends its leadership. */
 export interface TestPartition extends Partition {
   readonly broker: OpenBroker;
-  readonly letters: Uint8Array[];
+  readonly outboxBatches: Uint8Array[];
   end(): void;
 }
 
@@ -98,10 +98,10 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
   const broker = await openBroker({ journal: createMemoryJournal({}), clock, log: silentLog });
   broker.registerTranslator('test', TRANSLATE);
   const ended = deferred<undefined>();
-  const letters: Uint8Array[] = [];
+  const outboxBatches: Uint8Array[] = [];
   return {
     broker,
-    letters,
+    outboxBatches,
     ended: ended.promise,
     end: () => ended.resolve(undefined),
     send: (messages, options) => broker.send(messages, options),
@@ -119,7 +119,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
       queues: channels.flatMap((channel) => broker.queueStats(channel) ?? []),
       logs: channels.flatMap((channel) => broker.logStats(channel) ?? []),
     }),
-    acceptOutboxMessages: async (bytes) => void letters.push(bytes),
+    acceptOutboxMessages: async (bytes) => void outboxBatches.push(bytes),
   };
 }
 

@@ -11,71 +11,74 @@ import { natsMissing, startNats, type NatsServers } from '../../support/cluster/
 const on = { enable: true, port: 0 };
 const GRACE_MS = 600_000;
 
-describe.skipIf(natsMissing !== undefined)('a stopping leader of the controller keeps serving the other nodes', () => {
-  let nats: NatsServers;
-  let folder: ReturnType<typeof temporaryFolder>;
-  let nodes: ForwardedBroker;
-  const over = { current: deferred<undefined>() };
-  beforeEach(async () => {
-    [nats, folder, over.current] = [await startNats(), temporaryFolder(), deferred()];
-  });
-  afterEach(async () => {
-    over.current.resolve(undefined);
-    await nodes.stop(0);
-    await nats.stop();
-    folder.remove();
-  });
+describe.skipIf(natsMissing !== undefined)(
+  'a stopping leader of the controller keeps serving the other nodes',
+  () => {
+    let nats: NatsServers;
+    let folder: ReturnType<typeof temporaryFolder>;
+    let nodes: ForwardedBroker;
+    const over = { current: deferred<undefined>() };
+    beforeEach(async () => {
+      [nats, folder, over.current] = [await startNats(), temporaryFolder(), deferred()];
+    });
+    afterEach(async () => {
+      over.current.resolve(undefined);
+      await nodes.stop(0);
+      await nats.stop();
+      folder.remove();
+    });
 
-  async function start(partitions: number): Promise<void> {
-    const config = { host: '127.0.0.1', api: { port: 0 }, connectors: { aws: on, amqp: on } };
-    const limits = { checkpointEveryCommits: 20 };
-    nodes = await startForwarded(
-      { config: { ...config, nats: { replicas: 1, partitions } }, limits },
-      folder.path,
-      nats.url,
-    );
-    const status = `http://127.0.0.1:${nodes.owner.address('api').port}/api/v1/cluster`;
-    await expect.poll(async () => (await fetch(status)).text(), { timeout: 30_000 }).toContain('"standby"');
-  }
-
-  /** Publishes through another node, and waits for each confirmation before the next publish. */
-  async function publish(count: number): Promise<void> {
-    const connection = await connect(`amqp://127.0.0.1:${nodes.address('amqp').port}`, { noDelay: true });
-    const channel = await connection.createConfirmChannel();
-    await channel.assertQueue('q');
-    for (let i = 0; i < count; i++) {
-      channel.sendToQueue('q', Buffer.from('x'), { persistent: true });
-      await channel.waitForConfirms();
+    async function start(partitions: number): Promise<void> {
+      const config = { host: '127.0.0.1', api: { port: 0 }, connectors: { aws: on, amqp: on } };
+      const limits = { checkpointEveryCommits: 20 };
+      nodes = await startForwarded(
+        { config: { ...config, nats: { replicas: 1, partitions } }, limits },
+        folder.path,
+        nats.url,
+      );
+      const status = `http://127.0.0.1:${nodes.owner.address('api').port}/api/v1/cluster`;
+      await expect.poll(async () => (await fetch(status)).text(), { timeout: 30_000 }).toContain('"standby"');
     }
-    await connection.close();
-  }
 
-  it.each([1, 3])('until its checkpoint is written, with %i partition(s)', async (partitions) => {
-    await start(partitions);
-    const write = vi.spyOn(JetStreamJournal.prototype, 'writeCheckpoint');
-    write.mockReturnValueOnce(over.current.promise);
-    await publish(30);
-    expect(write).toHaveBeenCalledOnce();
-    const stopped = nodes.owner.stop(GRACE_MS);
-    await expect
-      .poll(() => partitionsOf(nodes.owner).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
-      .toEqual([]);
-    await publish(100);
-    expect(nodes.owner.phase).toBe('draining');
-    over.current.resolve(undefined);
-    await stopped;
-  });
+    /** Publishes through another node, and waits for each confirmation before the next publish. */
+    async function publish(count: number): Promise<void> {
+      const connection = await connect(`amqp://127.0.0.1:${nodes.address('amqp').port}`, { noDelay: true });
+      const channel = await connection.createConfirmChannel();
+      await channel.assertQueue('q');
+      for (let i = 0; i < count; i++) {
+        channel.sendToQueue('q', Buffer.from('x'), { persistent: true });
+        await channel.waitForConfirms();
+      }
+      await connection.close();
+    }
 
-  it('until its own clients of the other protocols have disconnected', async () => {
-    await start(3);
-    const { owner } = nodes;
-    const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
-    const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
-    const stopped = nodes.owner.stop(GRACE_MS);
-    await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();
-    await publish(1);
-    over.current.resolve(undefined);
-    await stopped;
-    expect(drain).toHaveBeenCalledOnce();
-  });
-});
+    it.each([1, 3])('until its checkpoint is written, with %i partition(s)', async (partitions) => {
+      await start(partitions);
+      const write = vi.spyOn(JetStreamJournal.prototype, 'writeCheckpoint');
+      write.mockReturnValueOnce(over.current.promise);
+      await publish(30);
+      expect(write).toHaveBeenCalledOnce();
+      const stopped = nodes.owner.stop(GRACE_MS);
+      await expect
+        .poll(() => partitionsOf(nodes.owner).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
+        .toEqual([]);
+      await publish(100);
+      expect(nodes.owner.phase).toBe('draining');
+      over.current.resolve(undefined);
+      await stopped;
+    });
+
+    it('until its own clients of the other protocols have disconnected', async () => {
+      await start(3);
+      const { owner } = nodes;
+      const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
+      const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
+      const stopped = nodes.owner.stop(GRACE_MS);
+      await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();
+      await publish(1);
+      over.current.resolve(undefined);
+      await stopped;
+      expect(drain).toHaveBeenCalledOnce();
+    });
+  },
+);

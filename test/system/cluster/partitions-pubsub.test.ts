@@ -89,7 +89,7 @@ describe.skipIf(natsMissing !== undefined)(
     let cluster: ForwardedBroker;
     /** Clients of the gateway, of the controller's leader, and of the node that leads the other partitions. */
     let gateway: Clients;
-    let home: Clients;
+    let atController: Clients;
     let third: Clients;
     let topics = 0;
 
@@ -100,14 +100,12 @@ describe.skipIf(natsMissing !== undefined)(
       const connectors = { gcp: { enable: true }, pubSub };
       const config = { host: '127.0.0.1', api: { port: 0 }, connectors, nats: { replicas: 1 as const } };
       cluster = await startForwarded({ config }, folder.path, nats.url);
-      [gateway, home, third] = cluster.nodes.map((node) => connectClients(node.address('gcp').port)) as [
-        Clients,
-        Clients,
-        Clients,
-      ];
+      [gateway, atController, third] = cluster.nodes.map((node) =>
+        connectClients(node.address('gcp').port),
+      ) as [Clients, Clients, Clients];
     });
     afterAll(async () => {
-      await Promise.all([gateway, home, third].map((clients) => clients.close()));
+      await Promise.all([gateway, atController, third].map((clients) => clients.close()));
       await cluster.stop(0);
       await Promise.all([nats.stop(), endpoint.stop()]);
       folder.remove();
@@ -142,7 +140,7 @@ describe.skipIf(natsMissing !== undefined)(
         .map(({ text }) => text);
 
     it('have one winner when they create a topic simultaneously, and all see it and the declared resources', async () => {
-      const all = [gateway, home, third];
+      const all = [gateway, atController, third];
       for (const id of numbers(5)) {
         const name = topicName(`raced-${id}`);
         const codes = await Promise.all(
@@ -162,9 +160,9 @@ describe.skipIf(natsMissing !== undefined)(
     it("free a stream's flow-control credit with an Acknowledge through another node", async () => {
       const id = await subscribed();
       const stream = new Stream(gateway, id, { maxOutstandingMessages: 2 });
-      await publish(home, id, numbers(5));
+      await publish(atController, id, numbers(5));
       expect(await stream.texts(2)).toEqual(numbers(2));
-      await acknowledge(home, id, stream.messages);
+      await acknowledge(atController, id, stream.messages);
       expect(await stream.texts(4)).toEqual(numbers(4));
       await third.subscriber.deleteSubscription({ subscription: subscriptionName(id) });
       expect(await stream.failed).toMatchObject({ code: status.NOT_FOUND });
@@ -173,7 +171,7 @@ describe.skipIf(natsMissing !== undefined)(
     it('may repeat an exactly-once acknowledgement on any node, and get error details for a late one', async () => {
       const id = await subscribed({ enableExactlyOnceDelivery: true });
       await publish(gateway, id, ['a']);
-      const first = await pull(home, id);
+      const first = await pull(atController, id);
       const subscription = subscriptionName(id);
       await gateway.subscriber.modifyAckDeadline({
         subscription,
@@ -181,21 +179,21 @@ describe.skipIf(natsMissing !== undefined)(
         ackDeadlineSeconds: 0,
       });
       const second = await pull(gateway, id, false);
-      await expect(acknowledge(home, id, first)).rejects.toMatchObject({
+      await expect(acknowledge(atController, id, first)).rejects.toMatchObject({
         code: status.FAILED_PRECONDITION,
         errorInfoMetadata: { [ackIdsOf(first).join()]: 'PERMANENT_FAILURE_INVALID_ACK_ID' },
       });
-      for (const clients of [home, gateway, third]) await acknowledge(clients, id, second);
+      for (const clients of [atController, gateway, third]) await acknowledge(clients, id, second);
       expect(await pull(third, id)).toEqual([]);
     });
 
     it('get the messages of a key in order, one batch at a time, wherever they were published', async () => {
       const id = await subscribed({ enableMessageOrdering: true });
-      const all = [gateway, home, third, gateway];
+      const all = [gateway, atController, third, gateway];
       for (const [i, clients] of all.entries()) await publish(clients, id, [`${i}`], 'key');
       const batch = await pull(third, id, false);
-      await publish(home, id, ['4'], 'key');
-      expect([textsOf(batch), await pull(home, id)]).toEqual([numbers(4).map(String), []]);
+      await publish(atController, id, ['4'], 'key');
+      expect([textsOf(batch), await pull(atController, id)]).toEqual([numbers(4).map(String), []]);
       await acknowledge(gateway, id, batch.slice(0, 2));
       const nack = {
         subscription: subscriptionName(id),
@@ -203,12 +201,12 @@ describe.skipIf(natsMissing !== undefined)(
         ackDeadlineSeconds: 0,
       };
       await gateway.subscriber.modifyAckDeadline(nack);
-      expect(textsOf(await pull(home, id, false))).toEqual(['2', '3', '4']);
+      expect(textsOf(await pull(atController, id, false))).toEqual(['2', '3', '4']);
     });
 
     it('get message ids that are unique across nodes, and each message is pushed once', async () => {
       const id = await subscribed({ pushConfig: { pushEndpoint } });
-      const batches = [gateway, home, third].map((clients, node) => ({
+      const batches = [gateway, atController, third].map((clients, node) => ({
         clients,
         texts: numbers(20).map((i) => `${node}-${i}`),
       }));
@@ -223,24 +221,24 @@ describe.skipIf(natsMissing !== undefined)(
     });
 
     it('find a dead letter in a topic of another node', async () => {
-      const letters = await topicAt(cluster.owner);
+      const deadLetters = await topicAt(cluster.owner);
       await third.subscriber.createSubscription({
-        name: subscriptionName(letters),
-        topic: topicName(letters),
+        name: subscriptionName(deadLetters),
+        topic: topicName(deadLetters),
       });
       const id = await subscribed({
-        deadLetterPolicy: { deadLetterTopic: topicName(letters), maxDeliveryAttempts: 5 },
+        deadLetterPolicy: { deadLetterTopic: topicName(deadLetters), maxDeliveryAttempts: 5 },
       });
       await publish(gateway, id, ['poison']);
       for (let attempt = 0; attempt < 5; attempt++) {
         const ackIds = ackIdsOf(await pull(gateway, id, false));
-        await home.subscriber.modifyAckDeadline({
+        await atController.subscriber.modifyAckDeadline({
           subscription: subscriptionName(id),
           ackIds,
           ackDeadlineSeconds: 0,
         });
       }
-      const found = await pull(gateway, letters, false);
+      const found = await pull(gateway, deadLetters, false);
       expect([textsOf(found), await pull(gateway, id)]).toEqual([['poison'], []]);
       expect(found[0]?.message?.attributes).toMatchObject({ CloudPubSubDeadLetterSourceSubscription: id });
     });
@@ -248,21 +246,21 @@ describe.skipIf(natsMissing !== undefined)(
     it('seek to a snapshot that was created through another node', async () => {
       const id = await subscribed();
       const [subscription, snapshot] = [subscriptionName(id), `projects/${PROJECT}/snapshots/${id}`];
-      await publish(home, id, ['a', 'b']);
+      await publish(atController, id, ['a', 'b']);
       const [a, b] = (await pull(gateway, id)) as [Received, Received];
       await acknowledge(third, id, [a]);
-      await home.subscriber.createSnapshot({ name: snapshot, subscription });
+      await atController.subscriber.createSnapshot({ name: snapshot, subscription });
       await acknowledge(gateway, id, [b]);
       await publish(gateway, id, ['c']);
       await gateway.subscriber.seek({ subscription, snapshot });
-      expect(textsOf(await pull(home, id))).toEqual(['b', 'c']);
+      expect(textsOf(await pull(atController, id))).toEqual(['b', 'c']);
     });
 
     it("still get what is unacknowledged when the topic's leader has trimmed its log", async () => {
       const id = await subscribed();
       const channel = topicChannel(id);
       const logged = () => cluster.broker.readLog({ channel, fromSequence: 1, max: 10 });
-      await publish(home, id, ['a']);
+      await publish(atController, id, ['a']);
       cluster.broker.trimConsumed(channel, Infinity);
       expect(await logged()).toHaveLength(1);
       await acknowledge(gateway, id, await pull(gateway, id));

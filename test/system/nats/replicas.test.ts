@@ -128,7 +128,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
 
     describe("after one of them has restarted and become the stream's leader", () => {
       let purged: Replicated;
-      let deposed: Replicated;
+      let fenced: Replicated;
       let full: Replicated;
 
       async function purge(): Promise<void> {
@@ -152,17 +152,17 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
 
       beforeAll(async () => {
         const restarted = nats.names.at(-1);
-        [purged, deposed, full] = await Promise.all([
+        [purged, fenced, full] = await Promise.all([
           Replicated.open(nc, 'purged'),
-          Replicated.open(nc, 'deposed'),
+          Replicated.open(nc, 'fenced'),
           Replicated.open(nc, 'full', 50_000),
         ]);
         const each = (work: (one: Replicated) => Promise<void>): Promise<unknown> =>
-          Promise.all([purged, deposed, full].map(work));
+          Promise.all([purged, fenced, full].map(work));
         // Move the leadership away first, so that the restart causes no election.
         await each((one) => one.ledBy((server) => server !== restarted));
         await purge();
-        await refuse(deposed, () => deposed.publish('entries', STALE));
+        await refuse(fenced, () => fenced.publish('entries', STALE));
         await refuse(full, () => full.publish('entries', { lastSeq: full.lastSeq }, 60_000));
         await each((one) => one.current());
         await nats.restart(nats.names.length - 1);
@@ -178,7 +178,7 @@ describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
       });
 
       it('has every message at its sequence, although a fenced leader has written', async () => {
-        expect(await deposed.held()).toEqual(deposed.acknowledged);
+        expect(await fenced.held()).toEqual(fenced.acknowledged);
       });
 
       it('has every message at its sequence, although some were rejected for lack of space', async () => {
