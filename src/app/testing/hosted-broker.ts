@@ -67,7 +67,7 @@ export async function startHostedBroker(options: unknown) {
       },
       advance: (input: unknown) => api.advance(input).then(() => undefined),
       now: () => api.now().now,
-      addFault: (input: unknown) => api.faults.add(input),
+      addFault: (input: unknown) => api.faults.addChecked(input),
       listFaults: () => api.faults.list(),
       removeFault: (id: unknown) => api.faults.remove(String(id)),
       clearFaults: () => api.faults.clear(),

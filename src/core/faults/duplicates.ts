@@ -87,7 +87,9 @@ export class Duplicates {
   #contentOf({ base }: GroupedQueue, { message }: Delivery): FaultSubject['content'] {
     const content = placeOf(this.#parts.core, base)?.view.contentOf(message);
     if (content === undefined || content.body.length > REMEMBERED_BODY_BYTES_MAX) return undefined;
-    const copy = { body: new Uint8Array(content.body), attributes: content.attributes };
+    const { body, attributes } = content;
+    const properties = content.readProperties?.() ?? {};
+    const copy = { body: new Uint8Array(body), attributes, readProperties: () => properties };
     return () => copy;
   }
 

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import {
   MessageEvents,
   newEvent,
+  plainContentOf,
   type EventDetails,
   type EventDraft,
   type MessageEventKind,
@@ -26,7 +27,7 @@ export class LiveReports {
     this.#publications.set(message, this.#events.nextPublication());
     const event = this.#event('published', message);
     event.client = message.clientId;
-    event.content = () => ({ body: message.body, attributes: message.tags });
+    event.content = () => plainContentOf(message);
     this.#events.emit(event);
   }
 
@@ -35,7 +36,7 @@ export class LiveReports {
     const event = this.#event('delivered', message);
     event.consumer = consumer;
     event.attempt = 1;
-    event.content = () => ({ body: message.body, attributes: message.tags });
+    event.content = () => plainContentOf(message);
     this.#events.emit(event);
   }
 

@@ -73,6 +73,23 @@ export interface MessageContent {
   readonly body: Uint8Array;
   /** Message attributes, headers or tags, by the names that the protocol's clients use. */
   readonly attributes: Tags;
+  /** Reads the message's further fields, under the names that a search of its queue uses. */
+  readonly readProperties?: (() => PropertyTexts) | undefined;
+  /** The message that this content shows, so that the view of an alias can show it too. */
+  readonly stored?: StoredMessage | undefined;
+}
+
+export type PropertyTexts = Readonly<Record<string, string | undefined>>;
+
+/** A message as native clients see it. */
+export function plainContentOf(
+  message: Pick<StoredMessage, 'body' | 'tags' | 'clientId' | 'metadata'>,
+): MessageContent {
+  const readProperties = (): PropertyTexts => ({
+    clientId: message.clientId || undefined,
+    metadata: message.metadata || undefined,
+  });
+  return { body: message.body, attributes: message.tags, readProperties };
 }
 
 /** An event that is being built. */
@@ -115,6 +132,8 @@ export function newEvent(
 export interface ProtocolView {
   /** The resource that a queue or log belongs to. Undefined for one that holds the connector's own state, which has no events. */
   resourceOf(channel: ChannelName): ChannelName | undefined;
+  /** A channel's name with its resource spelled as clients spell it. Absent: channel names have that spelling. */
+  readonly decodedNameOf?: (channel: ChannelName) => string;
   idOf(message: StoredMessage): string;
   contentOf(message: StoredMessage): MessageContent;
   /** Its logs are topics, whose messages reach consumers only through fan-out. */
@@ -128,7 +147,7 @@ export interface ProtocolView {
 export const PLAIN_VIEW: ProtocolView = {
   resourceOf: (channel) => (isInternal(channel) ? undefined : channel),
   idOf: ({ id }) => id,
-  contentOf: ({ body, tags }) => ({ body, attributes: tags }),
+  contentOf: (stored) => ({ ...plainContentOf(stored), stored }),
   hasTopics: false,
   leaseTerm: 'lease',
   deliveryLimitTerm: 'the maximum receive count',
@@ -200,9 +219,13 @@ export class MessageEvents {
   }
 
   placeNamed(name: ChannelName, resourceKind?: 'log'): EventPlace | undefined {
-    const view = this.#views.find(({ owns }) => owns(name))?.view ?? PLAIN_VIEW;
+    const view = this.viewOf(name);
     const resource = view.resourceOf(name);
     return resource === undefined ? undefined : { resource, resourceKind, view };
+  }
+
+  viewOf(name: ChannelName): ProtocolView {
+    return this.#views.find(({ owns }) => owns(name))?.view ?? PLAIN_VIEW;
   }
 
   #set(observers: readonly MessageObserver[]): void {

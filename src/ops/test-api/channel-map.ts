@@ -1,39 +1,68 @@
-import { globMatcher } from '../../base/glob.js';
 import { closestName } from '../../connectors/kit/files/suggest.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
-import { isInternal } from '../../core/channel-name.js';
+import { isInternal, type ChannelName } from '../../core/channel-name.js';
+import type { MessageEventKind } from '../../core/ports/observer.js';
 import { routingOf } from '../resources/view.js';
+import type { Tracer } from '../trace/tracer.js';
+import { eventsAt, LIVE_EVENTS, LOG_EVENTS } from './possible-events.js';
+import { spellingTest, type Spelled } from './spellings.js';
 
 const LIVE_KINDS = ['events', 'commands', 'queries'] as const;
 const RESOURCES_PER_STEP = 100;
 /** Names that one suggestion lists. */
 const SUGGESTIONS_MAX = 5;
 
-/** The channels that exist at one moment, and which of them feeds which. */
+interface Sources {
+  readonly broker: Broker;
+  readonly manager: ResourceManager;
+  readonly tracer: Tracer;
+}
+
+/** The channels that exist at one moment, which of them feeds which, and the events that each can have. */
 export class ChannelMap {
   /** Queues, logs, topics, exchanges, and the live channels that have been used. */
   readonly #names = new Set<string>();
   /** Those of the names at which consumers or endpoints get messages. */
   readonly #consumed = new Set<string>();
-  /** For each channel of a protocol, the name that its clients use. */
-  readonly #shortNames = new Map<string, string>();
+  /** The resources of the protocols, whose clients use shorter names than those of their channels. */
+  readonly #prefixed = new Map<string, Spelled>();
+  /** By real name. A channel that is not listed may have any event. */
+  readonly #events = new Map<string, Set<MessageEventKind>>();
+  readonly #builtIn = new Set<string>();
   readonly #feeds = new Map<string, Set<string>>();
   /** For each exchange, the exchanges and queues that pass messages to it. No event records that. */
   readonly #silentFeeders = new Map<string, Set<string>>();
+  readonly #sources: Sources;
 
-  static *read(broker: Broker, manager: ResourceManager): Generator<void, ChannelMap> {
-    const map = new ChannelMap();
-    const live = LIVE_KINDS.flatMap((kind) => broker.live.activity(kind).map(({ channel }) => channel));
-    for (const name of [...broker.queues(''), ...broker.logs(''), ...live])
+  private constructor(sources: Sources) {
+    this.#sources = sources;
+  }
+
+  static *read(sources: Sources): Generator<void, ChannelMap> {
+    const { broker, manager, tracer } = sources;
+    const map = new ChannelMap(sources);
+    const aliases = broker.aliases();
+    for (const name of [...broker.queues(''), ...broker.logs(''), ...aliases.map(({ alias }) => alias)])
       if (!isInternal(name)) map.#names.add(name);
-    for (const name of live) map.#consumed.add(name);
+    // Through an alias, another protocol can send to any queue, and read any log.
+    for (const { channel } of aliases)
+      if (broker.logStats(channel) !== undefined) map.#allow(channel, LOG_EVENTS);
+      else if (manager.find(channel)?.role === 'queue') map.#allow(channel, ['published']);
+    for (const kind of LIVE_KINDS)
+      for (const { channel } of broker.live.activity(kind)) {
+        map.#names.add(channel);
+        map.#consumed.add(channel);
+        map.#allow(channel, LIVE_EVENTS[kind]);
+      }
+    for (const name of [...broker.queues(''), ...broker.logs('')])
+      if (!isInternal(name) && tracer.resourceOf(name) !== name) map.#allow(name, []);
     let read = 0;
     for (const kind of manager.kinds) {
       const collection = manager.collection(kind);
       for (const resource of collection.each?.() ?? [...collection.list('')]) {
-        if (resource !== undefined) map.#add(resource, broker, manager);
+        if (resource !== undefined) map.#add(resource);
         if (++read % RESOURCES_PER_STEP === 0) yield;
       }
     }
@@ -47,63 +76,96 @@ export class ChannelMap {
     return fed;
   }
 
-  /** Whether the channel is a topic or an exchange that only passes its messages on to queues. */
-  onlyForwards(channel: string): boolean {
-    return this.#feeds.has(channel) && !this.#consumed.has(channel);
+  /** The topics and exchanges that pass messages straight to the channels that match. */
+  feedersOf(isChannel: (name: string) => boolean): readonly string[] {
+    return [...this.#feeds].flatMap(([name, targets]) => ([...targets].some(isChannel) ? [name] : []));
   }
 
-  /** The channels from which messages can pass through this exchange without an event at it. */
-  silentFeedersOf(channel: string): ReadonlySet<string> {
-    const feeders = new Set(this.#consumed.has(channel) ? [] : this.#silentFeeders.get(channel));
+  /** The events that the matching channels can have. Undefined: any event, because none exists yet or one is of an unknown kind. */
+  possibleEvents(
+    pattern: string,
+    isChannel: (name: string) => boolean,
+  ): ReadonlySet<MessageEventKind> | undefined {
+    const { broker } = this.#sources;
+    // A pattern is not meant for the exchanges that every broker has.
+    const isMeant = (name: string): boolean =>
+      isChannel(name) && (name === pattern || !this.#builtIn.has(name));
+    const all = [...this.#names]
+      .filter(isMeant)
+      .map((name) => this.#events.get(broker.baseOf(name as ChannelName)));
+    if (all.length === 0 || all.includes(undefined)) return undefined;
+    return new Set(all.flatMap((events) => [...(events ?? [])]));
+  }
+
+  /** The channels from which messages can pass through the matching exchanges without an event at them. */
+  silentFeedersOf(isChannel: (name: string) => boolean): ReadonlySet<string> {
+    const isSilent = (name: string): boolean => isChannel(name) && !this.#consumed.has(name);
+    const feeders = new Set(
+      [...this.#silentFeeders].flatMap(([name, from]) => (isSilent(name) ? [...from] : [])),
+    );
     for (const name of feeders) for (const feeder of this.#silentFeeders.get(name) ?? []) feeders.add(feeder);
     return feeders;
   }
 
-  /** For a pattern that matches no channel: those that it would match with their whole prefix, or that it names by address. */
-  withPrefix(pattern: string): readonly string[] {
-    if ([...this.#names].some(globMatcher(pattern))) return [];
-    const matches = globMatcher(pattern);
-    const addressed = /[/:]([^/:]+)$/.exec(pattern)?.[1];
-    const meant = [...this.#shortNames].filter(([channel, name]) => {
-      const [protocol = '', ...rest] = channel.split('.');
-      return name === addressed || [name, `${protocol}.${name}`, rest.join('.')].some(matches);
-    });
-    return meant.slice(0, SUGGESTIONS_MAX).map(([channel]) => channel);
+  /** For a pattern that matches no channel: those of which it is another spelling, or the queue whose message groups it matches. */
+  respelled(pattern: string, isChannel: (name: string) => boolean): readonly string[] {
+    if ([...this.#names].some(isChannel)) return [];
+    const { broker } = this.#sources;
+    const sample = pattern.replaceAll('*', 'x') as ChannelName;
+    const queue = broker.baseOf(sample);
+    if (queue !== broker.resolve(sample)) return [queue];
+    const meant = [...this.#prefixed.values()].filter(spellingTest(pattern));
+    return meant.slice(0, SUGGESTIONS_MAX).map(({ channel }) => channel);
   }
 
   /** For a name that no channel has: the channels that may have been meant. */
-  suggestionFor(pattern: string): string | undefined {
-    const prefixed = this.withPrefix(pattern);
-    if (prefixed.length > 0) return prefixed.join(' or ');
-    if (pattern.includes('*') || this.#names.has(pattern)) return undefined;
+  suggestionFor(pattern: string, isChannel: (name: string) => boolean): string | undefined {
+    const respelled = this.respelled(pattern, isChannel);
+    if (respelled.length > 0) return respelled.join(' or ');
+    if (pattern.includes('*') || [...this.#names].some(isChannel)) return undefined;
     const ending = pattern.slice(pattern.indexOf('.') + 1);
-    const other = [...this.#shortNames].find(([, name]) => name === ending);
-    return other?.[0] ?? closestName(pattern, [...this.#names]);
+    const other = [...this.#prefixed.values()].find(({ name }) => name === ending);
+    return other?.channel ?? closestName(pattern, [...this.#names]);
   }
 
-  #add(resource: Resource, broker: Broker, manager: ResourceManager): void {
+  #allow(channel: string, events: readonly MessageEventKind[]): void {
+    const real = this.#sources.broker.baseOf(channel as ChannelName);
+    for (const event of events) connect(this.#events, real, event);
+    if (!this.#events.has(real)) this.#events.set(real, new Set());
+  }
+
+  #add(resource: Resource): void {
+    const { broker, manager, tracer } = this.#sources;
     const { channel, name, role, kind, usesLog } = resource;
     const { description } = manager.collection(kind);
-    const { links, endpoints = [] } = routingOf(resource);
+    const routing = routingOf(resource);
+    const { links, endpoints = [] } = routing;
     this.#names.add(channel);
-    if (description?.edge === undefined && name !== channel) this.#shortNames.set(channel, name);
+    if (routing.isBuiltIn === true) this.#builtIn.add(channel);
+    this.#allow(
+      channel,
+      eventsAt(resource, routing, { manager, hasTopics: tracer.viewOf(channel).hasTopics }),
+    );
+    if (description.edge === undefined && name !== channel)
+      this.#prefixed.set(channel, { channel, name, kind });
     // A stream is a log that consumers read, and has the kind of a queue.
-    if (role === 'queue' || endpoints.length > 0 || (usesLog && description?.role === 'queue'))
+    if (role === 'queue' || endpoints.length > 0 || (usesLog && description.role === 'queue'))
       this.#consumed.add(channel);
     for (const { relation, ...key } of links) {
       const other = manager.collection(key.kind).get(key.id);
       if (other === undefined) continue;
       const linked = broker.baseOf(other.channel);
       if (relation === 'source') {
-        if (linked !== channel) connect(this.#feeds, linked, channel);
+        if (linked !== channel) connect(this.#feeds, linked, broker.baseOf(channel));
         continue;
       }
       if (relation !== 'dead-letter') connect(this.#feeds, channel, linked);
+      else if (other.role === 'topic') this.#allow(linked, ['dead-lettered']);
       if (other.role === 'route') connect(this.#silentFeeders, linked, channel);
     }
   }
 }
 
-function connect(edges: Map<string, Set<string>>, from: string, to: string): void {
-  edges.set(from, (edges.get(from) ?? new Set<string>()).add(to));
+function connect<T>(edges: Map<string, Set<T>>, from: string, to: T): void {
+  edges.set(from, (edges.get(from) ?? new Set<T>()).add(to));
 }

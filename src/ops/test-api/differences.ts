@@ -1,7 +1,7 @@
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder, type TextFinder } from '../../base/text-search.js';
 import { isTable } from '../../connectors/kit/schemas/read.js';
-import type { MessageContent } from '../../core/ports/observer.js';
+import type { KeptContent } from '../trace/store.js';
 import { boundedJsonOf, readingsOf, TOO_COMPLEX, type Reading } from './message-view.js';
 import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
 
@@ -37,7 +37,7 @@ export class ContentConditions {
     this.#findText = text === undefined ? undefined : textFinder(text);
   }
 
-  verdictOn(content: MessageContent | undefined): Verdict {
+  verdictOn(content: KeptContent | undefined): Verdict {
     if (this.isEmpty) return true;
     if (content === undefined) return { unknown: NOT_KEPT };
     const firsts = this.#compare(content, 1).map(([first]) => first);
@@ -46,7 +46,7 @@ export class ContentConditions {
   }
 
   /** Where a message differs, in words. Empty when it matches. */
-  differencesOf(content: MessageContent | undefined): readonly string[] {
+  differencesOf(content: KeptContent | undefined): readonly string[] {
     if (this.isEmpty) return [];
     if (content === undefined) return [NOT_KEPT];
     const all = this.#compare(content, DIFFERENCES_MAX);
@@ -56,10 +56,11 @@ export class ContentConditions {
   }
 
   /** The first `max` differences of each reading. */
-  #compare(content: MessageContent, max: number): readonly (readonly Difference[])[] {
+  #compare(content: KeptContent, max: number): readonly (readonly Difference[])[] {
     const firstOf = (reading: Reading): Difference[] => {
       const differences: Difference[] = [];
-      for (const difference of this.#differences(reading)) if (differences.push(difference) === max) break;
+      for (const difference of this.#differences(reading, content))
+        if (differences.push(difference) === max) break;
       return differences;
     };
     const rounded = readingsOf(content).map(firstOf);
@@ -67,9 +68,11 @@ export class ContentConditions {
   }
 
   /** The cheapest conditions come first, so that most bodies are never parsed. */
-  *#differences(reading: Reading): Generator<Difference> {
+  *#differences(reading: Reading, { properties }: KeptContent): Generator<Difference> {
     const { body, text, attributes } = this.#query;
-    if (attributes !== undefined) yield* partialDifferences(attributes, reading.attributes, 'attributes');
+    // A name that no attribute has stands for the property of that name.
+    if (attributes !== undefined)
+      yield* partialDifferences(attributes, { ...properties, ...reading.attributes }, 'attributes');
     if (this.#findText?.(reading.body) === -1) yield () => `the body does not contain ${shown(text)}`;
     if (body === undefined || body === reading.body) return;
     const { json } = reading;

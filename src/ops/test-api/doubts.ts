@@ -1,23 +1,13 @@
 import { BrokerError } from '../../core/errors.js';
-import type { MessageEventKind } from '../../core/ports/observer.js';
+import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.js';
 import { tracesAll } from '../trace/selection.js';
 import type { Tracer } from '../trace/tracer.js';
 import type { ChannelMap } from './channel-map.js';
+import type { ChannelPattern } from './channel-pattern.js';
 import type { MessageSearch } from './message-search.js';
-import type { MessageQuery } from './requests.js';
 
 /** These may be reported at another channel, with the wanted one as their target. */
 const TARGETED: readonly MessageEventKind[] = ['dead-lettered', 'moved', 'filtered', 'dropped'];
-/** These happen only in queues, and at endpoints. */
-const CONSUMING: readonly MessageEventKind[] = [
-  'enqueued',
-  'delivered',
-  'acked',
-  'nacked',
-  'lease-expired',
-  'expired',
-  'purged',
-];
 /** Channels that an error lists. */
 const LISTED_MAX = 5;
 
@@ -30,12 +20,16 @@ export function doubtsAbout(
     untraced,
   }: { readonly tracer: Tracer; readonly channels: ChannelMap; readonly untraced: readonly string[] },
 ): readonly string[] {
-  const { channel = '*', event, messageId } = search.query;
+  const { event, messageId } = search.query;
+  const { pattern } = search;
   const doubts = [...search.doubts];
-  const needed = messageId !== undefined || (event !== undefined && TARGETED.includes(event)) ? '*' : channel;
+  const needed =
+    messageId !== undefined || (event !== undefined && TARGETED.includes(event))
+      ? ['*']
+      : pattern.realPatterns;
   if (tracer.rules.some(({ enable }) => !enable))
     doubts.push('tracing was off for a while since the last reset');
-  else if (!tracer.rules.every((rule) => tracesAll(rule, needed)))
+  else if (!tracer.rules.every((rule) => needed.every((one) => tracesAll(rule, one))))
     doubts.push('only some messages are traced. See TRACE_CHANNELS and TRACE_SAMPLE_RATE');
   const isArrival = event === undefined || event === 'published' || event === 'enqueued';
   const stored = isArrival ? untraced.find(search.isChannel) : undefined;
@@ -43,7 +37,8 @@ export function doubtsAbout(
     doubts.push(
       `${stored} had messages before the broker started, and those are not traced. Reset the broker first`,
     );
-  const feeders = isArrival ? channels.silentFeedersOf(channel) : new Set();
+  const canPassSilently = (isArrival || event === 'dropped') && !pattern.text.includes('*');
+  const feeders = canPassSilently ? channels.silentFeedersOf(pattern.matches) : new Set();
   if (feeders.size > 0 && hasPassedOn(tracer, (name) => feeders.has(name)))
     doubts.push(
       'messages that reach an exchange from another exchange or as dead letters are not traced there. Name a queue that is bound to it',
@@ -51,21 +46,36 @@ export function doubtsAbout(
   return doubts;
 }
 
-/** Throws `invalid-argument` for a channel and event that no message can match, so that an assertion on them could only pass. */
-export function requireObservable({ channel, event }: Partial<MessageQuery>, channels: ChannelMap): void {
-  if (channel === undefined) return;
-  const meant = channels.withPrefix(channel);
+/** Throws `invalid-argument` for a pattern that is another spelling of a channel. `consequence` says what it would lead to. */
+export function requireOwnSpelling(
+  { text, matches }: Pick<ChannelPattern, 'text' | 'matches'>,
+  channels: ChannelMap,
+  consequence = 'this check could only pass',
+): void {
+  const meant = channels.respelled(text, matches);
   if (meant.length > 0)
     throw new BrokerError(
       'invalid-argument',
-      `channel: nothing is named ${channel}, so this check could only pass. Did you mean ${meant.join(' or ')}?`,
+      `channel: nothing is named ${text}, so ${consequence}. Did you mean ${meant.join(' or ')}?`,
     );
-  if (event === undefined || !CONSUMING.includes(event) || !channels.onlyForwards(channel)) return;
-  const fed = [...channels.fedBy((name) => name === channel)].slice(0, LISTED_MAX).join(', ');
-  throw new BrokerError(
-    'invalid-argument',
-    `event: no message is ever ${event} at ${channel}, so this check could only pass. Name a queue that it feeds: ${fed}.`,
-  );
+}
+
+/** Why no message can match the channel and the event of a search, and where to look instead. Undefined if one can. */
+export function whyImpossible(
+  { pattern: { text, matches }, query: { event } }: MessageSearch,
+  channels: ChannelMap,
+): string | undefined {
+  const possible = text === '*' ? undefined : channels.possibleEvents(text, matches);
+  if (possible?.size === 0)
+    return `${text} holds a connector's own state and has no events. Name its topic or stream.`;
+  if (possible === undefined || event === undefined || possible.has(event)) return undefined;
+  const [advice, others] =
+    event === 'published'
+      ? ['Name a topic that feeds it', channels.feedersOf(matches)]
+      : ['Name a queue that it feeds', [...channels.fedBy(matches)]];
+  const listed = MESSAGE_EVENT_KINDS.filter((kind) => possible.has(kind)).join(', ');
+  const where = others.length === 0 ? '' : ` ${advice}: ${others.slice(0, LISTED_MAX).join(', ')}.`;
+  return `${text} never has the event ${event}. Its events are: ${listed}.${where}`;
 }
 
 function hasPassedOn({ store }: Tracer, isFeeder: (name: string) => boolean): boolean {

@@ -31,15 +31,21 @@ export const faultInput = structure({
 /** The faults of the test API, for input that has not been checked. Methods throw BrokerError. */
 export class FaultApi {
   readonly #faults: Faults;
+  readonly #requireChannel: (channel: string) => Promise<void>;
 
-  constructor(faults: Faults) {
+  constructor(faults: Faults, requireChannel: (channel: string) => Promise<void>) {
     this.#faults = faults;
+    this.#requireChannel = requireChannel;
   }
 
   add(given: unknown): Fault {
-    const input = readRequest(faultInput, given);
-    const problem = problemOf(input);
-    if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
+    return this.#faults.add(readFault(given));
+  }
+
+  /** Like `add`, and also refuses another spelling of a channel that exists. */
+  async addChecked(given: unknown): Promise<Fault> {
+    const input = readFault(given);
+    await this.#requireChannel(input.channel);
     return this.#faults.add(input);
   }
 
@@ -54,6 +60,13 @@ export class FaultApi {
   clear(): void {
     this.#faults.clear();
   }
+}
+
+function readFault(given: unknown): FaultInput {
+  const input = readRequest(faultInput, given);
+  const problem = problemOf(input);
+  if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
+  return input;
 }
 
 /** What is wrong with the combination of fields, if anything. */

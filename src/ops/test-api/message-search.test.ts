@@ -1,12 +1,21 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { nextTurn } from '../../base/turn.js';
 import { channelName } from '../../core/channel-name.js';
+import { PLAIN_VIEW } from '../../core/ports/observer.js';
 import { TraceStore } from '../trace/store.js';
+import { ChannelPattern, type Naming } from './channel-pattern.js';
 import { MessageSearch } from './message-search.js';
 import { readQuery, waitRequest } from './requests.js';
 import { SharedSlices } from './shared-slices.js';
 
 afterEach(() => void vi.restoreAllMocks());
+
+const NO_ALIASES: Naming = {
+  aliases: () => [],
+  baseOf: (name) => name,
+  resolve: (name) => name,
+  viewOf: () => PLAIN_VIEW,
+};
 
 function traced() {
   const store = new TraceStore({ eventsMax: 100, memoryMaxBytes: 10_000_000, keepsContent: true });
@@ -15,7 +24,10 @@ function traced() {
     for (let i = 0; i < count; i++)
       store.add({ event: 'enqueued', at: 1, resource: channelName(channel), messageId: `m${i}`, content });
   };
-  const search = (query: object) => new MessageSearch(readQuery(waitRequest, query), store);
+  const search = (given: object) => {
+    const query = readQuery(waitRequest, given);
+    return new MessageSearch(query, new ChannelPattern(query.channel ?? '*', NO_ALIASES), store);
+  };
   return { store, enqueue, search };
 }
 

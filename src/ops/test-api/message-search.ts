@@ -1,7 +1,7 @@
-import { globMatcher } from '../../base/glob.js';
 import type { MessageEventKind } from '../../core/ports/observer.js';
 import { eventOf, NO_EVENT } from '../trace/slot.js';
-import type { TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
+import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
+import type { ChannelPattern } from './channel-pattern.js';
 import { ContentConditions, type Verdict } from './differences.js';
 import { viewsOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
@@ -14,6 +14,9 @@ const EVENTS_PER_STEP = 500;
 const FORGOTTEN =
   'the trace store has forgotten events that may have matched. Reset the broker between tests, or raise TRACE_EVENTS_MAX and TRACE_MEMORY_MAX_BYTES';
 
+const NO_ALIAS_VIEW =
+  'the trace does not have its attributes as the alias shows them. Add the alias before the message is sent';
+
 export type ReportedEvent = Omit<TracedEvent, 'sequence' | 'resourceKind'>;
 
 /** The event that matched, with its message. The content is absent when the trace store does not have it. */
@@ -23,6 +26,7 @@ export type FoundMessage = ReportedEvent & Partial<MessageView> & { readonly cha
 export class MessageSearch {
   readonly query: MessageQuery;
   readonly conditions: ContentConditions;
+  readonly pattern: ChannelPattern;
   readonly isChannel: (name: string) => boolean;
   /** The match that the query counts up to. */
   found: FoundMessage | undefined;
@@ -37,12 +41,13 @@ export class MessageSearch {
   /** Events that may match. One without an id stands for any number. */
   #undecided = 0;
   #whyUndecided: string | undefined;
-  #compared: { readonly contentAt: number; readonly verdict: Verdict } | undefined;
+  #compared: { readonly contentAt: number; readonly resource: string; readonly verdict: Verdict } | undefined;
 
-  constructor(query: MessageQuery, store: TraceStore) {
+  constructor(query: MessageQuery, pattern: ChannelPattern, store: TraceStore) {
     this.query = query;
     this.conditions = new ContentConditions(query);
-    this.isChannel = globMatcher(query.channel ?? '*');
+    this.pattern = pattern;
+    this.isChannel = pattern.matches;
     this.#store = store;
     this.#ids = query.messageId === undefined ? undefined : new Set([query.messageId]);
     this.#next = store.first;
@@ -72,9 +77,16 @@ export class MessageSearch {
     return this.#ids?.has(messageId) ?? true;
   }
 
-  /** An event with a target, such as a move or an SNS subscription's filter, is at both ends of its way. */
-  isAt({ resource, target }: TracedEvent): boolean {
-    return this.isChannel(resource) || (target !== undefined && this.isChannel(target));
+  /** An event with a target, such as a move or an SNS subscription's filter, is at both ends of its way. So is any other filter. */
+  isAt({ event, resource, source, target }: TracedEvent): boolean {
+    const otherEnd = target ?? (event === 'filtered' ? source : undefined);
+    return this.isChannel(resource) || (otherEnd !== undefined && this.isChannel(otherEnd));
+  }
+
+  /** The message of an event, as each of the matching names of its channel shows it. The channel's own view replaces a missing one. */
+  contentsOf(entry: TraceEntry): readonly (KeptContent | undefined)[] {
+    const own = this.#store.contentOf(entry);
+    return this.pattern.viewsAt(entry.resource).map((view) => (view && own?.aliased?.get(view)) ?? own);
   }
 
   #noteForgotten(): void {
@@ -104,7 +116,9 @@ export class MessageSearch {
       if (this.#offer(published)) this.#counted.add(published.sequence).add(keyOf(published));
     if (this.found !== undefined || !this.isChannel(entry.resource)) return;
     const isCountedAsPublish =
-      published?.resource === entry.resource && this.#counted.has(published.sequence);
+      published !== undefined &&
+      this.pattern.isSameChannel(published.resource, entry.resource) &&
+      this.#counted.has(published.sequence);
     // The deliveries of an SNS topic wait in queues that are reported as the topic.
     const isNew = entry.event === 'enqueued' && entry.source !== entry.resource;
     if (isCountedAsPublish || (!isNew && this.#counted.has(keyOf(entry)))) return;
@@ -124,7 +138,9 @@ export class MessageSearch {
       this.#whyUndecided ??= `one ${entry.event} event at ${entry.resource} may stand for many messages`;
     }
     if (++this.matches < this.query.count) return true;
-    const content = this.#store.contentOf(entry);
+    const contents = this.contentsOf(entry);
+    const content =
+      contents.length === 1 ? contents[0] : contents.find((one) => this.conditions.verdictOn(one) === true);
     this.found = { channel: entry.resource, ...reported(entry), ...(content && viewsOf(content)[0]) };
     return true;
   }
@@ -134,10 +150,27 @@ export class MessageSearch {
       return { unknown: 'the trace does not list such messages singly' };
     if (!this.hasId(entry.messageId)) return false;
     if (this.conditions.isEmpty) return true;
-    const { contentAt } = entry;
-    if (contentAt === NO_EVENT || this.#compared?.contentAt !== contentAt)
-      this.#compared = { contentAt, verdict: this.conditions.verdictOn(this.#store.contentOf(entry)) };
+    const { contentAt, resource } = entry;
+    if (
+      contentAt === NO_EVENT ||
+      this.#compared?.contentAt !== contentAt ||
+      this.#compared.resource !== resource
+    )
+      this.#compared = { contentAt, resource, verdict: this.#compare(entry) };
     return this.#compared.verdict;
+  }
+
+  #compare(entry: TraceEntry): Verdict {
+    const own = this.#store.contentOf(entry);
+    const needsAttributes = Object.keys(this.query.attributes ?? {}).length > 0;
+    const verdicts = this.pattern.viewsAt(entry.resource).map((view): Verdict => {
+      if (view === undefined || own === undefined) return this.conditions.verdictOn(own);
+      const shown = own.aliased?.get(view);
+      return shown === undefined && needsAttributes
+        ? { unknown: NO_ALIAS_VIEW }
+        : this.conditions.verdictOn(shown ?? own);
+    });
+    return verdicts.includes(true) || (verdicts.find((verdict) => verdict !== false) ?? false);
   }
 }
 

@@ -3,7 +3,7 @@ import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitProblem } from '../../base/json-limits.js';
 import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
-import type { MessageContent } from '../../core/ports/observer.js';
+import type { KeptContent } from '../trace/store.js';
 import { TEST_API_LIMITS } from './requests.js';
 
 /** A message's content as a test reads it. */
@@ -62,8 +62,8 @@ export class Reading {
 }
 
 /** The ways to read a message: first the message inside an SNS notification, if it is one, then the message as it is stored. */
-export function readingsOf(content: MessageContent, parse = roundedJsonOf): readonly [Reading, ...Reading[]] {
-  const bytes = bytesOf(content);
+export function readingsOf(content: KeptContent, parse = roundedJsonOf): readonly [Reading, ...Reading[]] {
+  const { body: bytes } = content;
   const attributes = Object.fromEntries(content.attributes);
   const stored = new Reading(bytes, attributes, parse);
   if (!bytes.includes(NOTIFICATION_MARK)) return [stored];
@@ -79,19 +79,14 @@ export function readingsOf(content: MessageContent, parse = roundedJsonOf): read
 }
 
 /** The readings of a message in full, however large its JSON is. They share no memory with `content`. */
-export function viewsOf(content: MessageContent): readonly MessageView[] {
+export function viewsOf(content: KeptContent): readonly MessageView[] {
   return readingsOf(content, wholeJsonOf).map(({ body, json, attributes, envelope }) => ({
     body,
-    bodyBase64:
-      envelope !== undefined || isUtf8(content.body) ? undefined : bytesOf(content).toString('base64'),
+    bodyBase64: envelope !== undefined || isUtf8(content.body) ? undefined : content.body.toString('base64'),
     json: json === TOO_COMPLEX ? undefined : json,
     attributes,
     envelope,
   }));
-}
-
-function bytesOf({ body }: MessageContent): Buffer {
-  return Buffer.from(body.buffer, body.byteOffset, body.length);
 }
 
 /** For comparing. Keeping large integers exact is several times slower, so a long text has them rounded. */

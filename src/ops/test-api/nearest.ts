@@ -1,6 +1,5 @@
-import type { MessageContent } from '../../core/ports/observer.js';
-import type { TraceEntry, TraceStore } from '../trace/store.js';
 import type { Json } from '../api/responses/json.js';
+import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.js';
 import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
 import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
 import { readingsOf } from './message-view.js';
@@ -95,7 +94,7 @@ function* rank(
     yield;
     const entry = store.at(sequence);
     if (entry === undefined) continue;
-    const content = store.contentOf(entry);
+    const [content] = search.contentsOf(entry);
     const isHere = search.isAt(entry);
     const bytes = isHere || conditions.isEmpty ? 0 : (content?.body.length ?? 0);
     const isCompared = bytes <= bytesLeft;
@@ -110,7 +109,7 @@ function* rank(
   return candidates.sort((a, b) => a.distance - b.distance);
 }
 
-function beginningOf(content: (MessageContent & { readonly body: Buffer }) | undefined): string | undefined {
+function beginningOf(content: KeptContent | undefined): string | undefined {
   if (content === undefined) return undefined;
   const { body } = content;
   const isLong = body.length > DECODED_BYTES_MAX;

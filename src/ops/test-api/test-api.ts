@@ -53,7 +53,7 @@ export class TestApi {
 
   constructor(parts: TestApiParts) {
     this.#parts = parts;
-    this.faults = new FaultApi(parts.faults);
+    this.faults = new FaultApi(parts.faults, (channel) => this.#waits.requireFaultChannel(channel));
     this.onReset(() => this.faults.clear());
     this.#hasLeftovers = parts.hasStoredData;
     this.#waits = new Waits(parts);

@@ -3,13 +3,14 @@ import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../../core/broker-api.js';
-import { channelNameProblem, type ChannelName } from '../../core/channel-name.js';
+import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tracer } from '../trace/tracer.js';
 import { Backlog, type BusyQueue } from './backlog.js';
 import { ChannelMap } from './channel-map.js';
+import { aliasViewsOf, ChannelPattern, namingOf, type Naming } from './channel-pattern.js';
 import { shortened, shown } from './differences.js';
-import { doubtsAbout, requireObservable } from './doubts.js';
+import { doubtsAbout, requireOwnSpelling, whyImpossible } from './doubts.js';
 import { ExpectationFailed } from './expectation-failed.js';
 import { MessageSearch, type FoundMessage } from './message-search.js';
 import { nearestTo, nearLines } from './nearest.js';
@@ -34,6 +35,7 @@ export class Waits {
   readonly #parts: WaitsParts;
   readonly #clock: Clock;
   readonly #backlog: Backlog;
+  readonly #naming: Naming;
   readonly #slices = new SharedSlices();
   /** Each running wait is aborted with the error that it ends with. */
   readonly #running = new Set<AbortController>();
@@ -45,6 +47,8 @@ export class Waits {
     this.#parts = parts;
     this.#clock = parts.clock.real;
     this.#backlog = new Backlog(parts.broker, parts.tracer);
+    this.#naming = namingOf(parts.broker, parts.tracer);
+    parts.tracer.store.keepAliasViews((resource) => aliasViewsOf(resource, this.#naming));
     parts.tracer.tap((event) => {
       this.#backlog.observe(event);
       for (const watcher of this.#watchers) watcher(event.resource);
@@ -57,11 +61,13 @@ export class Waits {
     if (search.found !== undefined) return search.found;
     const nearest = await this.#slices.run(nearestTo(search, store));
     const channels = await this.#channels();
-    const meant = channels.suggestionFor(search.query.channel ?? '*');
+    const meant = channels.suggestionFor(search.pattern.text, search.isChannel);
+    const impossible = whyImpossible(search, channels);
     const what = search.matches === 0 ? 'No message' : `Only ${search.matches} of ${query.count} events`;
     const lines = [
       `${what} matched ${describe(query)} within ${query.timeoutMs} ms.`,
       ...(meant === undefined ? [] : [`Nothing is named ${query.channel ?? ''}. Did you mean ${meant}?`]),
+      ...(impossible === undefined ? [] : [impossible]),
       ...this.#doubts(search, channels).map((doubt) => `Cannot know whether that is all: ${doubt}.`),
       nearest.length === 0
         ? 'No message has been traced since the start or the last reset.'
@@ -81,7 +87,10 @@ export class Waits {
     }
     // The channel is checked last, because it may have been created during the wait.
     const channels = await this.#channels();
-    requireObservable(search.query, channels);
+    requireOwnSpelling(search.pattern, channels);
+    const impossible = whyImpossible(search, channels);
+    if (impossible !== undefined)
+      throw new BrokerError('invalid-argument', `This check could only pass: ${impossible}`);
     const doubts = this.#doubts(search, channels);
     if (doubts.length > 0)
       throw new BrokerError(
@@ -91,9 +100,11 @@ export class Waits {
   }
 
   /** Resolves when no message is in flight or ready, and no event has happened for a moment. Delayed messages and dead letters do not count. */
-  async untilIdle(given: IdleQuery, signal?: AbortSignal): Promise<void> {
-    const query = this.#resolved(given);
-    const { isIdle, busy } = await this.#whileRunning(signal, (ended) => this.#pollUntilIdle(query, ended));
+  async untilIdle(query: IdleQuery, signal?: AbortSignal): Promise<void> {
+    const pattern = this.#patternOf(query);
+    const { isIdle, busy } = await this.#whileRunning(signal, (ended) =>
+      this.#pollUntilIdle(query, pattern, ended),
+    );
     if (isIdle) return;
     const lines = [
       `The broker did not become idle within ${query.timeoutMs} ms.`,
@@ -105,6 +116,12 @@ export class Waits {
         : 'To wait for some queues only, give a channel pattern.',
     ];
     throw new ExpectationFailed('timeout', lines.join('\n'), { busy });
+  }
+
+  /** Rejects if a fault's channel is another spelling of one that exists. Faults go by channel names and aliases, and decode nothing. */
+  async requireFaultChannel(text: string): Promise<void> {
+    const pattern = { text, matches: globMatcher(text) };
+    requireOwnSpelling(pattern, await this.#channels(), 'this fault would never apply');
   }
 
   /** Forgets what has happened. Call it when the broker has been emptied. */
@@ -122,7 +139,7 @@ export class Waits {
   /** Resolves when the search has found its message, or has read every event up to the timeout. */
   #search(query: MessageQuery, signal: AbortSignal | undefined): Promise<MessageSearch> {
     const { store } = this.#parts.tracer;
-    const search = new MessageSearch(this.#resolved(query), store);
+    const search = new MessageSearch(query, this.#patternOf(query), store);
     return this.#whileRunning(signal, (ended) => {
       return new Promise((resolve, reject) => {
         let end = Infinity;
@@ -152,9 +169,10 @@ export class Waits {
 
   async #pollUntilIdle(
     query: IdleQuery,
+    pattern: ChannelPattern,
     ended: AbortSignal,
   ): Promise<{ isIdle: boolean; busy: readonly BusyQueue[] }> {
-    const matches = globMatcher(query.channel ?? '*');
+    const { matches } = pattern;
     const giveUpAt = this.#clock.now() + query.timeoutMs + QUIET_MS;
     let channels = query.channel === undefined ? undefined : await this.#channels();
     let fed = channels?.fedBy(matches);
@@ -177,7 +195,7 @@ export class Waits {
       quietPolls = busy.length > 0 || isPushing ? 0 : quietPolls + 1;
       // A slow machine may reach the timeout before it has polled often enough.
       const isIdle = quietPolls * IDLE_POLL_MS >= QUIET_MS || (isLate && quietPolls > 0);
-      if (isIdle && channels !== undefined) requireObservable(query, channels);
+      if (isIdle && channels !== undefined) requireOwnSpelling(pattern, channels);
       if (isIdle || isLate) return { isIdle, busy };
     }
   }
@@ -208,27 +226,24 @@ export class Waits {
     }
   }
 
-  /** Events are reported under the channel behind an alias. */
-  #resolved<Query extends IdleQuery>(query: Query): Query {
+  #patternOf({ channel = '*' }: IdleQuery): ChannelPattern {
     if (!this.#parts.tracer.rule.enable)
       throw new BrokerError(
         'precondition',
         'Cannot wait for messages, because tracing is off. Set TRACE_ENABLE=true.',
       );
-    const { channel } = query;
-    const fault = channel && channelNameProblem(channel.replaceAll('*', 'x'));
+    const fault = channelNameProblem(channel.replaceAll('*', 'x'));
     if (fault !== undefined)
       throw new BrokerError(
         'invalid-argument',
         `channel: must be a channel name, in which * stands for any text, but ${fault}`,
       );
-    if (channel === undefined || channel.includes('*')) return query;
-    return { ...query, channel: this.#parts.broker.baseOf(channel as ChannelName) };
+    return new ChannelPattern(channel, this.#naming);
   }
 
   async #channels(): Promise<ChannelMap> {
     const manager = await (this.#resources ??= this.#parts.openResources());
-    return this.#slices.run(ChannelMap.read(this.#parts.broker, manager));
+    return this.#slices.run(ChannelMap.read({ ...this.#parts, manager }));
   }
 
   #doubts(search: MessageSearch, channels: ChannelMap): readonly string[] {

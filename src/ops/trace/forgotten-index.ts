@@ -13,10 +13,11 @@ export class ForgottenIndex {
   readonly #kindsByChannel = new Map<string, number>();
   #isFull = false;
 
-  add({ event, resource, target, parentId }: TracedEvent): void {
+  add({ event, resource, source, target, parentId }: TracedEvent): void {
     const bit = BITS.get(event) ?? 0;
     this.#mark(resource, bit);
     if (target !== undefined) this.#mark(target, bit);
+    if (event === 'filtered' && source !== undefined) this.#mark(source, bit);
     if (parentId !== undefined) this.hasIdChanges = true;
   }
 

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../core/message.js';
-import type { MessageContent, MessageEvent } from '../../core/ports/observer.js';
+import type { MessageContent, MessageEvent, PropertyTexts, ProtocolView } from '../../core/ports/observer.js';
 import type { Chunk } from './body-chunks.js';
 
 /** An event as the store gives it out. */
@@ -18,12 +18,24 @@ export type TraceEntry = Omit<MessageEvent, 'content'> & {
   readonly contentAt: number;
 };
 
+/** A message as the store keeps it. */
+export interface KeptContent {
+  readonly body: Buffer;
+  readonly attributes: Tags;
+  readonly properties: PropertyTexts;
+  /** The message as the protocols of its channel's aliases show it. */
+  readonly aliased?: ReadonlyMap<ProtocolView, KeptContent> | undefined;
+}
+
+export const NO_PROPERTIES: PropertyTexts = {};
 export const NO_EVENT = -1;
 
 /** What an event counts as, without its texts and content. */
 const EVENT_BYTES = 256;
 /** What an attribute counts as, without its texts. */
 const ATTRIBUTE_BYTES = 80;
+/** What a property counts as, without its value. All messages share the names. */
+const PROPERTY_BYTES = 32;
 /** Longer reasons, client ids and consumer names are cut. */
 const TEXT_LENGTH_MAX = 1000;
 
@@ -34,6 +46,8 @@ export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] 
   bodyStart: number;
   bodyEnd: number;
   attributes: Tags;
+  properties: PropertyTexts;
+  aliased: KeptContent['aliased'];
   /** What the content counts as. It is 0 if the next slot shares the content, and so has to release it. */
   contentBytes: number;
   /** What the rest of the event counts as. */
@@ -68,6 +82,8 @@ export function newSlot(): Slot {
     bodyStart: 0,
     bodyEnd: 0,
     attributes: NO_TAGS,
+    properties: NO_PROPERTIES,
+    aliased: undefined,
     contentBytes: 0,
     bytes: 0,
   };
@@ -134,8 +150,15 @@ function lengthOf(text: string | undefined): number {
   return text?.length ?? 0;
 }
 
-export function bytesOf({ body, attributes }: MessageContent): number {
+/** The properties that a message has. */
+export function propertiesOf({ readProperties }: MessageContent): PropertyTexts {
+  const present = Object.entries(readProperties?.() ?? {}).filter(([, value]) => value !== undefined);
+  return present.length === 0 ? NO_PROPERTIES : Object.fromEntries(present);
+}
+
+export function bytesOf({ body, attributes }: MessageContent, properties: PropertyTexts): number {
   let bytes = EVENT_BYTES + body.length;
+  for (const value of Object.values(properties)) bytes += PROPERTY_BYTES + lengthOf(value);
   if (attributes.size === 0) return bytes;
   for (const [name, value] of attributes) bytes += ATTRIBUTE_BYTES + name.length + value.length;
   return bytes;

@@ -1,11 +1,23 @@
+import type { ChannelName } from '../../core/channel-name.js';
 import { NO_TAGS } from '../../core/message.js';
-import type { MessageContent, MessageEvent } from '../../core/ports/observer.js';
+import type { MessageContent, MessageEvent, ProtocolView } from '../../core/ports/observer.js';
 import { BodyChunks } from './body-chunks.js';
 import { EventLinks } from './event-links.js';
 import { ForgottenIndex } from './forgotten-index.js';
-import { bytesOf, eventOf, fill, newSlot, type Slot, type TraceEntry, type TracedEvent } from './slot.js';
+import {
+  bytesOf,
+  eventOf,
+  fill,
+  newSlot,
+  NO_PROPERTIES,
+  propertiesOf,
+  type KeptContent,
+  type Slot,
+  type TraceEntry,
+  type TracedEvent,
+} from './slot.js';
 
-export type { TraceEntry, TracedEvent };
+export type { KeptContent, TraceEntry, TracedEvent };
 
 export interface TraceStoreOptions {
   readonly eventsMax: number;
@@ -44,6 +56,7 @@ export class TraceStore {
   #forgottenUntil = 0;
   /** What the newest event with content gave. It is only compared. */
   #lastContent: MessageContent | undefined;
+  #aliasViewsOf: (resource: ChannelName) => readonly ProtocolView[] = () => [];
 
   constructor(options: TraceStoreOptions) {
     this.#options = options;
@@ -68,6 +81,11 @@ export class TraceStore {
   /** Where the forgotten events happened. It is filled only by a store that keeps content. */
   get forgottenIndex(): ForgottenIndex {
     return this.#forgottenIndex;
+  }
+
+  /** From now on, keeps each message also as these further views of its channel show it. */
+  keepAliasViews(viewsOf: (resource: ChannelName) => readonly ProtocolView[]): void {
+    this.#aliasViewsOf = viewsOf;
   }
 
   add(event: MessageEvent): void {
@@ -96,11 +114,11 @@ export class TraceStore {
   }
 
   /** The message of an event, if the store has it. The body is not copied, so it is valid only until the next event is added. */
-  contentOf({ sequence, contentAt }: TraceEntry): (MessageContent & { readonly body: Buffer }) | undefined {
+  contentOf({ sequence, contentAt }: TraceEntry): KeptContent | undefined {
     const own = this.#slot(sequence);
     const holder = own.chunk === undefined && contentAt >= this.#first ? this.#slot(contentAt) : own;
-    const { chunk, bodyStart, bodyEnd, attributes } = holder;
-    return chunk && { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes };
+    const { chunk, bodyStart, bodyEnd, attributes, properties, aliased } = holder;
+    return chunk && { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes, properties, aliased };
   }
 
   /** Call it when events may have been missed, so that no later event is taken for one of an earlier message. */
@@ -148,6 +166,8 @@ export class TraceStore {
     slot.chunk = slot.parentId = slot.reason = slot.client = slot.consumer = slot.traceContext = undefined;
     slot.messageId = '';
     slot.attributes = NO_TAGS;
+    slot.properties = NO_PROPERTIES;
+    slot.aliased = undefined;
     slot.contentBytes = 0;
   }
 
@@ -156,10 +176,14 @@ export class TraceStore {
     const isRepeated = content === this.#lastContent && slot.sequence > this.#first;
     const previous = isRepeated ? this.#slot(slot.sequence - 1) : undefined;
     this.#lastContent = content;
-    if (previous?.chunk !== undefined && previous.messageId === slot.messageId) {
+    const views = this.#aliasViewsOf(slot.resource);
+    const hasSameViews = views.length === 0 || previous?.resource === slot.resource;
+    if (previous?.chunk !== undefined && previous.messageId === slot.messageId && hasSameViews) {
       slot.chunk = previous.chunk;
       slot.bodyEnd = previous.bodyEnd;
       slot.attributes = previous.attributes;
+      slot.properties = previous.properties;
+      slot.aliased = previous.aliased;
       slot.contentBytes = previous.contentBytes;
       slot.contentAt = previous.contentAt;
       previous.contentBytes = 0;
@@ -168,9 +192,23 @@ export class TraceStore {
       slot.bodyEnd = slot.chunk.end;
       slot.contentAt = slot.sequence;
       if (content.attributes.size > 0) slot.attributes = new Map(content.attributes);
-      slot.contentBytes = bytesOf(content);
+      slot.properties = propertiesOf(content);
+      slot.contentBytes = bytesOf(content, slot.properties);
+      if (views.length > 0) keepAliased(slot, content, views);
       this.#bytes += slot.contentBytes;
     }
     slot.bodyStart = slot.bodyEnd - content.body.length;
   }
+}
+
+function keepAliased(slot: Slot, { stored }: MessageContent, views: readonly ProtocolView[]): void {
+  if (stored === undefined) return;
+  const aliased = new Map<ProtocolView, KeptContent>();
+  for (const view of views) {
+    const shown = view.contentOf(stored);
+    const properties = propertiesOf(shown);
+    aliased.set(view, { body: Buffer.from(shown.body), attributes: new Map(shown.attributes), properties });
+    slot.contentBytes += bytesOf(shown, properties);
+  }
+  slot.aliased = aliased;
 }

@@ -1,6 +1,6 @@
 import { globMatcher } from '../../base/glob.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvents, MessageObserver } from '../../core/ports/observer.js';
+import type { MessageEvents, MessageObserver, ProtocolView } from '../../core/ports/observer.js';
 import type { TraceSettings } from '../config/trace.js';
 import { selectionOf, tracesAll, type TraceRule } from './selection.js';
 import { TraceStore, type Forgotten, type TracedEvent } from './store.js';
@@ -72,6 +72,11 @@ export class Tracer {
   /** The resource under which the events of a queue are reported, such as the topic of an SNS delivery queue. Undefined: it has none. */
   resourceOf(queue: ChannelName): ChannelName | undefined {
     return this.#events.placeNamed(queue)?.resource;
+  }
+
+  /** The view of the protocol that a name belongs to. An alias has its own, whichever channel it stands for. */
+  viewOf(name: ChannelName): ProtocolView {
+    return this.#events.viewOf(name);
   }
 
   /** Sets an observer that gets every event while tracing is on, also those that the rule does not select. */

@@ -128,7 +128,7 @@ describe('a message that never arrives does not match', () => {
   it('when a fault refuses it', async () => {
     const { mq, publish } = await startAmqp();
     await publish('', 'q', 'kept');
-    mq.addFault({ channel: Q, kind: 'error', operation: 'send', count: 1 });
+    await mq.addFault({ channel: Q, kind: 'error', operation: 'send', count: 1 });
     await publish('', 'q', 'refused');
     await expect(mq.waitForMessage({ text: 'refused', ...NOW })).rejects.toThrow(/fault at .*was refused/);
     expect((await mq.waitForMessage({ event: 'fault', ...NOW })).body).toBe('refused');
@@ -205,7 +205,7 @@ describe('messages with the same id keep their own content', () => {
 
   it('when an injected duplicate is settled after another message has taken its place', async () => {
     const { mq, channel, publish, take } = await startAmqp();
-    mq.addFault({ channel: Q, kind: 'duplicate', count: 1 });
+    await mq.addFault({ channel: Q, kind: 'duplicate', count: 1 });
     await publish('', 'q', 'one');
     const extra = await take();
     channel.ack(await take());

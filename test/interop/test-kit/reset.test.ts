@@ -121,7 +121,7 @@ describe.each(['memory', 'disk'])('a reset on a %s store', (engine) => {
       await mq.gcp().publisher.publish({ topic: topicName('topic'), messages: [{ data }] });
       channel.publish('x', '', data);
       await channel.waitForConfirms();
-      mq.addFault({ channel: 'sqs.*', kind: 'error' });
+      await mq.addFault({ channel: 'sqs.*', kind: 'error' });
 
       await mq.reset({ keepResources });
       expect(await stateOf(mq)).toEqual(before);

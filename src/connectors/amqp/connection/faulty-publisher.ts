@@ -4,7 +4,7 @@ import type { InjectedFault } from '../../../core/ports/faults.js';
 import { channelOf } from '../access/connector-access.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import { replyErrorOf } from '../errors.js';
-import { headersOf } from '../mapping/event-view.js';
+import { publishedContent } from '../mapping/event-view.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
 import { PublishRouter } from './publish-router.js';
@@ -40,7 +40,7 @@ export class FaultyPublisher extends Publisher {
     const subjects = (exchange === undefined ? queues : [exchange, ...queues]).map((resource) => ({
       resource,
       messageId,
-      content: () => ({ body, attributes: headersOf(properties) }),
+      content: () => publishedContent(body, properties, () => publish.args),
     }));
     const fault = calls.choose({ operation: 'send', subjects });
     if (fault === undefined) {

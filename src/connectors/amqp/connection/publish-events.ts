@@ -6,7 +6,7 @@ import { newEvent, type MessageEvents } from '../../../core/ports/observer.js';
 import type { Identity } from '../access/access-policy.js';
 import { channelOf } from '../access/connector-access.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
-import { headersOf } from '../mapping/event-view.js';
+import { headersOf, publishedContent } from '../mapping/event-view.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import type { Topology } from '../topology/topology.js';
 import { routingTypeOf, type Exchange, type Queue } from '../topology/types.js';
@@ -86,7 +86,7 @@ export class PublishEvents {
     const event = newEvent('published', clock.now(), resource, observed.id);
     event.client = identity.user;
     event.publication = observed.provenance?.publication;
-    event.content = () => ({ body, attributes: headersOf(read.bytes) });
+    event.content = () => publishedContent(body, read.bytes, () => published.publish.args);
     events.emit(event);
     if (reached === 'queues') return;
     const shared = { at: event.at, resource, messageId: observed.id, publication: event.publication };

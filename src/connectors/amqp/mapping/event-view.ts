@@ -1,9 +1,16 @@
+import { unescape } from 'node:querystring';
 import type { Tags } from '../../../core/message.js';
-import { PLAIN_VIEW, type ProtocolView } from '../../../core/ports/observer.js';
+import {
+  PLAIN_VIEW,
+  type MessageContent,
+  type PropertyTexts,
+  type ProtocolView,
+} from '../../../core/ports/observer.js';
 import { decodeProperties } from '../wire/properties.js';
 import { foreignParts } from './foreign-message.js';
 import { fieldToJson } from './json-headers.js';
-import { partsOf } from './message-origin.js';
+import { decodeRoute, partsOf } from './message-origin.js';
+import { propertiesByName } from './neutral-view.js';
 
 /** Ends the name of the queue that belongs to a stream. No queue of a client has it: a colon is refused or encoded. */
 export const DELAY_QUEUE_SUFFIX = ':delayed';
@@ -11,17 +18,42 @@ export const DELAY_QUEUE_SUFFIX = ':delayed';
 /** The frame size for which the headers of another protocol's message are shown. */
 const FRAME_BYTES = 131_072;
 
+interface Route {
+  readonly exchange?: string;
+  readonly routingKey?: string;
+}
+
 /** How AMQP queues and streams appear in message events. */
 export const AMQP_VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   // The queue in which a stream's delayed messages wait has no events.
   resourceOf: (channel) => (channel.endsWith(DELAY_QUEUE_SUFFIX) ? undefined : channel),
-  contentOf: (message) => ({
-    body: message.body,
-    attributes: headersOf((partsOf(message) ?? foreignParts(message, '', FRAME_BYTES)).properties),
-  }),
+  decodedNameOf(channel) {
+    const decoded = unescape(channel);
+    // A name that still looks encoded is the channel of another queue.
+    return unescape(decoded) === decoded ? decoded : channel;
+  },
+  contentOf(stored) {
+    const parts = partsOf(stored);
+    const { properties } = parts ?? foreignParts(stored, '', FRAME_BYTES);
+    const routeOf = (): Route => (parts === undefined ? {} : decodeRoute(parts.route));
+    return { ...publishedContent(stored.body, properties, routeOf), stored };
+  },
   deliveryLimitTerm: 'the delivery limit',
 };
+
+/** The content of a message with this property list. `routeOf` gives its exchange and its routing key. */
+export function publishedContent(
+  body: Uint8Array,
+  properties: Uint8Array,
+  routeOf: () => Route,
+): MessageContent {
+  const readProperties = (): PropertyTexts => {
+    const { exchange, routingKey } = routeOf();
+    return { ...propertiesByName(properties), exchange, routingKey };
+  };
+  return { body, attributes: headersOf(properties), readProperties };
+}
 
 /** The headers of a property list, with values that are not text as JSON. */
 export function headersOf(properties: Uint8Array): Tags {

@@ -51,6 +51,17 @@ export function neutralView(origin: Uint8Array): NeutralView {
   return { id, idTag, metadata: headersToMetadata(properties.headers), tags };
 }
 
+/** The properties other than the headers as text, by their names in the specification. */
+export function propertiesByName(bytes: Uint8Array): Record<string, string | undefined> {
+  const properties = readable(bytes);
+  return Object.fromEntries(
+    PROPERTY_TAGS.map(([tag, property]) => [
+      tag.slice(tag.indexOf('.') + 1),
+      properties[property]?.toString(),
+    ]),
+  );
+}
+
 function readable(bytes: Uint8Array): Properties {
   try {
     return decodeProperties(bytes);

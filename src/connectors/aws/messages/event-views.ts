@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../../core/message.js';
-import { PLAIN_VIEW, type ProtocolView } from '../../../core/ports/observer.js';
+import { PLAIN_VIEW, type PropertyTexts, type ProtocolView } from '../../../core/ports/observer.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { sqsViewOf } from '../sqs/messages/sqs-view.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
@@ -13,12 +13,22 @@ export const SQS_VIEW: ProtocolView = {
     message.origin?.protocol === 'aws' ? message.id : (message.tags.get(SYSTEM_TAGS.messageId) ?? message.id),
   contentOf(message) {
     const { origin } = message;
+    const readProperties = (): PropertyTexts => {
+      const { groupId, senderId, sentAt, dedupId, traceHeader } = sqsViewOf(message);
+      return {
+        groupId,
+        SenderId: senderId,
+        SentTimestamp: sentAt?.toString(),
+        MessageDeduplicationId: dedupId,
+        AWSTraceHeader: traceHeader,
+      };
+    };
     if (origin?.protocol === 'aws' && isBodyOnly(origin.bytes))
-      return { body: message.body, attributes: NO_TAGS };
+      return { body: message.body, attributes: NO_TAGS, readProperties, stored: message };
     const view = sqsViewOf(message);
     // The body of another protocol's message may reach SQS clients in base64.
     const body = view.hasPlainId ? message.body : Buffer.from(view.body);
-    return { body, attributes: attributeTexts(view.attributes?.() ?? []) };
+    return { body, attributes: attributeTexts(view.attributes?.() ?? []), readProperties, stored: message };
   },
   leaseTerm: 'visibility timeout',
   deliveryLimitTerm: 'maxReceiveCount',

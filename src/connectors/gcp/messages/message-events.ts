@@ -4,6 +4,7 @@ import {
   PLAIN_VIEW,
   type EventDetails,
   type MessageContent,
+  type PropertyTexts,
   type ProtocolView,
 } from '../../../core/ports/observer.js';
 import type { Delivery, SettleReport } from '../../../core/queue-types.js';
@@ -17,7 +18,7 @@ import type { PublishedMessage } from '../wire/publish.js';
 export const GCP_VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   idOf,
-  contentOf: (message) => contentOf({ data: message.body, fields: messageFields(message, 0) }),
+  contentOf: (stored) => ({ ...contentOf({ data: stored.body, fields: messageFields(stored, 0) }), stored }),
   hasTopics: true,
   leaseTerm: 'ack deadline',
   deliveryLimitTerm: 'maxDeliveryAttempts',
@@ -37,7 +38,12 @@ function idOf(message: StoredMessage): string {
 }
 
 function contentOf({ data, fields }: HandedMessage): MessageContent {
-  return { body: data, attributes: decodeMessageFields(fields).attributes };
+  const { attributes, orderingKey, publishTime } = decodeMessageFields(fields);
+  const readProperties = (): PropertyTexts => ({
+    groupId: orderingKey || undefined,
+    publishTime: publishTime === 0 ? undefined : new Date(publishTime).toISOString(),
+  });
+  return { body: data, attributes, readProperties };
 }
 
 /** Reports a delivery that the connector made as an intermediary: a push, or the result of a transform. */
@@ -66,12 +72,13 @@ export function reportDroppedByTopic(
   { events, clock, client }: GcpServices,
   resource: ChannelName,
   messageId: string,
-  { data, attributes }: PublishedMessage,
+  { data, attributes, orderingKey }: PublishedMessage,
 ): void {
   const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
   const content = (): MessageContent => ({
     body: data,
     attributes: new Map(attributes.map(({ key, value }) => [text(key), text(value)])),
+    readProperties: () => ({ groupId: text(orderingKey) || undefined }),
   });
   const shared = { at: clock.now(), resource, resourceKind: 'log', messageId } as const;
   events.report({ ...shared, event: 'published', client: client?.clientId, content });

@@ -1,4 +1,4 @@
-import type { MessageContent } from '../../../core/ports/observer.js';
+import { plainContentOf, type MessageContent } from '../../../core/ports/observer.js';
 import { newEvent } from '../live-mapping.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
@@ -9,7 +9,7 @@ export function publishEvent(service: NativeService, event: Event): Result {
   const { broker, faults } = service;
   const live = newEvent(event);
   if (faults?.isActive === true) {
-    const content = (): MessageContent => ({ body: live.body, attributes: live.tags });
+    const content = (): MessageContent => plainContentOf(live);
     const subject = { resource: live.channel, messageId: live.id, resourceKind: 'events', content } as const;
     faults.calls.runSync({ operation: 'send', subjects: [subject] }, () => broker.live.publish(live));
   } else broker.live.publish(live);

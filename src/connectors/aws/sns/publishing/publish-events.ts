@@ -40,6 +40,12 @@ function publishedEvent({ clock }: Services, topic: string, publication: Publica
   event.content = () => ({
     body: Buffer.from(publication.message),
     attributes: attributeTexts(publication.attributes),
+    readProperties: () => ({
+      groupId: publication.groupId,
+      SenderId: publication.senderId,
+      MessageDeduplicationId: publication.dedupId,
+      AWSTraceHeader: publication.traceHeader,
+    }),
   });
   return event;
 }

@@ -1,0 +1,75 @@
+import { globMatcher } from '../../base/glob.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { ProtocolView } from '../../core/ports/observer.js';
+import type { Tracer } from '../trace/tracer.js';
+
+/** What is known about the names of channels. */
+export type Naming = Pick<Broker, 'aliases' | 'baseOf' | 'resolve'> & Pick<Tracer, 'viewOf'>;
+
+/** The `channel` of a wait. It matches a channel by any of its names: the real one or an alias, encoded or not. */
+export class ChannelPattern {
+  readonly text: string;
+  readonly #naming: Naming;
+  readonly #matches: (name: string) => boolean;
+  /** The queue of the message group that the text names. */
+  readonly #queue: string | undefined;
+
+  constructor(text: string, naming: Naming) {
+    this.text = text;
+    this.#naming = naming;
+    this.#matches = globMatcher(text);
+    const base = text.includes('*') ? undefined : naming.baseOf(text as ChannelName);
+    this.#queue = base === naming.resolve(text as ChannelName) ? undefined : base;
+  }
+
+  readonly matches = (channel: string): boolean =>
+    this.#isNamed(channel as ChannelName) || this.#namesOf(channel).some(this.#isNamed);
+
+  /** Patterns that together cover the real names of the matching channels. */
+  get realPatterns(): readonly string[] {
+    const aliases = this.#naming.aliases().filter(({ alias }) => this.#isNamed(alias));
+    const real = aliases.map(({ channel }) => this.#naming.baseOf(channel));
+    const isAlias = aliases.length > 0 && !this.text.includes('*');
+    return isAlias ? real : [this.#queue ?? this.text, ...real];
+  }
+
+  isSameChannel(one: ChannelName, other: ChannelName): boolean {
+    return this.#naming.resolve(one) === this.#naming.resolve(other);
+  }
+
+  /** The views of a channel and of its matching aliases, with that of a matching name first. Undefined is the channel's own view. */
+  viewsAt(channel: ChannelName): readonly (ProtocolView | undefined)[] {
+    const { aliases, viewOf } = this.#naming;
+    const named = aliases(channel).filter((one) => one.channel === channel && this.#isNamed(one.alias));
+    if (named.length === 0) return [undefined];
+    const names = [...(this.#isNamed(channel) ? [channel] : []), ...named.map(({ alias }) => alias), channel];
+    return [...new Set(names.map(viewOf))].map((view) => (view === viewOf(channel) ? undefined : view));
+  }
+
+  #namesOf(channel: string): readonly ChannelName[] {
+    const real = this.#naming.resolve(channel as ChannelName);
+    return [real, ...this.#naming.aliases(real).map(({ alias }) => alias)];
+  }
+
+  readonly #isNamed = (name: ChannelName): boolean =>
+    this.#matches(name) ||
+    name === this.#queue ||
+    (name.includes('%') && this.#matches(this.#naming.viewOf(name).decodedNameOf?.(name) ?? name));
+}
+
+/** The views of a channel's aliases, apart from its own view. */
+export function aliasViewsOf(channel: ChannelName, { aliases, viewOf }: Naming): readonly ProtocolView[] {
+  const views = new Set(aliases(channel).map(({ alias }) => viewOf(alias)));
+  if (views.size > 0) views.delete(viewOf(channel));
+  return [...views];
+}
+
+export function namingOf(broker: Broker, tracer: Tracer): Naming {
+  return {
+    aliases: (name) => broker.aliases(name),
+    baseOf: (name) => broker.baseOf(name),
+    resolve: (name) => broker.resolve(name),
+    viewOf: (name) => tracer.viewOf(name),
+  };
+}
