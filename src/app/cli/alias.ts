@@ -2,9 +2,10 @@ import type { Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
 import type { Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { table } from './table.js';
 
-const alias = v.object({ alias: v.string(), channel: v.string() });
+const alias = v.object(fieldsOf(responses.Alias, 'alias', 'channel'));
 
 /** `polymq alias add|remove|list`, which call a running broker's admin API. */
 export function aliasCommand(program: Command, terminal: Terminal): void {

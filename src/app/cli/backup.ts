@@ -9,26 +9,11 @@ import { writeStoreFile } from '../store/store-file.js';
 import { addApi, ApiClient } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { errorLog, orFailure, statsLine } from './store-output.js';
 
-const openBackup = v.object({
-  id: v.string(),
-  isCluster: v.boolean(),
-  partitions: v.array(
-    v.object({
-      partition: v.number(),
-      node: v.string(),
-      position: v.number(),
-      extentBytes: v.number(),
-      stateBytes: v.number(),
-      tail: v.string(),
-    }),
-  ),
-});
-const snapshotBytes = v.object({
-  bytes: v.string(),
-  damaged: v.array(v.object({ start: v.number(), reason: v.string() })),
-});
+const openBackup = v.object(fieldsOf(responses.Backup, 'id', 'isCluster', 'partitions'));
+const snapshotBytes = v.object(fieldsOf(responses.BackupBytes, 'bytes', 'damaged'));
 
 const MIB = 1024 * 1024;
 

@@ -2,29 +2,12 @@ import type { Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient } from './api-client.js';
 import type { Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { table } from './table.js';
 
-const status = v.object({
-  node: v.string(),
-  leaseLeftMs: v.optional(v.number()),
-  members: v.array(
-    v.object({ id: v.string(), host: v.string(), role: v.string(), epoch: v.number(), lag: v.number() }),
-  ),
-  channel: v.optional(v.object({ name: v.string(), partition: v.number() })),
-  partitions: v.optional(
-    v.array(
-      v.object({
-        partition: v.number(),
-        channels: v.number(),
-        owner: v.optional(v.string()),
-        epoch: v.optional(v.number()),
-        leaseAgeMs: v.optional(v.number()),
-        letters: v.optional(v.number()),
-        followers: v.array(v.object({ id: v.string(), lag: v.number() })),
-      }),
-    ),
-  ),
-});
+const status = v.object(
+  fieldsOf(responses.Cluster, 'node', 'leaseLeftMs', 'members', 'channel', 'partitions'),
+);
 
 type Partitions = NonNullable<v.InferOutput<typeof status>['partitions']>;
 

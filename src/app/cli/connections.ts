@@ -3,20 +3,15 @@ import * as v from 'valibot';
 import { addApi, ApiClient, inPath, withQuery } from './api-client.js';
 import type { Terminal } from './output.js';
 import { duration, printRows } from './resource-output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { Warnings, warningsField } from './warnings.js';
 
-const connection = v.looseObject({
-  id: v.string(),
-  peer: v.string(),
-  user: v.optional(v.string()),
-  name: v.optional(v.string()),
-  connectedAt: v.number(),
-  consumes: v.array(v.string()),
-});
+const connection = v.looseObject(
+  fieldsOf(responses.Connection, 'id', 'peer', 'user', 'name', 'connectedAt', 'consumes'),
+);
 const listAnswer = v.object({
   connections: v.array(connection),
-  total: v.number(),
-  unreachableNodes: v.number(),
+  ...fieldsOf(responses.ConnectionList, 'total', 'unreachableNodes'),
   ...warningsField,
 });
 

@@ -2,9 +2,10 @@ import type { Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { countOf } from './table.js';
 
-const deleted = v.object({ ready: v.number(), delayed: v.number(), inFlight: v.number() });
+const deleted = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
 
 /** The API's status for a queue that is deleted only on confirmation. */
 const PRECONDITION_FAILED = 412;

@@ -3,32 +3,25 @@ import * as v from 'valibot';
 import { addApi, ApiClient } from './api-client.js';
 import { deleteQueueCommand } from './delete-queue.js';
 import type { Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { size, table, type Column } from './table.js';
 
 const queue = v.looseObject({
-  channel: v.string(),
-  ready: v.number(),
-  delayed: v.number(),
-  inFlight: v.number(),
-  bytes: v.number(),
-  subChannels: v.number(),
-  consumers: v.number(),
-  waiters: v.number(),
+  ...fieldsOf(responses.QueueStats, 'channel', 'ready', 'delayed', 'inFlight', 'bytes'),
+  ...fieldsOf(responses.QueueStats, 'subChannels', 'consumers', 'waiters'),
 });
-const log = v.looseObject({
-  channel: v.string(),
-  events: v.number(),
-  bytes: v.number(),
-  firstSequence: v.number(),
-  lastSequence: v.number(),
-  subscriptions: v.number(),
-});
-const channel = v.looseObject({
-  kind: v.string(),
-  channel: v.string(),
-  messages: v.number(),
-  subscribers: v.number(),
-});
+const log = v.looseObject(
+  fieldsOf(
+    responses.LogStats,
+    'channel',
+    'events',
+    'bytes',
+    'firstSequence',
+    'lastSequence',
+    'subscriptions',
+  ),
+);
+const channel = v.looseObject(fieldsOf(responses.Channel, 'kind', 'channel', 'messages', 'subscribers'));
 
 const more = { more: v.boolean() };
 

@@ -3,20 +3,16 @@ import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { countOf, oneLine, table } from './table.js';
 import { Warnings, warningsField, warnOfNamesakes } from './warnings.js';
 
-export const message = v.looseObject({
-  id: v.string(),
-  body: v.string(),
-  bodyEncoding: v.picklist(['text', 'base64']),
-  sequence: v.number(),
-});
+export const message = v.looseObject(fieldsOf(responses.LogEvent, 'id', 'body', 'bodyEncoding', 'sequence'));
 const queueMessages = v.object({
   messages: v.array(v.looseObject({ ...message.entries, enqueuedAt: v.number(), receiveCount: v.number() })),
 });
-const purged = v.object({ ready: v.number(), delayed: v.number(), inFlight: v.number() });
-const stats = v.object({ ready: v.number(), delayed: v.number(), inFlight: v.number() });
+const purged = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
+const stats = v.object(fieldsOf(responses.QueueStats, 'ready', 'delayed', 'inFlight'));
 
 /** Messages of one call of the API. */
 export const CALL_MESSAGES_MAX = 1000;

@@ -5,6 +5,7 @@ import { inPath, type ApiClient } from './api-client.js';
 import { channelOptionsOf } from './channel-options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { readSavedMessage, type SavedMessage } from './saved-message.js';
 import { bodies, type SendOptions } from './send-input.js';
 import { countOf, table } from './table.js';
@@ -14,16 +15,7 @@ import { Warnings, warningsField } from './warnings.js';
 const TEXT_LENGTH_MAX = 1024 * 1024;
 
 const published = v.object({ messageId: v.string(), ...warningsField });
-const routed = v.looseObject({
-  destinations: v.array(
-    v.object({
-      target: v.string(),
-      via: v.optional(v.string()),
-      delivered: v.boolean(),
-      reason: v.optional(v.string()),
-    }),
-  ),
-});
+const routed = v.looseObject(fieldsOf(responses.Destinations, 'destinations'));
 
 /** Whether a send has an option that only the resource's own protocol can carry out. */
 export async function needsProtocol(

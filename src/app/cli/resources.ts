@@ -14,14 +14,13 @@ import {
   listAnswer,
 } from './resource-output.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { countOf } from './table.js';
 
 /** Most resources that are compared with a name that is given in place of an id. */
 const CANDIDATES_MAX = 1000;
 
-const purgeAnswer = v.object({
-  purged: v.object({ ready: v.number(), delayed: v.number(), inFlight: v.number() }),
-});
+const purgeAnswer = v.object(fieldsOf(responses.PurgeResult, 'purged'));
 
 type Define = (usage: string, description: string) => Command;
 

@@ -4,6 +4,7 @@ import { addApi, ApiClient, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { pairs, readBody } from './send-input.js';
 import { countOf, oneLine, table } from './table.js';
 import { warnOfNamesakes } from './warnings.js';
@@ -11,19 +12,9 @@ import { warnOfNamesakes } from './warnings.js';
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */
 const ROWS_DEFAULT = 100;
 
-const shown = v.looseObject({
-  ref: v.string(),
-  messageId: v.string(),
-  body: v.string(),
-  deliveryCount: v.number(),
-  deadLetter: v.optional(
-    v.looseObject({
-      source: v.optional(v.string()),
-      reason: v.string(),
-      deliveryCount: v.optional(v.number()),
-    }),
-  ),
-});
+const shown = v.looseObject(
+  fieldsOf(responses.Message, 'ref', 'messageId', 'body', 'deliveryCount', 'deadLetter'),
+);
 const progressFields = {
   examined: v.optional(v.number(), 0),
   total: v.optional(v.number()),

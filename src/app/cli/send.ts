@@ -5,18 +5,13 @@ import { seconds } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { needsProtocol, publish } from './publish.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { bodies, pairs, type Outgoing, type SendOptions } from './send-input.js';
 import { countOf } from './table.js';
 import { Warnings, warningsField } from './warnings.js';
 
-const stored = v.object({
-  results: v.array(
-    v.union([v.object({ id: v.string(), sequence: v.number() }), v.object({ error: v.string() })]),
-  ),
-  topic: v.optional(v.object({ type: v.string(), name: v.string() })),
-  ...warningsField,
-});
-const published = v.object({ subscribers: v.number() });
+const stored = v.object({ ...fieldsOf(responses.SendResults, 'results', 'topic'), ...warningsField });
+const published = v.object(fieldsOf(responses.LivePublishResult, 'subscribers'));
 
 type SendResponse = v.InferOutput<typeof stored> & v.InferOutput<typeof published>;
 

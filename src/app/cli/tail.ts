@@ -4,6 +4,7 @@ import { tryParseJson } from '../../base/json.js';
 import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { oneLine } from './table.js';
 import { warnOfNamesakes } from './warnings.js';
 
@@ -11,13 +12,11 @@ const logEvents = v.object({
   events: v.array(v.looseObject({ ...message.entries, storedAt: v.number() })),
   next: v.number(),
 });
-const liveEvent = v.looseObject({
-  ...v.omit(message, ['sequence']).entries,
-  channel: v.string(),
-  sentAt: v.number(),
-});
+const liveEvent = v.looseObject(
+  fieldsOf(responses.LiveEvent, 'id', 'body', 'bodyEncoding', 'channel', 'sentAt'),
+);
 /** Why the broker ended a stream. */
-const ending = v.object({ error: v.string(), message: v.string() });
+const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));
 
 const LINES = 10;
 const NOT_FOUND = 404;

@@ -1,23 +1,10 @@
 import * as v from 'valibot';
+import { fieldsOf, responses } from './response-fields.js';
 import { oneLine } from './table.js';
 
-const text = v.optional(v.string());
-const number = v.optional(v.number());
-
 export const traceEvent = v.looseObject({
-  event: v.string(),
-  at: v.number(),
-  resource: v.string(),
-  messageId: v.string(),
-  parentId: text,
-  source: text,
-  target: text,
-  reason: text,
-  client: text,
-  consumer: text,
-  attempt: number,
-  delayMs: number,
-  heldMs: number,
+  ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
+  ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
 });
 
 export type TraceEvent = v.InferOutput<typeof traceEvent>;

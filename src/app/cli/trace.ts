@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { addApi, ApiClient } from './api-client.js';
 import { whole } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 import { eventLine, journeyTree, traceEvent, type TraceEvent } from './trace-tree.js';
 
 const warnings = v.optional(v.array(v.string()), []);
@@ -14,9 +15,7 @@ const traceAnswer = v.object({
   warnings,
 });
 const ruleAnswer = v.object({
-  enable: v.boolean(),
-  channels: v.array(v.string()),
-  sampleRate: v.number(),
+  ...fieldsOf(responses.TraceSettings, 'enable', 'channels', 'sampleRate'),
   warnings,
 });
 

@@ -1,4 +1,5 @@
 // The building blocks of the response schemas. Each takes the description that the OpenAPI document shows.
+// Only the CLI runs these schemas, and it may talk to a broker of another version. So they accept unknown fields and choices.
 import * as v from 'valibot';
 
 function described<S extends v.GenericSchema>(schema: S, description: string | undefined): S {
@@ -11,7 +12,7 @@ export function text(description?: string): v.GenericSchema<string> {
 }
 
 export function integer(description?: string): v.GenericSchema<number> {
-  return described(v.pipe(v.number(), v.integer()), description);
+  return described(v.pipe(v.number(), v.metadata({ type: 'integer' })), description);
 }
 
 export function number(description?: string): v.GenericSchema<number> {
@@ -30,7 +31,10 @@ export function choice<const T extends string>(
   values: readonly T[],
   description?: string,
 ): v.GenericSchema<T> {
-  return described(v.picklist(values), description);
+  return described(
+    v.pipe(v.string(), v.metadata({ enum: values })),
+    description,
+  ) as unknown as v.GenericSchema<T>;
 }
 
 export function list<T>(items: v.GenericSchema<T>, description?: string): v.GenericSchema<readonly T[]> {
@@ -53,7 +57,8 @@ export function object<E extends v.ObjectEntries>(
   entries: E,
   description?: string,
 ): v.ObjectSchema<E, undefined> {
-  return described(v.object(entries), description);
+  // The type leaves out the unknown fields, so that a misspelt field in a handler does not compile.
+  return described(v.looseObject(entries), description) as unknown as v.ObjectSchema<E, undefined>;
 }
 
 // The fields that responses of several topics share.
