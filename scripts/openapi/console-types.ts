@@ -17,7 +17,7 @@ function commentOf({ description }: JsonSchema): string {
 }
 
 function typeOf(schema: JsonSchema, indent: string): string {
-  const inner = (part: unknown): string => typeOf((part ?? {}) as JsonSchema, indent);
+  const inner = (part: unknown): string => typeOf(part ?? {}, indent);
   if (schema.$ref !== undefined) return schema.$ref.replace(/.*\//, '');
   if (schema.anyOf !== undefined) return schema.anyOf.map(inner).join(' | ');
   if (schema.enum !== undefined) return schema.enum.map((value) => JSON.stringify(value)).join(' | ');

@@ -68,37 +68,34 @@ export function logRoutes(
       .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'log')));
   });
 
-  app.get<OfChannel & { Querystring: unknown }>(
-    '/api/v1/logs/:channel/events',
-    async (request): Promise<Json<'LogEvents'>> => {
-      const broker = clients.brokerOf(request);
-      const channel = channelName(request.params.channel);
-      const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
-      await broker.refresh([channel]);
-      const stats = broker.logStats(channel);
-      if (stats === undefined)
-        throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
-      const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
-      let events: readonly LogEvent[] = [];
-      const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };
-      if (first <= stats.lastSequence) events = await broker.readLog(read);
-      else if (waitMs > 0) {
-        const subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence: first } });
-        const timer = clock.after(waitMs, () => subscription.close());
-        try {
-          events = await clients.wait(
-            request,
-            () => subscription.close(),
-            () => subscription.next(max).catch(noneWhenMoved),
-          );
-        } finally {
-          timer.cancel();
-          subscription.close();
-        }
+  app.get<OfChannel>('/api/v1/logs/:channel/events', async (request): Promise<Json<'LogEvents'>> => {
+    const broker = clients.brokerOf(request);
+    const channel = channelName(request.params.channel);
+    const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
+    await broker.refresh([channel]);
+    const stats = broker.logStats(channel);
+    if (stats === undefined)
+      throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
+    const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
+    let events: readonly LogEvent[] = [];
+    const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };
+    if (first <= stats.lastSequence) events = await broker.readLog(read);
+    else if (waitMs > 0) {
+      const subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence: first } });
+      const timer = clock.after(waitMs, () => subscription.close());
+      try {
+        events = await clients.wait(
+          request,
+          () => subscription.close(),
+          () => subscription.next(max).catch(noneWhenMoved),
+        );
+      } finally {
+        timer.cancel();
+        subscription.close();
       }
-      return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
-    },
-  );
+    }
+    return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
+  });
 }
 
 /** If the log moves to another node, the wait ends without events. The next request then reaches that node or gets the error. */

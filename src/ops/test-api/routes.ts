@@ -49,7 +49,9 @@ function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
 }
 
 /** The handler of a wait, which ends when its client goes away. */
-function waiting(wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'> | void>) {
+function waiting(
+  wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'>> | Promise<void>,
+) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     // Conditions in the address would be ignored, and a wait without conditions matches every message.
     if (Object.keys(request.query as object).length > 0)
@@ -60,7 +62,7 @@ function waiting(wait: (body: unknown, signal: AbortSignal) => Promise<Json<'Fou
     const gone = new AbortController();
     try {
       return (
-        (await whileConnected(
+        (await whileConnected<unknown>(
           request.raw.socket,
           () => gone.abort(),
           () => wait(request.body, gone.signal),

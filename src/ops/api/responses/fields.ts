@@ -50,7 +50,7 @@ export function map<T>(
 
 /** An object whose fields the document does not list. */
 export function anyObject(description?: string): v.GenericSchema<object> {
-  return map(v.unknown(), description) as v.GenericSchema<object>;
+  return map(v.unknown(), description);
 }
 
 export function object<E extends v.ObjectEntries>(
