@@ -49,9 +49,11 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
   return new Set([...files].flatMap((file) => /node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1] ?? []));
 }
 
-/** The connectors whose code is among the files. Descriptors and settings do not count: they are always loaded. */
+/** The connectors whose code is among the files. Descriptors, settings and the table behind SQS's settings are always loaded. */
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
-  const own = [...files].filter((file) => !/\/(descriptor|config|schema)\.ts$/.test(file));
+  const own = [...files].filter(
+    (file) => !/\/(descriptor|config|schema|queue-attribute-table)\.ts$/.test(file),
+  );
   return [...new Set(own.flatMap((file) => /^src\/connectors\/([^/]+)\//.exec(file)?.[1] ?? []))].sort();
 }
 

@@ -107,7 +107,11 @@ const anything: object = new Proxy(() => undefined, { get: () => anything, apply
 async function declaredLines(load: Load): Promise<string[]> {
   type Row = Record<string, string> & Record<'choices' | 'otherKeys' | 'otherEnvironments', string[]>;
   const table = async (path: string, name: string): Promise<Row[]> => (await load(path))[name]!;
-  const { allRoutes } = (await load('connectors/amqp/management/all-routes')) as unknown as {
+  // The second path is that of the releases, from which the fixtures are recorded.
+  const management = load('connectors/amqp/management/routes/index').catch(() =>
+    load('connectors/amqp/management/all-routes'),
+  );
+  const { allRoutes } = (await management) as unknown as {
     allRoutes: (api: object) => { method: string; path: string[] }[];
   };
   return [

@@ -5,7 +5,7 @@ import type { FaultApi } from './fault-api.js';
 /** The routes under `/api/v1/test/faults`. */
 export function faultRoutes(scope: FastifyInstance, faults: FaultApi): void {
   scope.post('/faults', async (request, reply) =>
-    reply.status(201).send(faults.add(request.body) satisfies Json<'Fault'>),
+    reply.status(201).send((await faults.addChecked(request.body)) satisfies Json<'Fault'>),
   );
   scope.get('/faults', async (): Promise<Json<'FaultList'>> => ({ faults: faults.list() }));
   scope.delete<{ Params: { id: string } }>('/faults/:id', async (request, reply) => {

@@ -12,6 +12,7 @@ import { SystemIds } from '../../../src/base/ids.js';
 import type { Log } from '../../../src/base/log.js';
 import type { Address } from '../../../src/connectors/kit/connector.js';
 import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.js';
+import { withReleasedNames } from '../../../src/app/released-names.js';
 import {
   createInstance,
   startPolymq,
@@ -118,6 +119,7 @@ export async function startForwarded(
     owner,
     nodes: [],
     broker: owner.broker,
+    events: owner.events,
     config: owner.config,
     get phase() {
       return owner.phase;
@@ -168,7 +170,8 @@ async function startSpread(
     return {
       owner,
       nodes,
-      broker: countedAtOwners(nodes),
+      broker: withReleasedNames(countedAtOwners(nodes)),
+      events: gateway.events,
       config: owner.config,
       get phase() {
         return gateway.phase;

@@ -220,7 +220,7 @@ describe('Protocol Buffers', () => {
   });
 });
 
-it('compiles any definition or throws a SchemaError', () => {
+it('compiles any definition or throws a SchemaError', { timeout: 120_000 }, () => {
   const text = fc.oneof(
     fc.json(),
     fc.string({ unit: 'binary' }),

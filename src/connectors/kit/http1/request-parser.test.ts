@@ -308,9 +308,11 @@ describe('request parser bounds', () => {
     const request = bytes(post('Content-Length: 5\r\n', 'hello'));
     parser.feed(request.subarray(0, 10));
     const turned = Buffer.concat([request.subarray(10), request.subarray(0, 10)]);
-    for (let i = 0; i < 1_000; i++) {
+    // A small buffer is a part of Node's pool, whose size depends on the release. The requests add up to several pools.
+    const bytesMax = 2 * Buffer.poolSize;
+    for (let fed = 0; fed < 4 * bytesMax; fed += turned.length) {
       parser.feed(Buffer.from(turned));
-      expect(parser.next()?.body?.buffer.byteLength).toBeLessThan(10_000);
+      expect(parser.next()?.body?.buffer.byteLength).toBeLessThan(bytesMax);
       expect(parser.next()).toBeUndefined();
       expect(parser.heldBytes).toBe(10);
     }

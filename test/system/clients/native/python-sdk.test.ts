@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { channelName } from '../../../../src/core/channel-name.js';
 import { pythonWithSdk } from '../../../support/harness/foreign.js';
 import { PYTHON_SDKS } from '../../../support/harness/sdks.js';
 import { startNativeServer } from '../../../interop/native/native-server.js';
@@ -25,7 +26,8 @@ describe.skipIf(python === undefined)('the Python SDK', () => {
       );
       createInterface(child.stdout as Readable).on('line', (line) => {
         if (line === 'subscribers?') child.stdin?.write(`${server.broker.live.figures().subscribers}\n`);
-        if (line === 'ready?') child.stdin?.write(`${server.broker.queueStats('jobs').ready}\n`);
+        if (line === 'ready?')
+          child.stdin?.write(`${server.broker.queueStats(channelName('jobs'))?.ready ?? 0}\n`);
       });
     }).finally(() => server.stop());
     const channels = ['events', 'events_store', 'commands', 'queries', 'queues'];
