@@ -23,7 +23,7 @@ export const SHORT_RUN = [
     'dead-letters-in-order',
     'delayed-exchange',
     'dialect',
-    'ownership',
+    'lost-leadership',
     'policies',
     'streams',
     'transactions',
