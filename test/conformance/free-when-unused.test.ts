@@ -24,7 +24,9 @@ async function spawnRecording(enabled: typeof DESCRIPTORS) {
     nodeFlags: ['--import', supportUrl('record-modules.ts')],
     environment: { MODULES_FILE: join(folder, 'modules') },
   });
-  onTestFinished(async () => void (await broker.kill()));
+  onTestFinished(async () => {
+    await broker.kill();
+  });
   const codeOf = (connector: string): readonly string[] =>
     readFileSync(join(folder, 'modules'), 'utf8')
       .split('\n')

@@ -91,7 +91,12 @@ describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
     const attempt = async (): Promise<void> => {
       await (await client.receive(name))?.ack();
       // A protocol that does not answer acknowledgements closes the connection instead.
-      await vi.waitUntil(async () => void (await client.receive(name)), { timeout: 60_000 });
+      await vi.waitUntil(
+        async () => {
+          await client.receive(name);
+        },
+        { timeout: 60_000 },
+      );
     };
     await expect(attempt()).rejects.not.toThrow('Timed out');
     expect(await api().call('GET', 'test/faults')).toMatchObject({ faults: [{ applied: 1 }] });

@@ -24,9 +24,11 @@ async function open({ port, authority: ca, login }: Target) {
   const publish = (exchange: string, body: string, options: Options.Publish): Promise<void> =>
     new Promise<void>((resolve, reject) => {
       channel.publish(exchange, '', Buffer.from(body), options, (error) =>
-        error ? reject(error) : resolve(),
+        error ? reject(error as Error) : resolve(),
       );
-    }).catch((error: unknown) => Promise.reject(reasonFor(error)));
+    }).catch((error: unknown) => {
+      throw reasonFor(error) as Error;
+    });
   return { channel, publish, reasonFor, close: () => connection.close().catch(() => undefined) };
 }
 
@@ -67,7 +69,9 @@ export const amqpDriver: Driver = {
       const table = Array.from({ length: depth }).reduce<object>((inner) => ({ a: inner }), {});
       await channel
         .assertQueue('nested', { arguments: table })
-        .catch((error: unknown) => Promise.reject(reasonFor(error)))
+        .catch((error: unknown) => {
+          throw reasonFor(error) as Error;
+        })
         .finally(close);
     },
     refusal: /nest|deep/i,

@@ -20,7 +20,9 @@ export async function connect(
   const listener =
     options.authority === undefined ? driver.listener : (driver.tlsListener ?? driver.listener);
   const client = await driver.connect({ port: broker.address(listener).port, ...options });
-  onTestFinished(async () => void (await client.close()));
+  onTestFinished(async () => {
+    await client.close();
+  });
   return client;
 }
 

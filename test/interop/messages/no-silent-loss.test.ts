@@ -12,7 +12,7 @@ const polymq = (line: string, input?: string | Buffer) => runCli(server(), line.
 const create = (kind: string, definition: Record<string, unknown>) =>
   new AdminApi(server()).create(kind, definition);
 const ready = (name: string) => server().broker.queueStats(channelName(name))?.ready;
-const [OLD = '', ...NEW] = [...'oabcde'].map((letter) => letter.repeat(1000));
+const [OLD = '', ...NEW] = ['o', 'a', 'b', 'c', 'd', 'e'].map((letter) => letter.repeat(1000));
 const FIVE = `${NEW.join('\n')}\n`;
 
 describe.each(['move FROM TO', 'redrive FROM --all --to TO'])(

@@ -53,7 +53,7 @@ it('expectNoMessage accepts only the events that each kind of channel can have',
     for (const event of MESSAGE_EVENT_KINDS)
       await mq.expectNoMessage({ channel, event, text: 'absent', ...NOW }).then(
         () => events.push(event),
-        (error: Error) => expect(error.message).toContain('could only pass'),
+        (error: unknown) => expect((error as Error).message).toContain('could only pass'),
       );
     accepted[channel] = events.join(' ');
   }

@@ -35,7 +35,9 @@ vi.mock('../../support/lines-connector/config.js', async (original) => ({
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
 let stores = 0;
-beforeEach(() => void stores++);
+beforeEach(() => {
+  stores++;
+});
 
 /** Within one test, each start opens the same store. */
 async function start(lines: object = {}, more: ConfigOverrides = {}, options: StartOptions = {}) {

@@ -92,7 +92,8 @@ describe('a hosted session', () => {
     const running = await startBroker({});
     const client = open(running);
     await client.ask('MAKE a');
-    await (side === 'client' ? client.close() : new AdminApi(running).call('DELETE', 'connections/lines-1'));
+    if (side === 'client') client.close();
+    else await new AdminApi(running).call('DELETE', 'connections/lines-1');
     await expect.poll(() => destroy).toHaveBeenCalled();
     await running.stop(0);
     expect(destroy).toHaveBeenCalledOnce();

@@ -31,8 +31,10 @@ export function openSession(context: SessionContext, counters: Counters): Sessio
     let rest = '';
     for await (const chunk of socket.setEncoding('latin1').iterator({ destroyOnReturn: false })) {
       const lines = (rest + (chunk as string)).split('\n');
-      if (lines.some((line) => line.length > LINE_BYTES_MAX))
-        return socket.end(`ERROR limit A line may have at most ${LINE_BYTES_MAX} bytes\n`).destroySoon();
+      if (lines.some((line) => line.length > LINE_BYTES_MAX)) {
+        socket.end(`ERROR limit A line may have at most ${LINE_BYTES_MAX} bytes\n`).destroySoon();
+        return;
+      }
       rest = lines.pop() ?? '';
       for (const line of lines) {
         counters.requests_total++;

@@ -21,7 +21,9 @@ describe.skipIf(natsMissing !== undefined)('every connector in a cluster', () =>
   it('Durable: keeps what it confirmed through either node when the controller is killed', async () => {
     const environment = await newCluster();
     const controller = await spawnWithExample({ folder: folderWith({}), environment });
-    onTestFinished(async () => void (await controller.kill()));
+    onTestFinished(async () => {
+      await controller.kill();
+    });
     const survivor = await startBroker(environment);
     const queues = [];
     for (const driver of DRIVERS) {

@@ -56,10 +56,10 @@ export interface SessionContext {
    * The only way to a broker. With authentication, the client is known by its token or its certificate, and the call rejects with
    * `unauthenticated`; otherwise `claimedId` is believed. The session is closed when its token expires.
    */
-  logIn(credentials: {
+  readonly logIn: (credentials: {
     readonly token?: string | undefined;
     readonly claimedId?: string | undefined;
-  }): Promise<ProtocolClient>;
+  }) => Promise<ProtocolClient>;
   /** Where the session reports what the core cannot see, such as a message that is routed nowhere. */
   readonly events: MessageEvents;
   /** Memory for messages that are being received. */
