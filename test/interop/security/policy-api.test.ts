@@ -105,6 +105,7 @@ const ROWS: readonly PolicyCase[] = [
     '/api/v1/channels',
     '/api/v1/aliases',
     '/api/v1/resources',
+    '/api/v1/protocols',
     '/api/v1/resource-kinds',
     '/api/v1/history',
     '/api/v1/topology',
