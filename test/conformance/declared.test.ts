@@ -1,4 +1,4 @@
-import { FREE_PORTS, MAIN, NODE_FLAGS, startBroker } from './support/brokers.js';
+import { FREE_PORTS, MAIN, nodeFlags, startBroker } from './support/brokers.js';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { folderWith, spawnDev } from '../support/broker/dev.js';
@@ -33,7 +33,7 @@ describe('Declared', () => {
   );
 
   it("polymq dev prints every connector's endpoint and variable", async () => {
-    const dev = await spawnDev(FREE_PORTS, [process.execPath, ...NODE_FLAGS, MAIN, 'dev']);
+    const dev = await spawnDev(FREE_PORTS, [process.execPath, ...nodeFlags(), MAIN, 'dev']);
     const [endpoints, variables = ''] = dev
       .output()
       .split(/^Polymq \d/m)[1]!

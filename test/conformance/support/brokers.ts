@@ -26,7 +26,11 @@ export const FREE_PORTS: Variables = {
 
 /** The example is not in the build, so a process runs from the sources. */
 export const MAIN = join(import.meta.dirname, '../../../src/app/main.ts');
-export const NODE_FLAGS = ['--import', 'tsx', '--import', supportUrl('add-example.ts')];
+
+/** `earlier` flags come before the import that loads the descriptors. */
+export function nodeFlags(earlier: readonly string[] = []): readonly string[] {
+  return ['--import', 'tsx', ...earlier, '--import', supportUrl('add-example.ts')];
+}
 
 export function supportUrl(file: string): string {
   return pathToFileURL(join(import.meta.dirname, file)).href;
@@ -67,7 +71,7 @@ export async function spawnWithExample(options: ProcessOptions): Promise<Spawned
   const spawned = await spawnBroker({
     ...options,
     main: MAIN,
-    nodeFlags: [...NODE_FLAGS, ...(options.nodeFlags ?? [])],
+    nodeFlags: nodeFlags(options.nodeFlags),
     environment: { ...FREE_PORTS, ...options.environment },
     readyTimeoutMs: 110_000,
   });
