@@ -11,7 +11,7 @@ import { dashboardScript, demo, freshClone, installInto, launch, root, run } fro
 const INSTALL_MS_MAX = 600_000;
 
 /** The flags of the manual's command. */
-const GIT_FLAGS = /^npm install (.*) git\+/m
+const GIT_FLAGS = /^npm install (.*?) git\+/m
   .exec(readFileSync(join(root, 'docs/install.md'), 'utf8'))![1]!
   .split(' ');
 

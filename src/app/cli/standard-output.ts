@@ -1,4 +1,4 @@
-import { fstatSync, writeSync } from 'node:fs';
+import { fstatSync, writeSync, type Stats } from 'node:fs';
 
 const STDOUT = 1;
 
@@ -12,9 +12,9 @@ export class StandardOutput {
   readonly #flushes: (() => void)[] = [];
 
   constructor() {
-    const stats = fstatSync(STDOUT);
-    this.isPipe = stats.isFIFO() || stats.isSocket();
-    this.#isFile = stats.isFile();
+    const stats = statsOfOutput();
+    this.isPipe = stats === undefined || stats.isFIFO() || stats.isSocket();
+    this.#isFile = stats?.isFile() === true;
     process.stdout.on('error', (error: Error) => this.#fail(error));
   }
 
@@ -59,5 +59,14 @@ export class StandardOutput {
 
   #endFlushes(): void {
     for (const resolve of this.#flushes.splice(0)) resolve();
+  }
+}
+
+/** Undefined if the system cannot describe the output, as with some pipes on Windows. It is then treated as a pipe, which is the careful choice. */
+function statsOfOutput(): Stats | undefined {
+  try {
+    return fstatSync(STDOUT);
+  } catch {
+    return undefined;
   }
 }
