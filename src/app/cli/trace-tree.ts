@@ -5,6 +5,7 @@ import { oneLine } from './table.js';
 export const traceEvent = v.looseObject({
   ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
   ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
+  ...fieldsOf(responses.MessageEvent, 'suggestion'),
 });
 
 export type TraceEvent = v.InferOutput<typeof traceEvent>;
@@ -74,6 +75,7 @@ function detailsOf({
   delayMs,
   heldMs,
   reason,
+  suggestion,
 }: TraceEvent): string {
   const isDelivery = event === 'delivered';
   const details = [
@@ -85,6 +87,7 @@ function detailsOf({
     delayMs !== undefined && delayMs > 0 && `delayed by ${duration(delayMs)}`,
     heldMs !== undefined && `held for ${duration(heldMs)}`,
     reason,
+    suggestion && `did you mean ${suggestion}?`,
   ];
   return oneLine(details.filter(Boolean).join(', '), Infinity);
 }

@@ -30,7 +30,8 @@ export type MessageEventKind =
   | 'expired'
   | 'purged'
   | 'moved'
-  | 'fault';
+  | 'fault'
+  | 'refused';
 
 /** All given conditions must hold, and none may be undefined. A message inside an SNS notification matches too. */
 export interface MessageQuery {
@@ -61,6 +62,8 @@ export interface MessageEvent {
   readonly parentId?: string;
   readonly source?: string;
   readonly target?: string;
+  /** On a send to a name that does not exist: the nearest existing channel. */
+  readonly suggestion?: string;
   readonly reason?: string;
   readonly client?: string;
   readonly consumer?: string;

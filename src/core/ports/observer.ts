@@ -15,6 +15,7 @@ export const MESSAGE_EVENT_KINDS = [
   'purged',
   'moved',
   'fault',
+  'refused',
 ] as const;
 
 export type MessageEventKind = (typeof MESSAGE_EVENT_KINDS)[number];
@@ -30,7 +31,8 @@ export interface MessageEvent {
   readonly resourceKind?: 'queue' | 'log' | 'events' | 'commands' | 'queries' | undefined;
   /**
    * The id that the clients of `resource` see. On `published`, the id that the publisher got. Empty on the one event that stands for
-   * the rest of a large purge, and for a message that is neither tracked nor in memory.
+   * the rest of a large purge, and for a message that is neither tracked nor in memory. A refused message that has no id of its own gets
+   * one for the trace alone.
    */
   readonly messageId: string;
   /** The id of the message that this one is a copy of, where the two differ. A copy's first event carries it. */
@@ -39,6 +41,8 @@ export interface MessageEvent {
   readonly source?: ChannelName | undefined;
   /** Where a dead-lettered or moved message went. */
   readonly target?: ChannelName | undefined;
+  /** On a send to a name that does not exist: the nearest existing one that the sender may see. It is never part of `reason`. */
+  readonly suggestion?: ChannelName | undefined;
   /** Why it happened, as a specific sentence fragment in the protocol's own terms. */
   readonly reason?: string | undefined;
   /** Who published, purged or moved the message. */
@@ -62,8 +66,8 @@ export interface MessageEvent {
   /** Tells apart the messages in queues, whatever their ids. Another message may get the slot once this one has left. */
   readonly queueSlot?: number | undefined;
   /**
-   * Reads the message. Present on `published`, `enqueued` and `delivered`. It may be called only during `observe`, and an observer
-   * must copy what it keeps.
+   * Reads the message. Present on `published`, `enqueued` and `delivered`, and on `refused` if the message was read. It may be
+   * called only during `observe`, and an observer must copy what it keeps.
    */
   readonly content?: (() => MessageContent) | undefined;
 }
@@ -114,6 +118,7 @@ export function newEvent(
     parentId: undefined,
     source: undefined,
     target: undefined,
+    suggestion: undefined,
     reason: undefined,
     client: undefined,
     consumer: undefined,

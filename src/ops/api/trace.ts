@@ -105,6 +105,7 @@ function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'>
     ...event,
     source: visible(event.source),
     target: visible(event.target),
+    suggestion: visible(event.suggestion),
   }));
   return withWarnings({ events, truncated, forgotten }, warningsOf(trace, rule));
 }

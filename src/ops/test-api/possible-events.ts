@@ -7,7 +7,7 @@ import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/obs
 type Events = readonly MessageEventKind[];
 
 const QUEUE_EVENTS: Events = MESSAGE_EVENT_KINDS.filter(
-  (event) => event !== 'published' && event !== 'filtered',
+  (event) => event !== 'published' && event !== 'filtered' && event !== 'refused',
 );
 const ROUTE_EVENTS: Events = ['published', 'dropped', 'fault'];
 const TOPIC_EVENTS: Events = [...ROUTE_EVENTS, 'filtered', 'moved'];

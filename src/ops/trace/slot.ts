@@ -65,6 +65,7 @@ export function newSlot(): Slot {
     parentId: undefined,
     source: undefined,
     target: undefined,
+    suggestion: undefined,
     reason: undefined,
     client: undefined,
     consumer: undefined,
@@ -98,6 +99,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.parentId = event.parentId;
   slot.source = event.source;
   slot.target = event.target;
+  slot.suggestion = event.suggestion;
   slot.reason = shortened(event.reason);
   slot.client = shortened(event.client);
   slot.consumer = shortened(event.consumer);
@@ -128,6 +130,7 @@ export function eventOf(entry: TraceEntry): TracedEvent {
     parentId,
     source,
     target,
+    suggestion: entry.suggestion,
     reason,
     client,
     consumer,

@@ -36,6 +36,7 @@ const OPERATIONS: Readonly<Record<MessageEventKind, Operation>> = {
   purged: { name: 'purge', kind: SpanKind.INTERNAL },
   moved: { name: 'move', kind: SpanKind.INTERNAL },
   fault: { name: 'inject-fault', kind: SpanKind.INTERNAL },
+  refused: { name: 'send', type: 'send', kind: SpanKind.PRODUCER, isError: true },
 };
 
 /** The attributes in which client libraries put a W3C `traceparent`. */
@@ -54,7 +55,7 @@ export function spanObserver(tracer: Tracer, prefixes: readonly ChannelPrefix[])
     const { messageId, parentId, resource, at } = event;
     const operation = OPERATIONS[event.event];
     // A publisher may use an id again, as AMQP's message-id allows.
-    const isNew = event.event === 'published' && parentId === undefined;
+    const isNew = operation.type === 'send' && parentId === undefined;
     const first = isNew ? undefined : (firstSpans.get(messageId) ?? firstSpans.get(parentId));
     const parent = first ?? producerOf(event);
     const channel = prefixes.find(({ prefix }) => resource.startsWith(prefix));

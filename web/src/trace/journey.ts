@@ -45,6 +45,7 @@ export function detailsOf({
   delayMs,
   heldMs,
   reason,
+  suggestion,
 }: TraceEvent): string {
   const details = [
     client && `by ${client}`,
@@ -56,12 +57,13 @@ export function detailsOf({
     delayMs !== undefined && delayMs > 0 && `delayed by ${duration(delayMs)}`,
     heldMs !== undefined && `held for ${duration(heldMs)}`,
     reason,
+    suggestion && `did you mean ${suggestion}?`,
   ];
   return details.filter(Boolean).join(' · ');
 }
 
 export function toneOf({ event }: TraceEvent): string {
   if (event === 'acked') return 'good';
-  if (['dead-lettered', 'dropped', 'expired', 'fault'].includes(event)) return 'error';
+  if (['dead-lettered', 'dropped', 'expired', 'fault', 'refused'].includes(event)) return 'error';
   return ['nacked', 'lease-expired', 'filtered', 'purged'].includes(event) ? 'warning' : 'info';
 }

@@ -16,6 +16,7 @@ export const MessageEvent = object({
   parentId: v.optional(text('The id of the message that this one is a copy of, if they differ.')),
   source: v.optional(text("On a copy's first event: where it came from.")),
   target: v.optional(text('Where a dead-lettered or moved message went.')),
+  suggestion: v.optional(text('On a send to a name that does not exist: the nearest existing channel.')),
   reason: v.optional(text()),
   client: v.optional(text('Who published, purged or moved the message.')),
   consumer: v.optional(text('The consumer, or the endpoint of a push.')),

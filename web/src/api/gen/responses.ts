@@ -153,7 +153,7 @@ export type FaultList = {
   readonly faults: ReadonlyArray<Fault>;
 };
 /** The event that matched, with the content of its message if the trace store still has it. */ export type FoundMessage = {
-  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault";
+  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault" | "refused";
   /** Unix time in milliseconds. */ readonly at: number;
   /** The channel where it happened. */ readonly resource: string;
   /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
@@ -161,6 +161,7 @@ export type FaultList = {
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
   /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
@@ -277,7 +278,7 @@ export type Message = {
   };
 };
 export type MessageEvent = {
-  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault";
+  readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault" | "refused";
   /** Unix time in milliseconds. */ readonly at: number;
   /** The channel where it happened. */ readonly resource: string;
   /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
@@ -285,6 +286,7 @@ export type MessageEvent = {
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
   /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
