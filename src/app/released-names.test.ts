@@ -1,6 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../core/channel-name.js';
+import { MemoryJournal } from '../journal/memory/memory-journal.js';
 import { startPolymq } from './index.js';
+import { limitsOf } from './released-names.js';
 
 it("serves a program that uses the first release's names", async () => {
   const running = await startPolymq({
@@ -18,6 +20,24 @@ it("serves a program that uses the first release's names", async () => {
     broker.consume({ channel, credit: 1, handOut: { kind: 'auto' }, onDeliveries, onCancel }),
   );
   expect(broker.queueStats(channel)).toMatchObject({ ready: 0, inFlight: 1 });
+  expect(broker.live.figures()).toEqual(broker.live.stats());
   expect(broker.shortages()).toEqual([]);
   expect(broker.lettersInto(channel)).toBeUndefined();
+});
+
+it('refuses sends while a journal reports a resource alarm under the older name', async () => {
+  const journal = Object.assign(new MemoryJournal(), { shortage: undefined as string | undefined });
+  const running = await startPolymq({ config: { host: '127.0.0.1', api: { port: 0 } }, journal });
+  onTestFinished(() => running.stop(0));
+  const channel = channelName('jobs');
+  await running.broker.change([{ do: 'create-queue', channel }]);
+
+  journal.shortage = 'the tape is full';
+  await expect(running.broker.send([{ channel, body: Buffer.from('a') }])).rejects.toThrow(
+    'the tape is full',
+  );
+});
+
+it('takes the outbox limit under its older name', () => {
+  expect(limitsOf({ outboxLettersMax: 5, batchMax: 2 })).toEqual({ outboxMessagesMax: 5, batchMax: 2 });
 });

@@ -1,4 +1,7 @@
 import type { Broker } from '../core/broker-api.js';
+import type { CoreLimits } from '../core/core-context.js';
+import type { LiveTraffic } from '../core/live/types.js';
+import type { Journal } from '../core/ports/journal.js';
 import type {
   Consumer,
   ConsumeRequest,
@@ -18,6 +21,8 @@ export interface PublicBroker extends Broker {
   readonly shortages: Broker['resourceAlarms'];
   /** The older name of `pendingDeadLetters`. */
   readonly lettersInto: Broker['pendingDeadLetters'];
+  /** `figures` is the older name of `stats`. */
+  readonly live: LiveTraffic & { readonly figures: LiveTraffic['stats'] };
 }
 
 const publicBrokers = new WeakMap<Broker, PublicBroker>();
@@ -25,21 +30,50 @@ const publicBrokers = new WeakMap<Broker, PublicBroker>();
 export function withReleasedNames(broker: Broker): PublicBroker {
   const known = publicBrokers.get(broker);
   if (known !== undefined) return known;
-  const released: Pick<PublicBroker, 'receive' | 'consume' | 'shortages' | 'lettersInto'> = {
+  const released: Pick<PublicBroker, 'receive' | 'consume' | 'shortages' | 'lettersInto' | 'live'> = {
     receive: (request) =>
       broker.receive('handOut' in request ? { ...request, dispatchMode: request.handOut } : request),
     consume: (request) =>
       broker.consume('handOut' in request ? { ...request, dispatchMode: request.handOut } : request),
     shortages: () => broker.resourceAlarms(),
     lettersInto: (channel) => broker.pendingDeadLetters(channel),
+    live: extended(broker.live, { figures: () => broker.live.stats() }),
   };
-  const proxy = new Proxy(broker, {
+  const publicBroker = extended(broker, released);
+  publicBrokers.set(broker, publicBroker);
+  return publicBroker;
+}
+
+/** A journal that a program passes to `startPolymq`. `shortage` is the older name of `resourceAlarm`. */
+export type PublicJournal =
+  Journal | (Omit<Journal, 'resourceAlarm'> & { readonly shortage: string | undefined });
+
+export function journalOf(journal: PublicJournal): Journal {
+  if (!('shortage' in journal)) return journal;
+  return extended(journal, {
+    get resourceAlarm() {
+      return journal.shortage;
+    },
+  });
+}
+
+/** `outboxLettersMax` is the older name of `outboxMessagesMax`. */
+export type PublicLimits = Partial<CoreLimits> & { readonly outboxLettersMax?: number };
+
+export function limitsOf({ outboxLettersMax, ...limits }: PublicLimits): Partial<CoreLimits> {
+  return { ...(outboxLettersMax !== undefined && { outboxMessagesMax: outboxLettersMax }), ...limits };
+}
+
+/** A view of `original` in which the members of `added` take precedence. */
+function extended<Original extends object, Added extends object>(
+  original: Original,
+  added: Added,
+): Added & Original {
+  return new Proxy(original, {
     get(target, name): unknown {
-      const value: unknown = Reflect.get(Object.hasOwn(released, name) ? released : target, name);
+      const value: unknown = Reflect.get(Object.hasOwn(added, name) ? added : target, name);
       // Methods use private fields, which a proxy does not have.
       return typeof value === 'function' ? value.bind(target) : value;
     },
-  }) as PublicBroker;
-  publicBrokers.set(broker, proxy);
-  return proxy;
+  }) as Added & Original;
 }

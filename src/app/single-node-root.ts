@@ -172,11 +172,11 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     const broker = started(this.#broker);
     return {
       broker,
-      figures: () => broker.figures(),
+      stats: () => broker.stats(),
       journal: started(this.#journal),
       readiness: () => {
-        const { shortage, outage } = broker.figures();
-        return readiness(this.phase, shortage, outage);
+        const { resourceAlarm, outage } = broker.stats();
+        return readiness(this.phase, resourceAlarm, outage);
       },
     };
   }

@@ -1,12 +1,11 @@
 import { SystemClock, type Clock } from '../base/clock.js';
 import { SystemIds, type IdSource } from '../base/ids.js';
 import { silentLog, type Log } from '../base/log.js';
-import type { CoreLimits } from '../core/core-context.js';
-import type { Journal } from '../core/ports/journal.js';
 import { warnIfExposed } from '../ops/security/exposure.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
 import { explainListenFailure } from './serving/listen-failure.js';
 import { configFrom, type ConfigOverrides } from './read-config.js';
+import { journalOf, limitsOf, type PublicJournal, type PublicLimits } from './released-names.js';
 import { SingleNodeRoot } from './single-node-root.js';
 
 export type { Instance, RunningBroker } from './instance.js';
@@ -21,9 +20,9 @@ export interface StartOptions {
   /** Default: silent. */
   readonly log?: Log;
   /** Replaces the journal that `config.store` describes. The broker closes it. */
-  readonly journal?: Journal;
+  readonly journal?: PublicJournal;
   /** Overrides the core's limits for this machine. */
-  readonly limits?: Partial<CoreLimits>;
+  readonly limits?: PublicLimits;
 }
 
 /** Starts a broker in this process, without reading flags, environment or files. Rejects when any part cannot start. */
@@ -38,8 +37,8 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
     clusterClock: options.clusterClock ?? clock,
     ids: options.ids ?? new SystemIds(),
     log,
-    journal: options.journal,
-    limits: options.limits,
+    journal: options.journal && journalOf(options.journal),
+    limits: options.limits && limitsOf(options.limits),
   });
   return instance.start();
 }

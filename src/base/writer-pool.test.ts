@@ -7,7 +7,7 @@ it('a pool reuses a few of the writers that stayed small, and empties them first
   const first = take();
   for (const [i, w] of first.entries()) {
     w.bytes(new Uint8Array(i === 0 ? 17 : 16));
-    pool.giveBack(w);
+    pool.release(w);
   }
   const second = take();
   expect(second.map((w) => first.indexOf(w)).filter((at) => at >= 0)).toEqual([4, 3, 2, 1]);

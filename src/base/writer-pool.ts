@@ -20,7 +20,7 @@ export class WriterPool {
   }
 
   /** Nobody may read its bytes from now on. */
-  giveBack(w: ByteWriter): void {
+  release(w: ByteWriter): void {
     w.length = 0;
     if (this.#spares.length < SPARES_MAX && w.buffer.length <= this.#keptBytesMax) this.#spares.push(w);
   }

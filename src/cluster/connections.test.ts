@@ -23,13 +23,13 @@ function cluster() {
     const self = { id };
     const coordinator = {
       self,
-      owner: () => {
+      leaderOf: () => {
         state.asked++;
         return Promise.resolve(state.owner === undefined ? undefined : { id: state.owner });
       },
     } as unknown as Coordinator;
     const bus = new MemoryBus(self, net);
-    return new ForwardedConnections({ coordinator, bus, claim: 'all', clock, log: silentLog });
+    return new ForwardedConnections({ coordinator, bus, leadershipName: 'all', clock, log: silentLog });
   };
   return { clock, state, one: node('one'), two: node('two') };
 }

@@ -31,7 +31,7 @@ export interface ConnectionsOptions {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   /** The name of the leadership whose holder serves all clients. */
-  readonly claim: string;
+  readonly leadershipName: string;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -115,10 +115,10 @@ export class ForwardedConnections {
   }
 
   #findLeader(): Promise<Member | undefined> {
-    const { coordinator, claim, clock } = this.#options;
+    const { coordinator, leadershipName, clock } = this.#options;
     const now = clock.now();
     if (this.#leader === undefined || now >= this.#leader.until)
-      this.#leader = { member: coordinator.owner(claim), until: now + LEADER_CACHE_MS };
+      this.#leader = { member: coordinator.leaderOf(leadershipName), until: now + LEADER_CACHE_MS };
     return this.#leader.member;
   }
 }

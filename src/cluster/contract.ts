@@ -11,7 +11,7 @@ export interface Member {
 export type MemberAbout = Readonly<Record<string, string | number>>;
 
 /** An acquired leadership. `epoch` rises with each new leader, and journals fence out older epochs. */
-export interface Claim {
+export interface AcquiredLeadership {
   readonly name: string;
   readonly epoch: number;
   /**
@@ -37,11 +37,11 @@ export interface Coordinator {
   /** Calls `seen` whenever the member list changes. Returns an unwatch function. */
   watchMembers(seen: (members: readonly Member[]) => void): () => void;
   /** Calls `seen` when a leadership is released or the node lease recovers. Returns an unwatch function. */
-  watchClaims(seen: () => void): () => void;
+  watchLeaderships(seen: () => void): () => void;
   /** Acquires the leadership of `name`. Resolves to undefined if another member holds it. */
-  claim(name: string): Promise<Claim | undefined>;
+  acquire(name: string): Promise<AcquiredLeadership | undefined>;
   /** The leader of `name`, if any. */
-  owner(name: string): Promise<Member | undefined>;
+  leaderOf(name: string): Promise<Member | undefined>;
   close(): Promise<void>;
 }
 

@@ -99,7 +99,7 @@ describe('the catalog', () => {
     await broker.change([{ do: 'create-queue', channel: a, settings: { deadLetter, orderedDelayMsMax: 5 } }]);
     await broker.change([{ do: 'update-queue', channel: a, settings: { deadLetter: undefined } }]);
     await broker.refresh([a]);
-    const settings = cluster.ownerOf({ queue: a }).broker.queueStats(a)?.settings;
+    const settings = cluster.ledPartitionOf({ queue: a }).broker.queueStats(a)?.settings;
     expect([settings?.deadLetter, settings?.orderedDelayMsMax]).toEqual([undefined, 5]);
   });
 
@@ -154,7 +154,7 @@ describe('calls', () => {
     const [partition] = other.node.own.all();
     if (partition === undefined) throw new Error('the second node owns nothing');
     expect((await partition.stats(ALL)).queues).toHaveLength(1);
-    const held = vi.spyOn(partition.claim, 'held', 'get').mockReturnValue(false);
+    const held = vi.spyOn(partition.leadership, 'held', 'get').mockReturnValue(false);
     await expect(partition.stats(ALL)).rejects.toMatchObject({ kind: 'unavailable' });
     held.mockRestore();
   });
@@ -265,7 +265,7 @@ describe('when partitions move', () => {
   it('a consumer continues with its remaining credit, and its receipts stay valid', async () => {
     const [, other, { broker }] = await threeNodes();
     await broker.change(make(...ALL));
-    const channel = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
+    const channel = ALL.find((queue) => cluster.ledPartitionOf({ queue }) === other) as ChannelName;
     const got: Delivery[] = [];
     const cancels: unknown[] = [];
     const onDeliveries = (deliveries: readonly Delivery[]): void => void got.push(...deliveries);
@@ -325,7 +325,7 @@ describe('when partitions move', () => {
     await controller.broker.change(make(...ALL));
     const brokers = other.node.own.all().map(({ broker }) => broker);
     await other.node.leave(60_000);
-    expect(brokers.map((broker) => broker.figures().checkpoints)).toEqual([1, 1]);
+    expect(brokers.map((broker) => broker.stats().checkpoints)).toEqual([1, 1]);
   });
 
   it('a partition is served until its running checkpoint is written', async () => {
@@ -341,7 +341,7 @@ describe('when partitions move', () => {
     const left = other.node.leave(400);
     await expect.poll(() => rest).toHaveBeenCalled();
     await controller.broker.send([to(a, 'meanwhile')]);
-    expect(cluster.ownerOf({ queue: a })).toBe(other);
+    expect(cluster.ledPartitionOf({ queue: a })).toBe(other);
     written.resolve(undefined);
     await left;
     await expect.poll(() => controller.node.placement.owns({ queue: a })).toBe(true);
@@ -389,7 +389,7 @@ describe('when partitions move', () => {
 
   it('a node keeps its partitions if its own lease is in doubt too, because NATS may be electing a leader', async () => {
     const [, { node, bus }] = await threeNodes({ grantMs: 50 });
-    for (const { claim } of node.own.all()) vi.spyOn(claim, 'held', 'get').mockReturnValue(false);
+    for (const { leadership } of node.own.all()) vi.spyOn(leadership, 'held', 'get').mockReturnValue(false);
     bus.isIsolated = true;
     bus.cut();
     await expect.poll(() => node.access.isCurrent).toBe(false);
@@ -402,7 +402,7 @@ describe('when partitions move', () => {
   it('only a large partition is followed in advance, by the node that would take it over', async () => {
     const [controller, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));
-    const large = ALL.find((queue) => cluster.ownerOf({ queue }) === other) as ChannelName;
+    const large = ALL.find((queue) => cluster.ledPartitionOf({ queue }) === other) as ChannelName;
     await gateway.broker.send(Array.from({ length: 10_000 }, () => to(large, 'x')));
     const followed = ({ id, node }: MemoryNode) =>
       reportOf({ id, about: node.about() }).follows.map((one) => one.partition);

@@ -101,7 +101,7 @@ export class ClusterNode {
       links,
       askMs: leaseMs / ASKS_PER_LEASE,
       becameCurrent: () => {
-        for (const partition of own.all()) partition.look();
+        for (const partition of own.all()) partition.admitWaiting();
         this.placement.changed();
       },
     });
@@ -117,7 +117,7 @@ export class ClusterNode {
       serve: (opened) => {
         log.info('This node is now the leader of a partition', {
           partition: opened.number,
-          epoch: opened.claim.epoch,
+          epoch: opened.leadership.epoch,
         });
         return this.#serve(opened);
       },
@@ -145,7 +145,7 @@ export class ClusterNode {
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
     this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
     // This also fires when this node's lease is valid again, and its partitions can be served again.
-    this.#unwatch = coordinator.watchClaims(() => this.placement.changed());
+    this.#unwatch = coordinator.watchLeaderships(() => this.placement.changed());
   }
 
   get partitionCount(): number {
@@ -176,7 +176,7 @@ export class ClusterNode {
 
   /** This node leads the controller partition from now on. `close` closes its broker. */
   leadController(opened: Opened): void {
-    this.access.keep(opened.broker, opened.claim);
+    this.access.lead(opened.broker, opened.leadership);
     this.#controller = this.#serve(opened);
     this.#changed();
   }
@@ -204,7 +204,7 @@ export class ClusterNode {
     const { replicas, takes } = this.#balancer;
     const owns = this.own.all().map((partition) => this.#reportOf(partition));
     const follows = replicas
-      .filter(({ claim }) => claim === undefined)
+      .filter(({ leadership }) => leadership === undefined)
       .map(({ partition, lag, isCaughtUp }) => ({ partition, lag, keepsUp: isCaughtUp }));
     return aboutOf({ takes, owns, follows });
   }
@@ -267,16 +267,16 @@ export class ClusterNode {
     this.placement.changed();
   }
 
-  #reportOf({ number, claim, broker }: OwnPartition): LeaderReport {
+  #reportOf({ number, leadership, broker }: OwnPartition): LeaderReport {
     const { largeBytes = LARGE_BYTES } = this.#parts;
     // Two thresholds, so that a size near the limit does not make followers start and stop repeatedly.
     if (broker.memoryBytes > largeBytes) this.#large.add(broker);
     else if (broker.memoryBytes < largeBytes / 2) this.#large.delete(broker);
     return {
       partition: number,
-      epoch: claim.epoch,
-      leaseAgeMs: Math.round(claim.leaseAgeMs),
-      letters: broker.letters,
+      epoch: leadership.epoch,
+      leaseAgeMs: Math.round(leadership.leaseAgeMs),
+      letters: broker.outboxMessages,
       isLarge: this.#large.has(broker),
     };
   }

@@ -16,7 +16,7 @@ import { Recovery } from './recovery/recovery.js';
 import { Snapshot } from './recovery/snapshot.js';
 import { RecordType, visitRecords } from './records/records.js';
 import { NO_PEERS } from './ports/live-peers.js';
-import { notOwner, UNCONTESTED } from './ports/leadership.js';
+import { notLeader, UNCONTESTED } from './ports/leadership.js';
 import { MessageEvents } from './ports/observer.js';
 import { newFeaturesIn } from './ports/store-features.js';
 import { ChannelIds } from './queue/state/channels.js';
@@ -148,7 +148,7 @@ export class BrokerLife {
     if (OutboxPort !== undefined && peerPartitions !== undefined)
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.returnEndless();
-    this.#outboxPort?.look();
+    this.#outboxPort?.poll();
     for (const log of this.logs.byId.values()) this.logs.retain(log);
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
@@ -167,12 +167,12 @@ export class BrokerLife {
 
   #afterCommit(): void {
     this.queues.dispatcher.serveDirty();
-    this.#outboxPort?.look();
-    this.#housekeeping?.look();
+    this.#outboxPort?.poll();
+    this.#housekeeping?.poll();
     if (!this.core.pipeline.writesAgain) return;
     const { pipeline, leadership, journal } = this.core;
     // A retry cannot succeed after fencing or a store failure, so do not leave callers waiting for it.
-    if (!leadership.held) pipeline.refuseWaiters(notOwner(), false);
+    if (!leadership.held) pipeline.refuseWaiters(notLeader(), false);
     else if (journal.broken)
       pipeline.refuseWaiters(
         new BrokerError(
@@ -208,23 +208,23 @@ export class BrokerLife {
     scheduler.poke();
   }
 
-  figures(): BrokerStats {
+  stats(): BrokerStats {
     const { queues } = this.core;
     const { groupedQueues } = queues.directory;
-    const letters = this.#outboxPort?.letters ?? 0;
+    const outboxMessages = this.#outboxPort?.outboxMessages ?? 0;
     return {
       queues: groupedQueues - (this.#outboxPort?.queues ?? 0),
       subChannels: queues.byId.size - groupedQueues,
       logs: this.logs.byId.size - (this.#outboxPort?.logs ?? 0),
-      messages: queues.table.used - letters,
-      letters,
+      messages: queues.table.used - outboxMessages,
+      outboxMessages,
       memoryBytes: this.queues.admission.memoryBytes,
       liveBytes: queues.live.total,
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       damagedMessages: queues.damaged,
       deletedQueueEvents: queues.directory.deletedQueueEvents,
-      shortage: this.queues.admission.shortage(),
+      resourceAlarm: this.queues.admission.resourceAlarm(),
       alarms: this.queues.admission.resourceAlarms(),
       outage: this.#outage(),
     };

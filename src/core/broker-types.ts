@@ -44,7 +44,7 @@ export interface BrokerStats {
   readonly logs: number;
   readonly messages: number;
   /** Outbox messages that wait for peer partitions. */
-  readonly letters: number;
+  readonly outboxMessages: number;
   readonly memoryBytes: number;
   /** Bytes that messages and events refer to. Shared bytes count once per reference. */
   readonly liveBytes: number;
@@ -55,7 +55,7 @@ export interface BrokerStats {
   /** The message counts of the queues that were deleted since the start. */
   readonly deletedQueueEvents?: Readonly<Record<CountedEvent, number>>;
   /** The resource alarm that makes sends fail, or undefined if there is none. */
-  readonly shortage: string | undefined;
+  readonly resourceAlarm: string | undefined;
   /** The kinds of the active resource alarms. Default: none. */
   readonly alarms?: readonly ResourceAlarm[];
   /** Why consumers cannot be served now; undefined when they can, as during a disk or memory alarm. */
@@ -64,15 +64,15 @@ export interface BrokerStats {
 
 /** A broker with its life cycle methods. Connectors see only `Broker`. */
 export interface OpenBroker extends Broker {
-  figures(): BrokerStats;
+  stats(): BrokerStats;
   /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;
   /** The number of waiting outbox messages, also cheap to read. */
-  readonly letters: number;
+  readonly outboxMessages: number;
   /** Stores outbox messages from a partition, ignoring duplicates. Resolves when they are durable. */
-  acceptOutboxMessages(letters: Uint8Array): Promise<void>;
+  acceptOutboxMessages(outboxMessages: Uint8Array): Promise<void>;
   /** Resolves when the current outbox messages are delivered, or on a timeout. Undefined if none wait. */
-  lettersDelivered(): Promise<void> | undefined;
+  outboxesDelivered(): Promise<void> | undefined;
   /** Every entry of the registry, of all kinds. */
   records(): Iterable<RegistryEntry>;
   /** The id of a channel, by its real name. A channel that is created again gets a new id. */

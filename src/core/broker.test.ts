@@ -85,7 +85,7 @@ describe('bounds of the core', () => {
     broker.consume(consume);
     expect(() => broker.consume(consume)).toThrow('Too many consumers');
     faults.lowSpace = true;
-    expect(broker.figures().shortage).toMatch(/disk/);
+    expect(broker.stats().resourceAlarm).toMatch(/disk/);
     expect(await kindOf(broker.send([message('x')]))).toBe('unavailable');
     await broker.close();
     expect(await waiting).toEqual([]);
@@ -200,7 +200,7 @@ describe('changes', () => {
       expect(broker.registry.list('k').map(({ key, version }) => [key, version])).toEqual([['b', 1]]);
       expect(broker.aliases()).toEqual([{ alias: 'alias', channel: queue }]);
       await broker.checkpoint();
-      expect(broker.figures().checkpoints).toBe(1);
+      expect(broker.stats().checkpoints).toBe(1);
     }
   });
 
@@ -318,9 +318,9 @@ describe('a broker', () => {
     const { broker, faults } = await open();
     faults.failNextCheckpoint = new BrokerError('internal', 'no');
     await broker.checkpoint();
-    expect(broker.figures().checkpoints).toBe(0);
+    expect(broker.stats().checkpoints).toBe(0);
     await broker.checkpoint();
-    expect(broker.figures().checkpoints).toBe(1);
+    expect(broker.stats().checkpoints).toBe(1);
     const journal = createMemoryJournal();
     for (const bytes of [
       Buffer.alloc(32),

@@ -62,7 +62,7 @@ export interface CoreLimits {
   /** Deliveries handed to one consumer in one call. */
   readonly deliveriesPerTurnMax: number;
   /** Outbox messages waiting for one peer partition. At the limit, sends and appends to it are refused. */
-  readonly outboxLettersMax: number;
+  readonly outboxMessagesMax: number;
   /** Retention of logs that were created without settings. */
   readonly logRetention: LogSettings;
   /** Events and messages that a rewind scans or requeues in one tick. */
@@ -88,7 +88,7 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   memoryBytesMax: 4 * 1024 * 1024 * 1024,
   backlogBytesMax: 256 * 1024 * 1024,
   deliveriesPerTurnMax: 1_000,
-  outboxLettersMax: 100_000,
+  outboxMessagesMax: 100_000,
   logRetention: DEFAULT_LOG_SETTINGS,
   rewindSliceMax: 10_000,
   checkpointEveryBytes: 128 * 1024 * 1024,

@@ -12,9 +12,9 @@ export const TAKEN_SUFFIX = '%';
 /** What names are resolved against: one broker's channels, or the catalog of a cluster. */
 export interface ChannelNames {
   /** The group separators in use. */
-  marks(): Iterable<string>;
+  separators(): Iterable<string>;
   /** Whether a queue with exactly this name has message groups with this separator. */
-  hasMark(queue: ChannelName, mark: string): boolean;
+  hasSeparator(queue: ChannelName, separator: string): boolean;
 }
 
 export interface AliasedNames extends ChannelNames {
@@ -26,18 +26,18 @@ export interface AliasedNames extends ChannelNames {
 /** The longest queue that `name` can be a group of. Tries each separator's last and first occurrence only. */
 export function queueOfGroup(name: string, names: ChannelNames): ChannelName | undefined {
   let longest: ChannelName | undefined;
-  for (const mark of names.marks()) {
-    const last = name.lastIndexOf(mark);
+  for (const separator of names.separators()) {
+    const last = name.lastIndexOf(separator);
     if (last <= (longest?.length ?? 0)) continue;
     const queue = name.slice(0, last) as ChannelName;
-    if (names.hasMark(queue, mark)) {
+    if (names.hasSeparator(queue, separator)) {
       longest = queue;
       continue;
     }
-    const first = name.indexOf(mark);
+    const first = name.indexOf(separator);
     if (first === last || first <= (longest?.length ?? 0)) continue;
     const shorter = name.slice(0, first) as ChannelName;
-    if (names.hasMark(shorter, mark)) longest = shorter;
+    if (names.hasSeparator(shorter, separator)) longest = shorter;
   }
   return longest;
 }
@@ -48,15 +48,15 @@ export function resolveAlias(name: ChannelName, names: AliasedNames): ChannelNam
   if (direct !== undefined) return direct;
   let resolved = name;
   let longest = 0;
-  for (const mark of names.marks()) {
-    const first = name.indexOf(mark);
+  for (const separator of names.separators()) {
+    const first = name.indexOf(separator);
     if (first < 0) continue;
-    for (const at of [name.lastIndexOf(mark), first]) {
+    for (const at of [name.lastIndexOf(separator), first]) {
       const target = at > longest ? names.aliasTarget(name.slice(0, at) as ChannelName) : undefined;
       if (target === undefined) continue;
       const real = (target + name.slice(at)) as ChannelName;
       // Earlier versions created channels under the resolved name even if the target lacked the separator.
-      if (!names.hasMark(target, mark) && !names.exists(real)) continue;
+      if (!names.hasSeparator(target, separator) && !names.exists(real)) continue;
       resolved = real;
       longest = at;
     }

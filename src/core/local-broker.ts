@@ -21,7 +21,7 @@ import type {
 } from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
-import { notOwner } from './ports/leadership.js';
+import { notLeader } from './ports/leadership.js';
 import type { QueueService } from './queue/queue-service.js';
 import type {
   Consumer,
@@ -72,7 +72,7 @@ export class LocalBroker implements OpenBroker {
   }
 
   send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#queues).send(messages, options);
   }
 
@@ -81,17 +81,17 @@ export class LocalBroker implements OpenBroker {
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#queues.remembers(channel, dedupId);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#queues.receive(request);
   }
 
   consume(request: ConsumeRequest): Consumer {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#queues.consume(request);
   }
 
@@ -101,27 +101,27 @@ export class LocalBroker implements OpenBroker {
   }
 
   holds(token: LeaseToken): boolean {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#queues.holds(token);
   }
 
   peek(channel: ChannelName, max: number, options?: PeekOptions): Promise<readonly PeekedMessage[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#queues.peek(channel, max, options);
   }
 
   browse(request: BrowseRequest): Promise<BrowsePage> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#queues.browser.browse(request);
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#queues.browser).take(request);
   }
 
   purge(channel: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#queues.purge(channel, scope);
   }
 
@@ -145,22 +145,22 @@ export class LocalBroker implements OpenBroker {
     events: readonly OutgoingMessage[],
     options: { readonly createMissing?: boolean } = {},
   ): Promise<readonly AppendResult[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#logs).append(events, options);
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.subscribe(request);
   }
 
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#logs.readLog(request);
   }
 
   sequenceAt(channel: ChannelName, time: number): number {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.sequenceAt(channel, time);
   }
 
@@ -177,22 +177,22 @@ export class LocalBroker implements OpenBroker {
   }
 
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.rewinds.copiesLeft(queue, log);
   }
 
   trimConsumed(log: ChannelName, time: number): void {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     this.#logs.trimConsumed(log, time);
   }
 
   rewind(request: RewindRequest): Promise<RewindResult> {
-    if (!this.#core.leadership.held) return Promise.reject(notOwner());
+    if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#logs.rewinds.rewind(request);
   }
 
   async change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     const done = await this.#life.change(changes);
     this.#queues.dispatcher.serveDirty();
     return done;
@@ -231,28 +231,28 @@ export class LocalBroker implements OpenBroker {
     return (kind === 'queue' ? this.#core.queues : this.#logs).byName.get(name)?.id;
   }
 
-  figures(): BrokerStats {
-    return this.#life.figures();
+  stats(): BrokerStats {
+    return this.#life.stats();
   }
 
   get memoryBytes(): number {
     return this.#queues.admission.memoryBytes;
   }
 
-  get letters(): number {
-    return this.#outboxPort?.letters ?? 0;
+  get outboxMessages(): number {
+    return this.#outboxPort?.outboxMessages ?? 0;
   }
 
-  acceptOutboxMessages(letters: Uint8Array): Promise<void> {
+  acceptOutboxMessages(outboxMessages: Uint8Array): Promise<void> {
     return (
-      this.#outboxPort?.accept(letters) ??
+      this.#outboxPort?.accept(outboxMessages) ??
       Promise.reject(
         new BrokerError('precondition', 'Cannot accept outbox messages: this broker has no peer partitions'),
       )
     );
   }
 
-  lettersDelivered(): Promise<void> | undefined {
+  outboxesDelivered(): Promise<void> | undefined {
     return this.#outboxPort?.delivered();
   }
 

@@ -14,12 +14,12 @@ export interface Readiness extends ProbeResult {
 }
 
 /**
- * `shortage` says why sends are refused, and `outage` why consumers cannot be served. A disk or memory alarm is a shortage but not an
+ * `resourceAlarm` says why sends are refused, and `outage` why consumers cannot be served. A disk or memory alarm is not an
  * outage: consumers are what ends the alarm, so a load balancer must keep sending them to the node.
  */
-export function readiness(phase: Phase, shortage: string | undefined, outage?: string): Readiness {
+export function readiness(phase: Phase, resourceAlarm: string | undefined, outage?: string): Readiness {
   return {
-    ...probeResult(phase, 'sends are refused', shortage),
+    ...probeResult(phase, 'sends are refused', resourceAlarm),
     consumers: probeResult(phase, 'consumers cannot be served', outage),
   };
 }

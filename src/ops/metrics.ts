@@ -6,18 +6,18 @@ import type { ClusterStatus } from './cluster-status.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
 import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import { QueueMetrics, type QueueSources } from './queue-metrics.js';
-import type { SecurityFigures } from './security/security.js';
+import type { SecurityStats } from './security/security.js';
 import type { Connector, ConnectorStatus } from '../connectors/kit/connector.js';
 
 type NamedStatus = ConnectorStatus & { readonly connector: string };
 
 /** What a scrape reads. */
 export interface MetricsSources extends QueueSources {
-  readonly journal: Pick<Journal, 'shortage' | 'space' | 'stats'>;
+  readonly journal: Pick<Journal, 'resourceAlarm' | 'space' | 'stats'>;
   readonly connectors: () => readonly Pick<Connector, 'name' | 'status' | 'slowMetrics'>[];
   /** Absent on a single node. */
   readonly cluster?: (() => ClusterStatus) | undefined;
-  readonly security: () => SecurityFigures;
+  readonly security: () => SecurityStats;
   readonly version: string;
 }
 
@@ -29,13 +29,13 @@ export interface Metrics {
 }
 
 export function createMetrics(sources: MetricsSources): Metrics {
-  const { connectors, figures } = sources;
+  const { connectors, stats } = sources;
   const metrics = new MetricSet();
   const delay = watchEventLoop();
   const queues = new QueueMetrics(metrics, sources);
   // Read once for each scrape, and shared by all metrics.
   let statuses: readonly NamedStatus[] = [];
-  brokerMetrics(metrics, figures);
+  brokerMetrics(metrics, stats);
   journalMetrics(metrics, sources.journal);
   connectorMetrics(metrics, () => statuses);
   securityMetrics(metrics, sources.security);
@@ -71,55 +71,55 @@ function shared(scrape: () => Promise<string>): () => Promise<string> {
   };
 }
 
-function brokerMetrics(metrics: MetricSet, figures: () => BrokerStats): void {
+function brokerMetrics(metrics: MetricSet, stats: () => BrokerStats): void {
   metrics.gauge(
     ['message_groups', 'sub_channels'],
     'Number of message groups (FIFO groups and ordering keys) in all queues.',
-    () => figures().subChannels,
+    () => stats().subChannels,
   );
   metrics.gauge(
     'logs',
     'Number of logs: topics, streams and Events Store channels that keep their messages.',
-    () => figures().logs,
+    () => stats().logs,
   );
   metrics.gauge(
     'memory_bytes',
     'Bytes of message data and indexes held in memory.',
-    () => figures().memoryBytes,
+    () => stats().memoryBytes,
   );
   metrics.gauge(
     'store_referenced_bytes',
     'Total size in bytes of stored messages and events. A body shared by several subscriptions counts once for each.',
-    () => figures().liveBytes,
+    () => stats().liveBytes,
   );
-  metrics.counter(['checkpoints_total', 'checkpoints'], 'Checkpoints written.', () => figures().checkpoints);
+  metrics.counter(['checkpoints_total', 'checkpoints'], 'Checkpoints written.', () => stats().checkpoints);
   metrics.counter(
     ['compacted_bytes_total', 'cleaned_bytes'],
     'Bytes of live data that journal compaction rewrote.',
-    () => figures().cleanedBytes,
+    () => stats().cleanedBytes,
   );
   metrics.counter(
     ['damaged_messages_total', 'damaged_messages'],
     'Messages that were set aside because their stored bytes are damaged.',
-    () => figures().damagedMessages ?? 0,
+    () => stats().damagedMessages ?? 0,
   );
   metrics.gauge(
     ['resource_alarm', 'sends_refused'],
     '1 while the broker rejects sends because disk space or memory is low, otherwise 0.',
-    () => Number(figures().shortage !== undefined),
+    () => Number(stats().resourceAlarm !== undefined),
   );
   metrics.gauge(
     'disk_alarm',
     '1 while the broker rejects sends because the store is nearly full or has fallen behind, otherwise 0.',
-    () => Number(figures().alarms?.includes('disk') === true),
+    () => Number(stats().alarms?.includes('disk') === true),
   );
   metrics.gauge('memory_alarm', '1 while the broker rejects sends because memory is low, otherwise 0.', () =>
-    Number(figures().alarms?.includes('memory') === true),
+    Number(stats().alarms?.includes('memory') === true),
   );
   metrics.gauge(
     'store_unavailable',
     '1 while the store has failed or does not respond, so that consumers cannot be served either, otherwise 0.',
-    () => Number(figures().outage !== undefined),
+    () => Number(stats().outage !== undefined),
   );
 }
 
@@ -169,7 +169,7 @@ function journalMetrics(metrics: MetricSet, journal: MetricsSources['journal']):
   metrics.gauge(
     'store_low',
     '1 while the broker rejects sends because the store is nearly full, too slow or failing, otherwise 0.',
-    () => Number(journal.shortage !== undefined),
+    () => Number(journal.resourceAlarm !== undefined),
   );
 }
 
@@ -199,15 +199,15 @@ function connectorMetrics(metrics: MetricSet, statuses: () => readonly NamedStat
   );
 }
 
-function securityMetrics(metrics: MetricSet, figures: () => SecurityFigures): void {
+function securityMetrics(metrics: MetricSet, stats: () => SecurityStats): void {
   metrics.counter(
     ['access_refused_total', 'access_refused'],
     'Operations that the access policy denied.',
-    () => figures().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
+    () => stats().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
   );
   metrics.counter(
     ['tokens_refused_total', 'tokens_refused'],
     'Tokens that were rejected as invalid or expired.',
-    () => figures().tokensRefused ?? [],
+    () => stats().tokensRefused ?? [],
   );
 }

@@ -39,7 +39,7 @@ describe('the overview', () => {
   });
 
   it('says why sends are refused, while they are', async () => {
-    const full = { ...NO_SOURCES, figures: () => ({ shortage: 'the disk is nearly full' }) };
+    const full = { ...NO_SOURCES, stats: () => ({ resourceAlarm: 'the disk is nearly full' }) };
     expect((await overviewOf(full, broker)).refuses).toBe('the disk is nearly full');
     expect(await overviewOf(NO_SOURCES, broker)).not.toHaveProperty('refuses');
   });

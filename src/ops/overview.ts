@@ -9,7 +9,7 @@ const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
 const EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
 
 export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version'> & {
-  readonly figures: () => Pick<BrokerStats, 'shortage'>;
+  readonly stats: () => Pick<BrokerStats, 'resourceAlarm'>;
 };
 
 /** `broker` is the caller's view. The console polls this, so the queues are read in slices that let messages pass. */
@@ -29,7 +29,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
     for (const key of EVENTS) sinceStart[key] += stats[key];
   });
   await inSlices(broker.channelNames('log'), () => logs++);
-  const { shortage } = sources.figures();
+  const { resourceAlarm } = sources.stats();
   const { usedBytes, freeBytes } = sources.journal.space();
   return {
     version: sources.version,
@@ -43,7 +43,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
     ),
     memoryBytes: process.memoryUsage.rss(),
     store: { usedBytes, freeBytes },
-    ...(shortage === undefined ? {} : { refuses: shortage }),
+    ...(resourceAlarm === undefined ? {} : { refuses: resourceAlarm }),
   };
 }
 

@@ -18,7 +18,7 @@ const SUMMED = [...STATES, ...COUNTED_EVENTS, 'bytes', 'consumers', 'waiters'] a
 
 export interface QueueSources {
   readonly broker: Pick<Broker, 'channelNames' | 'queueStats'>;
-  readonly figures: () => BrokerStats;
+  readonly stats: () => BrokerStats;
   /** Message time. */
   readonly clock: Pick<Clock, 'now'>;
 }
@@ -100,14 +100,14 @@ export class QueueMetrics {
 
   /** Reads all queues, and lets other work run in between. Call it before the metrics are rendered, one call at a time. */
   async scan(): Promise<void> {
-    const { broker, figures } = this.#sources;
+    const { broker, stats: brokerStats } = this.#sources;
     const summary = new QueueSummary();
-    const deletedBefore = { ...figures().deletedQueueEvents };
+    const deletedBefore = { ...brokerStats().deletedQueueEvents };
     await inSlices(broker.channelNames('queue'), (name) => {
       const stats = broker.queueStats(name, true);
       if (stats !== undefined) summary.add(stats);
     });
-    const deletedAfter = figures().deletedQueueEvents;
+    const deletedAfter = brokerStats().deletedQueueEvents;
     // A queue that was deleted during the scan may or may not be in the sums, so the total is known only within bounds. Staying as
     // close as possible to the last total counts no event twice, and does not look like a hand-over.
     for (const event of COUNTED_EVENTS) {

@@ -114,7 +114,7 @@ export function stateContract(f: Fixture): void {
       await deleted;
       await late;
       expect(f.broker.logs('')).toEqual([]);
-      expect(f.broker.figures().liveBytes).toBe(0);
+      expect(f.broker.stats().liveBytes).toBe(0);
     });
   });
 
@@ -173,7 +173,7 @@ export function stateContract(f: Fixture): void {
       await f.create(queue, { durable: false });
       await f.send('1');
       expect(await f.ready()).toEqual(['1']);
-      expect(f.broker.figures().liveBytes).toBe(0);
+      expect(f.broker.stats().liveBytes).toBe(0);
     });
   });
 

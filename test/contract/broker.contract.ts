@@ -104,7 +104,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
           durable: true,
         });
         expect(settled.refused).toEqual([]);
-        expect(f.broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+        expect(f.broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
       });
 
       it('puts a message back in its old place or behind all, counted or not, now or later', async () => {
@@ -186,7 +186,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(queue, { deadLetter: { target: { route: 'late:x' }, reasons: ['expired'] } });
         await f.broker.send([message('1', { policy: { expirationMs: 100 } })]);
         f.harness.clock.advance(200);
-        expect(f.broker.figures().messages).toBe(1);
+        expect(f.broker.stats().messages).toBe(1);
         f.broker.registerRouter('late', () => [{ channel: dead }]);
         f.harness.clock.advance(2000);
         expect((await f.receive({ channel: dead, waitMs: 1000 })).map(text)).toEqual(['1']);
@@ -377,7 +377,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         f.harness.clock.advance(6000);
         expect(await f.ready()).toEqual(['2']);
         f.harness.clock.advance(6000);
-        expect(f.broker.figures().messages).toBe(0);
+        expect(f.broker.stats().messages).toBe(0);
       });
 
       it('purges what it is asked to, as one operation', async () => {
@@ -388,7 +388,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(await f.broker.purge(queue, ready)).toEqual({ ready: 1, delayed: 0, inFlight: 0 });
         const rest = { ready: true, delayed: true, inFlight: true };
         expect(await f.broker.purge(queue, rest)).toEqual({ ready: 0, delayed: 1, inFlight: 1 });
-        expect(f.broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+        expect(f.broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
       });
 
       it('serves waiting receives in the order they came, and none that gave up', async () => {

@@ -1,6 +1,6 @@
 import { ManualClock } from '../../src/base/clock.js';
 import type { BrokerStats, OpenBroker } from '../../src/core/broker.js';
-import { countedAtOwners } from '../support/cluster/test-cluster.js';
+import { countedAtLeaders } from '../support/cluster/test-cluster.js';
 import { MemoryCluster } from '../support/cluster/memory-cluster.js';
 import type { BrokerHarness } from './broker-fixture.js';
 import { brokerContract } from './broker.contract.js';
@@ -37,10 +37,10 @@ function asOneBroker(cluster: MemoryCluster): OpenBroker {
   const nodes = cluster.nodes.toReversed().map(({ node }) => node);
   const partitions = () => nodes.flatMap((node) => node.own.all()).map(({ broker }) => broker);
   const sum = (key: 'messages' | 'liveBytes'): number =>
-    partitions().reduce((total, broker) => total + broker.figures()[key], 0);
-  const broker = countedAtOwners(nodes);
+    partitions().reduce((total, broker) => total + broker.stats()[key], 0);
+  const broker = countedAtLeaders(nodes);
   const life: Partial<OpenBroker> = {
-    figures: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerStats,
+    stats: () => ({ messages: sum('messages'), liveBytes: sum('liveBytes') }) as BrokerStats,
     checkpoint: async () => {
       await Promise.all(partitions().map((one) => one.checkpoint()));
     },

@@ -35,46 +35,46 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
 
     it('acquires a free leadership and reports its leader', async () => {
       const one = await opened(subject.create());
-      expect(await one.owner('p0')).toBeUndefined();
-      const claim = await one.claim('p0');
-      expect(claim?.name).toBe('p0');
-      expect(claim?.epoch).toBeGreaterThan(0);
-      expect(await one.owner('p0')).toEqual(one.self);
+      expect(await one.leaderOf('p0')).toBeUndefined();
+      const leadership = await one.acquire('p0');
+      expect(leadership?.name).toBe('p0');
+      expect(leadership?.epoch).toBeGreaterThan(0);
+      expect(await one.leaderOf('p0')).toEqual(one.self);
     });
 
     it('refuses a leadership that is held, and still grants others', async () => {
       const one = await opened(subject.create());
-      await one.claim('p0');
-      expect(await one.claim('p0')).toBeUndefined();
-      expect(await one.claim('p1')).toBeDefined();
+      await one.acquire('p0');
+      expect(await one.acquire('p0')).toBeUndefined();
+      expect(await one.acquire('p1')).toBeDefined();
     });
 
     it('raises the epoch with every acquisition, and notifies the previous holder', async () => {
       const one = await opened(subject.create());
-      const first = await one.claim('p0');
+      const first = await one.acquire('p0');
       await first!.release();
       expect(await first!.lost).toEqual(expect.any(String));
-      expect(await one.owner('p0')).toBeUndefined();
-      const second = await one.claim('p0');
+      expect(await one.leaderOf('p0')).toBeUndefined();
+      const second = await one.acquire('p0');
       expect(second!.epoch).toBeGreaterThan(first!.epoch);
     });
 
     it('ignores a second release, even when the name has a new holder', async () => {
       const one = await opened(subject.create());
-      const first = await one.claim('p0');
+      const first = await one.acquire('p0');
       await first!.release();
-      await one.claim('p0');
+      await one.acquire('p0');
       await first!.release();
-      expect(await one.owner('p0')).toEqual(one.self);
+      expect(await one.leaderOf('p0')).toEqual(one.self);
     });
 
     it('loses its leaderships when it closes, and acquires none afterwards', async () => {
       const one = await opened(subject.create());
-      const claim = await one.claim('p0');
+      const leadership = await one.acquire('p0');
       await one.close();
       await one.close();
-      expect(await claim!.lost).toEqual(expect.any(String));
-      await expect(one.claim('p1')).rejects.toThrow();
+      expect(await leadership!.lost).toEqual(expect.any(String));
+      await expect(one.acquire('p1')).rejects.toThrow();
     });
 
     it('stops calling a watcher that was removed', async () => {
@@ -93,11 +93,11 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       it('lets only one member hold a leadership at a time', async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
-        const held = await one.claim('p0');
-        expect(await two.claim('p0')).toBeUndefined();
-        expect(await two.owner('p0')).toEqual(one.self);
+        const held = await one.acquire('p0');
+        expect(await two.acquire('p0')).toBeUndefined();
+        expect(await two.leaderOf('p0')).toEqual(one.self);
         await held!.release();
-        const next = await two.claim('p0');
+        const next = await two.acquire('p0');
         expect(next!.epoch).toBeGreaterThan(held!.epoch);
         expect(held!.held).toBe(false);
         expect(next!.held).toBe(true);
@@ -107,8 +107,8 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
         const one = await opened(subject.create());
         const two = await opened(join(one));
         for (let round = 0; round < 5; round++) {
-          const claims = await Promise.all([one.claim(`p${round}`), two.claim(`p${round}`)]);
-          expect(claims.filter((claim) => claim !== undefined)).toHaveLength(1);
+          const leaderships = await Promise.all([one.acquire(`p${round}`), two.acquire(`p${round}`)]);
+          expect(leaderships.filter((leadership) => leadership !== undefined)).toHaveLength(1);
         }
       });
 
@@ -134,9 +134,9 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       it('frees the leaderships of a closing member at once', async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
-        await one.claim('p0');
+        await one.acquire('p0');
         await one.close();
-        expect(await two.claim('p0')).toBeDefined();
+        expect(await two.acquire('p0')).toBeDefined();
       });
 
       const { cutOff, takeoverMs = 0 } = subject;
@@ -144,18 +144,20 @@ export function coordinatorContract(subject: CoordinatorSubject): void {
       it("keeps a renewed leadership, and frees a silent member's in time, but only after that member considers it lost", async () => {
         const one = await opened(subject.create());
         const two = await opened(join(one));
-        const first = await one.claim('p0');
+        const first = await one.acquire('p0');
         await new Promise((resolve) => setTimeout(resolve, takeoverMs));
-        expect(await two.claim('p0')).toBeUndefined();
+        expect(await two.acquire('p0')).toBeUndefined();
         expect(first!.held).toBe(true);
 
         const cutAt = performance.now();
         await cutOff(one);
-        let second = await two.claim('p0');
+        let second = await two.acquire('p0');
         while (second === undefined && performance.now() - cutAt < takeoverMs) {
           await new Promise((resolve) => setTimeout(resolve, 20));
-          expect(await two.owner('p0')).toSatisfy((owner) => owner === undefined || owner.id === one.self.id);
-          second = await two.claim('p0');
+          expect(await two.leaderOf('p0')).toSatisfy(
+            (owner) => owner === undefined || owner.id === one.self.id,
+          );
+          second = await two.acquire('p0');
         }
         expect(second?.epoch).toBeGreaterThan(first!.epoch);
         expect(first!.held).toBe(false);

@@ -134,29 +134,29 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       await told.passed(journal.append(entry('next'), true));
     });
 
-    it('keeps forced entries through a crash', async () => {
+    it('keeps synced entries through a crash', async () => {
       const { journal, told } = await fresh();
-      const position = journal.append(entry('forced'), true);
+      const position = journal.append(entry('synced'), true);
       await told.passed(position);
       await harness.crash(journal);
       const again = await started();
-      expect(again.seen).toEqual([{ position, text: 'forced' }]);
+      expect(again.seen).toEqual([{ position, text: 'synced' }]);
     });
 
-    it('keeps everything in front of a forced entry', async () => {
+    it('keeps everything in front of a synced entry', async () => {
       const { journal, told } = await fresh();
       for (let i = 0; i < 50; i++) journal.append(entry(`loose ${i}`), false);
-      const position = journal.append(entry('forced'), true);
+      const position = journal.append(entry('synced'), true);
       await told.passed(position);
       await harness.crash(journal);
       const { seen } = await started();
       expect(seen.map((s) => s.text)).toEqual([
         ...Array.from({ length: 50 }, (_, i) => `loose ${i}`),
-        'forced',
+        'synced',
       ]);
     });
 
-    it('commits unforced entries by themselves', async () => {
+    it('commits unsynced entries by themselves', async () => {
       const { journal, told } = await fresh();
       const position = journal.append(entry('loose'), false);
       await told.passed(position);
@@ -190,7 +190,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect(seen.map((s) => s.text).join('')).toBe('abababab');
     });
 
-    it('resolves flush when everything appended before is durable, forced or not', async () => {
+    it('resolves flush when everything appended before is durable, synced or not', async () => {
       const { journal } = await fresh();
       journal.append(entry('loose'), false);
       await journal.flush();
@@ -427,7 +427,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect(after.bytes).toBeGreaterThan(before.bytes);
       expect(after.groups).toBeGreaterThan(before.groups);
       expect(journal.space().usedBytes).toBeGreaterThan(0);
-      expect(journal.shortage).toBeUndefined();
+      expect(journal.resourceAlarm).toBeUndefined();
     });
   });
 }

@@ -42,21 +42,21 @@ describe('metrics', () => {
         channelNames: () => [...depths.keys()].map(channelName),
         queueStats: (channel) => stats(channel, depths.get(channel) ?? 0),
       },
-      figures: () => ({
+      stats: () => ({
         queues: 1,
         subChannels: 2,
         logs: 3,
         messages: 4,
-        letters: 0,
+        outboxMessages: 0,
         memoryBytes: 5,
         liveBytes: 6,
         checkpoints: 7,
         cleanedBytes: 8,
         deletedQueueEvents: { sent: 100, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 },
-        shortage: 'the disk is nearly full',
+        resourceAlarm: 'the disk is nearly full',
       }),
       journal: {
-        shortage: 'the disk is nearly full',
+        resourceAlarm: 'the disk is nearly full',
         space: () => ({ freeBytes: 5, usedBytes: 6 }),
         stats: () => ({
           entries: 1,

@@ -6,14 +6,14 @@ import { silentLog } from '../../src/base/log.js';
 import { nextTurn } from '../../src/base/turn.js';
 import type { MemberAbout } from '../../src/cluster/contract.js';
 import { joinWithRetries } from '../../src/cluster/join.js';
-import { claimOf } from '../../src/cluster/partitions/claims.js';
+import { leadershipNameOf } from '../../src/cluster/partitions/leadership-name.js';
 import { ControllerElection, type ElectionParts } from '../../src/cluster/partitions/controller-election.js';
 import { PartitionReplica, type JournalRequest } from '../../src/cluster/partitions/replica.js';
 import type { OpenBroker } from '../../src/core/broker.js';
 import { BrokerError } from '../../src/core/errors.js';
 import type { Journal } from '../../src/core/ports/journal.js';
 import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
-import { markMessage } from '../../src/journal/jetstream/marks.js';
+import { encodeFencingRecord } from '../../src/journal/jetstream/fencing-records.js';
 import { LocalCoordinator } from '../support/cluster/local-coordinator.js';
 import { randomFrom } from '../support/harness/random.js';
 import { SimulatedConnection, SimulatedStream } from '../support/simulated/stream.js';
@@ -25,7 +25,7 @@ const STANDBY = { role: 'standby', lag: 0 };
 class Rig {
   readonly clock = new ManualClock();
   readonly coordinator = new LocalCoordinator({ id: 'one' });
-  readonly claim = vi.spyOn(this.coordinator, 'claim');
+  readonly acquire = vi.spyOn(this.coordinator, 'acquire');
   readonly election = new ControllerElection({ isGateway: false });
   readonly broker = { rest: vi.fn(() => Promise.resolve()), close: vi.fn(() => Promise.resolve()) };
   readonly journals: JournalRequest[] = [];
@@ -36,7 +36,7 @@ class Rig {
     coordinator: this.coordinator,
     openJournal: async (request) => {
       this.journals.push(request);
-      await request.claim;
+      await request.leaderEpoch;
       return {} as Journal;
     },
     openBroker: async ({ lastCheckpoint }) => {
@@ -78,7 +78,7 @@ describe.each([0, 1])('a follower of partition %i is caught up', (partition) => 
   /** What the follower tells the other nodes after each poll. */
   async function caughtUpAfter(lags: readonly number[]): Promise<readonly boolean[]> {
     const rig = new Rig();
-    rig.claim.mockResolvedValue(undefined);
+    rig.acquire.mockResolvedValue(undefined);
     const parts = { ...rig.parts, serve: () => ({ end: () => undefined }), changed: () => undefined };
     const replica =
       partition === 0 ? undefined : new PartitionReplica(partition, parts, { acquireFirst: false });
@@ -114,10 +114,10 @@ describe('a follower of the controller partition', () => {
     await rig.start();
     rig.poll(300);
     await rig.pass(1_000);
-    expect(rig.claim).not.toHaveBeenCalled();
+    expect(rig.acquire).not.toHaveBeenCalled();
     rig.poll(0);
     await rig.pass(200);
-    expect((await rig.election.leading).claim.held).toBe(true);
+    expect((await rig.election.leading).leadership.held).toBe(true);
   });
 
   it('gives a standby that is ahead in line a head start', async () => {
@@ -126,30 +126,30 @@ describe('a follower of the controller partition', () => {
     await rig.start();
     rig.poll(0);
     await rig.pass(400);
-    expect(rig.claim).not.toHaveBeenCalled();
+    expect(rig.acquire).not.toHaveBeenCalled();
     await rig.pass(100);
-    expect((await rig.election.leading).claim.held).toBe(true);
+    expect((await rig.election.leading).leadership.held).toBe(true);
   });
 
   it('keeps the leadership and loads the journal again when following fails during the takeover', async () => {
     const rig = new Rig();
-    rig.claim.mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
+    rig.acquire.mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
     const openBroker = vi.fn(rig.parts.openBroker).mockRejectedValueOnce(new Error('deleted unread'));
     await rig.start({ openBroker });
     await rig.pass(400);
-    expect((await rig.election.leading).claim.epoch).toBe(1);
-    expect(rig.journals.map(({ claim }) => typeof claim)).toEqual(['object', 'number']);
+    expect((await rig.election.leading).leadership.epoch).toBe(1);
+    expect(rig.journals.map(({ leaderEpoch }) => typeof leaderEpoch)).toEqual(['object', 'number']);
   });
 
   it('stops waiting when it is cancelled', async () => {
     const rig = new Rig();
-    rig.claim.mockResolvedValue(undefined);
-    const standBy = vi.fn(() => Promise.resolve());
-    await rig.start({ standBy });
+    rig.acquire.mockResolvedValue(undefined);
+    const startStandby = vi.fn(() => Promise.resolve());
+    await rig.start({ startStandby });
     await rig.pass(500);
     rig.election.cancel();
     await expect(rig.election.leading).rejects.toMatchObject({ kind: 'draining' });
-    expect([standBy.mock.calls.length, rig.election.about()['role']]).toEqual([1, 'draining']);
+    expect([startStandby.mock.calls.length, rig.election.about()['role']]).toEqual([1, 'draining']);
   });
 });
 
@@ -160,14 +160,18 @@ describe('a leader that cannot open the controller partition', () => {
     await rig.start({ openBroker: vi.fn(rig.parts.openBroker).mockRejectedValueOnce(damaged) });
     await expect(rig.election.failed).rejects.toBe(damaged);
     await rig.pass(400);
-    expect(await rig.coordinator.owner(claimOf(0))).toBeUndefined();
+    expect(await rig.coordinator.leaderOf(leadershipNameOf(0))).toBeUndefined();
     await rig.pass(400);
-    expect((await rig.election.leading).claim.epoch).toBe(2);
+    expect((await rig.election.leading).leadership.epoch).toBe(2);
   });
 
   it('has failed to take over when a newer leader was there first', async () => {
     const [names, clock, stream] = [journalNames('x', 0), new SystemClock(), new SimulatedStream()];
-    stream.offer(names.mark, markMessage({ extentBytes: 4096, claim: 99, before: 0 }), {});
+    stream.offer(
+      names.fencingRecord,
+      encodeFencingRecord({ extentBytes: 4096, leaderEpoch: 99, before: 0 }),
+      {},
+    );
     const connect = (to: SimulatedStream): SimulatedConnection =>
       new SimulatedConnection({ stream: to, clock, random: randomFrom(1), payloadBytesMax: 4096 });
     const streams = { names, stream: connect(stream), checkpoints: connect(new SimulatedStream()) };
@@ -199,12 +203,11 @@ describe('a stopping leader of the controller partition', () => {
     expect([resigned.mock.calls.length, rig.lastCheckpoint()]).toEqual([1, false]);
 
     // The connectors stop before the broker closes and the successor takes over.
-    expect([rig.broker.close.mock.calls.length, rig.election.claim?.held]).toEqual([0, true]);
+    expect([rig.broker.close.mock.calls.length, rig.election.leadership?.held]).toEqual([0, true]);
     await rig.election.close();
-    expect([rig.broker.close.mock.calls.length, await rig.coordinator.owner(claimOf(0))]).toEqual([
-      1,
-      undefined,
-    ]);
+    expect([rig.broker.close.mock.calls.length, await rig.coordinator.leaderOf(leadershipNameOf(0))]).toEqual(
+      [1, undefined],
+    );
   });
 
   it.each([
@@ -223,7 +226,7 @@ describe('a stopping leader of the controller partition', () => {
 describe('a fenced leader of the controller partition', () => {
   it('reports the loss, and does not run for leader again', async () => {
     const rig = await new Rig().start();
-    rig.journals[0]?.onDeposed('another node has written to the journal');
+    rig.journals[0]?.onFenced('another node has written to the journal');
     expect(await rig.election.lost).toBe('another node has written to the journal');
     await rig.pass(1_000);
     expect([rig.journals.length, rig.lastCheckpoint()]).toEqual([1, false]);

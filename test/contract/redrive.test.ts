@@ -72,7 +72,7 @@ describe('in a cluster', { timeout: 120_000 }, () => {
     await cluster.join();
     const { broker } = await cluster.join();
     await broker.settle({ tokens: await lastDelivery(broker), settlement: release });
-    expect(cluster.ownerOf({ queue: source })).not.toBe(cluster.ownerOf({ queue: dead }));
+    expect(cluster.ledPartitionOf({ queue: source })).not.toBe(cluster.ledPartitionOf({ queue: dead }));
     expect(await receive(broker, dead)).toMatchObject([{ attempt: 4, receiveCount: 1 }]);
   });
 

@@ -160,7 +160,7 @@ function parse(pieces: readonly Buffer[], isValid: boolean): Command[] {
       },
       onOversize: (channel, { args }, size) =>
         commands.push([channel, encodeMethod('basic.publish', args), size]),
-      onFault: (caught) => faults.push(caught),
+      onError: (caught) => faults.push(caught),
     },
     BODY_BYTES_MAX,
   );

@@ -19,7 +19,7 @@ import { seedOr } from '../support/harness/switches.js';
 import { startAmqpServer } from './amqp/amqp-server.js';
 import { connectClients, subscriptionName, topicName } from './gcp/clients.js';
 
-const KEY_MARKS = [gcp.KEY_MARK, gcp.HASHED_KEY_MARK];
+const KEY_SEPARATORS = [gcp.KEY_SEPARATOR, gcp.HASHED_KEY_SEPARATOR];
 const RUNS = { seed: seedOr(1), numRuns: 150 };
 
 const cleanUps: (() => Promise<unknown>)[] = [];
@@ -57,8 +57,8 @@ function accepts(check: () => unknown): boolean {
 }
 
 describe('pairs of legal names', () => {
-  const subscription = (id: string) => ({ channel: gcp.subscriptionChannel(id), marks: KEY_MARKS });
-  const sqsQueue = (name: string) => ({ channel: aws.queueChannel(name), marks: [aws.GROUP_SEPARATOR] });
+  const subscription = (id: string) => ({ channel: gcp.subscriptionChannel(id), separators: KEY_SEPARATORS });
+  const sqsQueue = (name: string) => ({ channel: aws.queueChannel(name), separators: [aws.GROUP_SEPARATOR] });
   const pair = fc.oneof(
     fc
       .tuple(dotted, fc.constantFrom('k', 'h', 'g', 'k.abc'))
@@ -83,7 +83,7 @@ describe('pairs of legal names', () => {
         channel.startsWith(aws.SQS_PREFIX)
           ? groupPlace(broker, channel, group)
           : groupChannelOf(broker, channel, channel + gcp.orderingKeySuffix(group));
-      for (const { channel, marks } of queues) await add(channel, marks);
+      for (const { channel, separators } of queues) await add(channel, separators);
       // A native client may give a queue of its own the name of a group.
       if (occupied) for (const { channel } of queues) await add(placeIn(channel), []);
       for (const { channel } of queues) {
@@ -155,9 +155,9 @@ it('a keyed publish reaches the subscription of its own topic', async () => {
 it('a group that was stored under the wrong queue stays there, and gives up its name', async () => {
   const journal = new MemoryJournal();
   const broker = await open(journal);
-  await create(broker, 'x', KEY_MARKS);
+  await create(broker, 'x', KEY_SEPARATORS);
   await send(broker, 'x.k.k.key', 'old');
-  await create(broker, 'x.k', KEY_MARKS);
+  await create(broker, 'x.k', KEY_SEPARATORS);
   await send(broker, 'x.k.k.key', 'new');
   const crashed = journal.crash();
   await broker.close();
@@ -173,7 +173,7 @@ it('an alias captures no channel whose name only begins like it', async () => {
   const broker = await open();
   cleanUps.push(() => broker.close());
   await create(broker, 'sqs.q', [aws.GROUP_SEPARATOR]);
-  await create(broker, 'x.k', KEY_MARKS);
+  await create(broker, 'x.k', KEY_SEPARATORS);
   await create(broker, 'x.g.queue');
   await broker.change([{ do: 'create-log', channel: channelName('x.g.log') }]);
   await broker.change([{ do: 'set-alias', alias: channelName('x'), channel: channelName('sqs.q') }]);

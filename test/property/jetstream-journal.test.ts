@@ -50,11 +50,11 @@ class Owner {
   }
 
   /** Like a node, tries again when the servers' answers are inconsistent or another leader's fencing record follows its own. */
-  async open(claim: number): Promise<void> {
+  async open(leaderEpoch: number): Promise<void> {
     for (let tries = 1; ; tries++) {
       this.replayed = [];
       try {
-        await this.#open(claim);
+        await this.#open(leaderEpoch);
         return;
       } catch (error) {
         if (tries >= OPEN_TRIES || !(error instanceof BrokerError && error.kind === 'unavailable'))
@@ -68,18 +68,18 @@ class Owner {
       expect(Buffer.from((await this.journal?.read(position, text.length)) ?? []).toString()).toBe(text);
   }
 
-  async #open(claim: number): Promise<void> {
+  async #open(leaderEpoch: number): Promise<void> {
     const journal = await openJetStreamJournal({
       stream: this.connection,
       checkpoints: this.#checkpoints,
       names,
-      claim,
+      leaderEpoch,
       extentBytes: EXTENT_BYTES,
       giveUpMs: GIVE_UP_MS,
       clock: this.#clock,
       monotonicMs: () => this.#clock.now(),
       log: silentLog,
-      onDeposed: () => (this.fenced = true),
+      onFenced: () => (this.fenced = true),
     });
     await journal.replay(0, (position, payload) => {
       this.replayed.push([position, Buffer.from(payload).toString()]);
@@ -123,12 +123,12 @@ async function run(seed: number, servers: Servers): Promise<void> {
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
   const owners: Owner[] = [];
   const rounds = 2 + random.below(3);
-  let claim = 0;
+  let leaderEpoch = 0;
   for (let round = 0; round < rounds; round++) {
     const owner = new Owner(`o${round}`, connect(), clock);
     // A bucket that lost its newest revision gives the same claim to two.
-    if (round === 0 || random.chance(0.6)) claim += 1;
-    await finish(clock, owner.open(claim));
+    if (round === 0 || random.chance(0.6)) leaderEpoch += 1;
+    await finish(clock, owner.open(leaderEpoch));
     stream.wrongOneLeads = random.chance(1 / 3);
     owners.push(owner);
     owner.connection.faults = {
@@ -149,7 +149,7 @@ async function run(seed: number, servers: Servers): Promise<void> {
   for (let i = 0; i < 1500; i++) await turn(clock);
 
   const last = new Owner('last', connect(), clock);
-  await finish(clock, last.open(claim + random.below(2)));
+  await finish(clock, last.open(leaderEpoch + random.below(2)));
   check(owners, last);
   await finish(clock, last.readAll());
 }

@@ -17,13 +17,13 @@ const ARENA_PART_BYTES = 16 * 1024;
 interface Written {
   readonly position: Position;
   readonly payload: Buffer;
-  readonly forced: boolean;
+  readonly synced: boolean;
   /** What the journal was given: it is the journal's, and says the same until it is known what became of it. */
   readonly entry: Uint8Array;
 }
 
 type Step =
-  | { readonly do: 'append'; readonly bytes: number; readonly forced: boolean; readonly count: number }
+  | { readonly do: 'append'; readonly bytes: number; readonly synced: boolean; readonly count: number }
   | { readonly do: 'turns'; readonly count: number }
   | { readonly do: 'flush' }
   | { readonly do: 'checkpoint' }
@@ -47,7 +47,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
         { weight: 2, arbitrary: fc.nat(4096) },
         { weight: 1, arbitrary: fc.nat(12_000) },
       ),
-      forced: fc.boolean(),
+      synced: fc.boolean(),
       count: fc.integer({ min: 1, max: 8 }),
     }),
   },
@@ -168,7 +168,7 @@ class Store {
         if (journal !== this.#journal) return;
         while (this.#committed < this.#written.length && headerOf(this.#written[this.#committed]!) < below) {
           this.#committed += 1;
-          if (this.#sync === 'always' && this.#written[this.#committed - 1]!.forced)
+          if (this.#sync === 'always' && this.#written[this.#committed - 1]!.synced)
             this.#durable = this.#committed;
         }
       },
@@ -191,7 +191,7 @@ class Store {
     const journal = this.#journal!;
     switch (step.do) {
       case 'append':
-        for (let i = 0; i < step.count; i++) this.#append(journal, step.bytes * this.#scale, step.forced);
+        for (let i = 0; i < step.count; i++) this.#append(journal, step.bytes * this.#scale, step.synced);
         break;
       case 'turns':
         await turns(step.count);
@@ -314,14 +314,14 @@ class Store {
     else this.#views.push({ found, payload });
   }
 
-  #append(journal: Journal, bytes: number, forced: boolean): void {
+  #append(journal: Journal, bytes: number, synced: boolean): void {
     const serial = ++this.#serial;
     const entry = this.#memory(journal, ENTRY_HEADER_BYTES + bytes).fill(serial);
     if (bytes >= 4) Buffer.from(entry.buffer, entry.byteOffset).writeUInt32BE(serial, ENTRY_HEADER_BYTES);
     const payload = Buffer.from(entry.subarray(ENTRY_HEADER_BYTES));
-    const position = journal.append(entry, forced);
+    const position = journal.append(entry, synced);
     expect(position).toBeGreaterThan(this.#written.at(-1)?.position ?? -1);
-    this.#written.push({ position, payload, forced, entry });
+    this.#written.push({ position, payload, synced, entry });
   }
 
   async #checkReads(journal: Journal): Promise<void> {

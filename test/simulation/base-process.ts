@@ -148,7 +148,7 @@ export abstract class BaseProcess {
     election.start({
       ...parts,
       openJournal: (request) => {
-        isLeader = typeof request.claim === 'number';
+        isLeader = typeof request.leaderEpoch === 'number';
         return this.openJournal(request).catch(check);
       },
       openBroker: (request) => parts.openBroker(request).catch(check),

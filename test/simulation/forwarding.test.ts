@@ -64,10 +64,10 @@ class Forwarding {
 
   async #node(id: string): Promise<ForwardedConnections> {
     const coordinator = new LocalCoordinator({ id });
-    coordinator.owner = () => Promise.resolve({ id: 'leader' });
+    coordinator.leaderOf = () => Promise.resolve({ id: 'leader' });
     const parts = { coordinator, clock: new ProcessClock(this.time), log: silentLog };
     const bus = await openNatsBus({ ...parts, subjects: this.nats.connect(), prefix: 'sim' });
-    return new ForwardedConnections({ ...parts, bus, claim: 'all' });
+    return new ForwardedConnections({ ...parts, bus, leadershipName: 'all' });
   }
 
   async #follow(end: Promise<void>): Promise<void> {

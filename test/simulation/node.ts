@@ -1,5 +1,5 @@
 import { SeededIds } from '../../src/base/ids.js';
-import type { Claim, Coordinator } from '../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator } from '../../src/cluster/contract.js';
 import { ControllerElection } from '../../src/cluster/partitions/controller-election.js';
 import type { BrokerRequest } from '../../src/cluster/partitions/replica.js';
 import { openBroker, type OpenBroker } from '../../src/core/broker.js';
@@ -58,7 +58,7 @@ export type Call = SendCall | ReceiveCall | ConsumeCall | SettleCall;
 
 export interface Serving {
   readonly broker: OpenBroker;
-  readonly claim: Claim;
+  readonly leadership: AcquiredLeadership;
   readonly epoch: number;
 }
 
@@ -110,8 +110,8 @@ export class NodeProcess extends BaseProcess {
       try {
         coordinator = await this.join(election);
         this.startElection(election, { coordinator, openBroker: (request) => this.#open(request) });
-        const { broker, claim } = await election.leading;
-        this.serving = { broker: await this.#prepare(broker), claim, epoch: claim.epoch };
+        const { broker, leadership } = await election.leading;
+        this.serving = { broker: await this.#prepare(broker), leadership, epoch: leadership.epoch };
         await Promise.race([election.lost, stopAsked]);
       } catch (error) {
         this.rethrowIfBug(error);
@@ -178,7 +178,7 @@ export class NodeProcess extends BaseProcess {
     return found;
   }
 
-  async #consume(call: ConsumeCall, { broker, epoch }: Omit<Serving, 'claim'>): Promise<unknown> {
+  async #consume(call: ConsumeCall, { broker, epoch }: Omit<Serving, 'leadership'>): Promise<unknown> {
     const { queue, max, waitMs, leaseMs } = call;
     const found: SettleCall['tokens'][number][] = [];
     const consumer = broker.consume({

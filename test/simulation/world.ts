@@ -84,7 +84,7 @@ export class World extends BaseWorld<NodeProcess> {
 
   #leader(): Serving | undefined {
     for (const { process } of this.machines)
-      if (process?.serving?.claim.held === true) return process.serving;
+      if (process?.serving?.leadership.held === true) return process.serving;
     return undefined;
   }
 
@@ -96,7 +96,7 @@ export class World extends BaseWorld<NodeProcess> {
       const serving = this.#leader();
       if (serving === undefined) throw new Violation('nobody serves although the faults have ended');
       for (const queue of [PLAIN, FIFO]) await this.#take(serving, queue, left);
-      const found = serving.broker.figures().messages;
+      const found = serving.broker.stats().messages;
       if (found === 0) break;
       if (this.time.now > endsAt) throw new Violation(`${found} messages are there that nobody gets`);
       await this.passMs(EMPTY_PAUSE_MS);
@@ -136,8 +136,8 @@ export class World extends BaseWorld<NodeProcess> {
     let holder: string | undefined;
     for (const { process } of this.machines) {
       if (process?.isPaused !== false || process.serving === undefined) continue;
-      const { broker, claim } = process.serving;
-      if (!claim.held) continue;
+      const { broker, leadership } = process.serving;
+      if (!leadership.held) continue;
       if (holder !== undefined) throw new Violation(`${holder} and ${process.name} are both the leader`);
       holder = process.name;
       for (const queue of [PLAIN, FIFO]) {
@@ -145,7 +145,7 @@ export class World extends BaseWorld<NodeProcess> {
         if (stats === undefined) throw new Violation(`${queue} is gone`);
         this.history.checkStats(queue, stats);
       }
-      this.history.checkCount(broker.figures().messages);
+      this.history.checkCount(broker.stats().messages);
     }
   }
 }

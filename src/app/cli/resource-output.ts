@@ -5,9 +5,9 @@ import { isTable } from '../../connectors/kit/schemas/read.js';
 import type { Terminal } from './output.js';
 import { table, type Column } from './table.js';
 
-const figures = v.record(v.string(), v.number());
+const statsShape = v.record(v.string(), v.number());
 const names = { kind: v.string(), id: v.string(), type: v.string(), name: v.string() };
-const summary = v.looseObject({ ...names, stats: figures, subscriptions: v.optional(v.number()) });
+const summary = v.looseObject({ ...names, stats: statsShape, subscriptions: v.optional(v.number()) });
 const field = v.looseObject({ path: v.array(v.string()), type: v.string(), help: v.string() });
 const kind = v.looseObject({
   kind: v.string(),
@@ -19,7 +19,7 @@ const kind = v.looseObject({
 export const problems = v.array(v.looseObject({ message: v.string() }));
 export const kindsAnswer = v.object({ kinds: v.array(kind) });
 export const listAnswer = v.object({ resources: v.array(summary), total: v.number() });
-export const historyAnswer = v.object({ points: v.array(figures) });
+export const historyAnswer = v.object({ points: v.array(statsShape) });
 export const detail = v.looseObject({
   ...summary.entries,
   related: v.array(v.looseObject({ ...names, relation: v.string(), direction: v.string() })),
@@ -27,7 +27,7 @@ export const detail = v.looseObject({
   problems,
 });
 
-type Figures = v.InferOutput<typeof figures>;
+type Stats = v.InferOutput<typeof statsShape>;
 
 /** Prints one JSON object per row with `--json`, and otherwise a table. */
 export function printRows<Row>(
@@ -81,15 +81,15 @@ export function printList(
   printRows(terminal, command, resources, [
     { heading: 'KIND', value: (row) => row.kind },
     { heading: 'NAME', value: (row) => row.name },
-    ...figureColumns((row: (typeof resources)[number]) => row.stats),
+    ...statsColumns((row: (typeof resources)[number]) => row.stats),
     { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
   ]);
 }
 
-export function printHistory(terminal: Terminal, command: Command, points: readonly Figures[]): void {
+export function printHistory(terminal: Terminal, command: Command, points: readonly Stats[]): void {
   printRows(terminal, command, points, [
     { heading: 'TIME', value: (row) => new Date(row['at'] ?? 0).toISOString() },
-    ...figureColumns((row: Figures) => row),
+    ...statsColumns((row: Stats) => row),
     { heading: 'DEAD LETTERS/S', value: (row) => row['deadLetterRate'] ?? 0 },
   ]);
 }
@@ -127,16 +127,16 @@ export function duration(ms: number): string {
   return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
 }
 
-function figureColumns<Row>(figuresOf: (row: Row) => Figures): readonly Column<Row>[] {
+function statsColumns<Row>(statsOf: (row: Row) => Stats): readonly Column<Row>[] {
   const column = (heading: string, name: string): Column<Row> => ({
     heading,
-    value: (row) => figuresOf(row)[name] ?? '',
+    value: (row) => statsOf(row)[name] ?? '',
   });
   const age = (ms = 0): string => (ms === 0 ? '' : duration(ms));
   return [
     column('READY', 'ready'),
     column('IN FLIGHT', 'inFlight'),
-    { heading: 'OLDEST', value: (row) => age(figuresOf(row)['oldestAgeMs']) },
+    { heading: 'OLDEST', value: (row) => age(statsOf(row)['oldestAgeMs']) },
     column('IN/S', 'inRate'),
     column('OUT/S', 'outRate'),
   ];

@@ -63,8 +63,8 @@ async function carry(
 ): Promise<void> {
   const { config } = await configOf(command, terminal);
   const parts = { config, clock: terminal.clock, ids: new SystemIds(), log: errorLog(terminal) };
-  const figures = await orFailure(() => work.act(parts), work.refused);
-  terminal.out(statsLine(work.done, figures));
+  const stats = await orFailure(() => work.act(parts), work.refused);
+  terminal.out(statsLine(work.done, stats));
 }
 
 async function verify(directory: string, terminal: Terminal): Promise<void> {

@@ -51,7 +51,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     .option('--json', 'print each event with all its fields, as one JSON object per line')
     .action(async (channel: string) => {
       const options = command.opts<TailOptions>();
-      const problem = faultOf(channel, options);
+      const problem = problemOf(channel, options);
       if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
       if (options.events !== true) await warnOfNamesakes(api, terminal, channel);
@@ -60,7 +60,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-function faultOf(channel: string, { events, group, lines, from, follow }: TailOptions): string | undefined {
+function problemOf(channel: string, { events, group, lines, from, follow }: TailOptions): string | undefined {
   if (events !== true) {
     if (/[*>]/.test(channel)) return 'Patterns work only with live events. Add --events.';
     return group === undefined ? undefined : '--group works only with live events. Add --events.';

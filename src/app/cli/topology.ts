@@ -50,9 +50,9 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
 function textOf({ nodes, edges }: v.InferOutput<typeof topology>): string {
   const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
   const lines = nodes.flatMap(({ id, type, name, stats: { ready = 0, inRate = 0 }, problems: found }) => {
-    const figures = [...(ready > 0 ? [`${ready} ready`] : []), ...(inRate > 0 ? [`${inRate}/s`] : [])];
+    const stats = [...(ready > 0 ? [`${ready} ready`] : []), ...(inRate > 0 ? [`${inRate}/s`] : [])];
     return [
-      `${type} ${name}${figures.length > 0 ? ` (${figures.join(', ')})` : ''}`,
+      `${type} ${name}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
       ...edges
         .filter(({ from }) => from === id)
         .map(

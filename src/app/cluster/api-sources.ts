@@ -17,19 +17,19 @@ const NO_CONTROLLER = 'this node does not reach the owner of the registry';
 
 /** What the API reports on the leader of a cluster's only partition. */
 export function leaderSources(
-  { broker, journal, claim }: Opened,
+  { broker, journal, leadership }: Opened,
   membership: Membership,
   phase: () => Phase,
 ): ApiSources {
   return {
     broker,
-    figures: () => broker.figures(),
+    stats: () => broker.stats(),
     journal,
     cluster: () => membership.status(),
     readiness: () => {
-      if (!claim.held) return readiness(phase(), NO_LEASE, NO_LEASE);
-      const { shortage, outage } = broker.figures();
-      return readiness(phase(), shortage, outage);
+      if (!leadership.held) return readiness(phase(), NO_LEASE, NO_LEASE);
+      const { resourceAlarm, outage } = broker.stats();
+      return readiness(phase(), resourceAlarm, outage);
     },
   };
 }
@@ -38,15 +38,15 @@ export function leaderSources(
 export function nodeSources(node: ClusterNode, membership: Membership, phase: () => Phase): ApiSources {
   const { own, broker } = node;
   const journals = (): readonly Journal[] => own.all().map(({ journal }) => journal);
-  const figures: ApiSources['figures'] = () => {
-    const all = own.all().map((partition) => partition.broker.figures());
-    const shortage = all.find((one) => one.shortage !== undefined)?.shortage;
+  const stats: ApiSources['stats'] = () => {
+    const all = own.all().map((partition) => partition.broker.stats());
+    const resourceAlarm = all.find((one) => one.resourceAlarm !== undefined)?.resourceAlarm;
     const deleted = all.flatMap((one) => one.deletedQueueEvents ?? []);
     return {
       ...sums(all, SUMMED_STATS),
       damagedMessages: all.reduce((sum, one) => sum + (one.damagedMessages ?? 0), 0),
       deletedQueueEvents: sums(deleted, COUNTED_EVENTS),
-      shortage,
+      resourceAlarm,
       alarms: all.flatMap((one) => one.alarms ?? []),
       outage: all.find((one) => one.outage !== undefined)?.outage,
     };
@@ -58,10 +58,10 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
       queueStats: (name, withActivity) => broker.queueStats(name, withActivity),
     },
-    figures,
+    stats,
     journal: {
-      get shortage() {
-        return journals().find(({ shortage }) => shortage !== undefined)?.shortage;
+      get resourceAlarm() {
+        return journals().find(({ resourceAlarm }) => resourceAlarm !== undefined)?.resourceAlarm;
       },
       space: () => {
         const all = journals().map((journal) => journal.space());
@@ -82,7 +82,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
     // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
     readiness: () =>
       node.access.isCurrent
-        ? readiness(phase(), figures().shortage)
+        ? readiness(phase(), stats().resourceAlarm)
         : readiness(phase(), NO_CONTROLLER, NO_CONTROLLER),
   };
 }
@@ -92,7 +92,7 @@ const SUMMED_STATS = [
   'subChannels',
   'logs',
   'messages',
-  'letters',
+  'outboxMessages',
   'memoryBytes',
   'liveBytes',
   'checkpoints',

@@ -8,7 +8,7 @@ import { connectNats } from '../../cluster/nats/connection.js';
 import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
-import { claimOf } from '../../cluster/partitions/claims.js';
+import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import {
@@ -90,7 +90,13 @@ export async function joinCluster(parts: {
     return {
       coordinator,
       bus,
-      connections: new ForwardedConnections({ coordinator, bus, claim: claimOf(CONTROLLER), clock, log }),
+      connections: new ForwardedConnections({
+        coordinator,
+        bus,
+        leadershipName: leadershipNameOf(CONTROLLER),
+        clock,
+        log,
+      }),
       partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
       openStreams: (partition = CONTROLLER) => streams.open(partition),
       createStreams: () => streams.createMissing(),

@@ -1,6 +1,6 @@
 import { deferred } from '../../base/deferred.js';
 import type { MemberAbout } from '../../cluster/contract.js';
-import { claimOf } from '../../cluster/partitions/claims.js';
+import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { JournalRequest } from '../../cluster/partitions/replica.js';
 import { controllerReportOf } from '../../cluster/partitions/reports.js';
@@ -57,10 +57,10 @@ export class Membership {
   }
 
   status(): ClusterStatus {
-    const { claim } = this.#parts.election;
+    const { leadership } = this.#parts.election;
     return {
       node: this.#id,
-      ...(claim && { leaseLeftMs: Math.round(claim.leaseLeftMs) }),
+      ...(leadership && { leaseLeftMs: Math.round(leadership.leaseLeftMs) }),
       // A role arrives as text from the other node.
       members: this.cluster.coordinator.members().map(controllerReportOf) as ClusterStatus['members'],
     };
@@ -75,7 +75,7 @@ export class Membership {
         serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator, this.#parts.log));
       },
       drain: async (graceMs) => {
-        if (election.claim === undefined) await this.#standby?.drain(graceMs);
+        if (election.leadership === undefined) await this.#standby?.drain(graceMs);
       },
       stop: async () => {
         await election.close();
@@ -104,7 +104,7 @@ export class Membership {
   }
 
   /** Opens the ports of what runs only on the controller's leader, and forwards their connections there. */
-  async standBy(): Promise<void> {
+  async startStandby(): Promise<void> {
     const { config, serving, election, onStandby, clock, log } = this.#parts;
     const { coordinator, connections } = this.cluster;
     const { StandbyListeners } = await import('./standby/listeners.js');
@@ -116,7 +116,7 @@ export class Membership {
       onlyControllerPorts: config.nats.partitions > 1,
       status: () => this.status(),
       phase: () => election.phase,
-      hasOwner: async () => (await coordinator.owner(claimOf(CONTROLLER))) !== undefined,
+      hasLeader: async () => (await coordinator.leaderOf(leadershipNameOf(CONTROLLER))) !== undefined,
       version: VERSION,
       clock,
       log,

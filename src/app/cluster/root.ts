@@ -216,7 +216,7 @@ export class ClusterRoot implements Instance, RunningBroker {
           openBroker: (request) =>
             node?.open(request) ??
             openBroker({ ...request, ...options, limits: { ...coreLimits(config), ...limits } }),
-          standBy: () => membership.standBy(),
+          startStandby: () => membership.startStandby(),
           lead: (opened) => node?.leadController(opened),
           clock: this.#clock,
           monotonicMs: () => performance.now(),

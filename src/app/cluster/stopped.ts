@@ -1,4 +1,4 @@
-import type { Claim } from '../../cluster/contract.js';
+import type { AcquiredLeadership } from '../../cluster/contract.js';
 import { acquireAll } from '../../cluster/transfer/acquire-all.js';
 import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
 import { BrokerError } from '../../core/errors.js';
@@ -52,11 +52,11 @@ async function withCluster<T>(
   try {
     const found = await cluster.partitionCount();
     const partitions = Math.max(found, partitionsMin);
-    const claims = await acquireAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
+    const leaderships = await acquireAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
     const open = async (partition: number): Promise<Journal> => {
       const journal = await openJetStreamJournal({
         ...(await cluster.openStreams(partition)),
-        claim: (claims[partition] as Claim).epoch,
+        leaderEpoch: (leaderships[partition] as AcquiredLeadership).epoch,
         freshBytesMax: Math.floor(FRESH_BYTES_MAX / partitions),
         clock,
         monotonicMs: () => performance.now(),

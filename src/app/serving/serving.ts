@@ -31,7 +31,7 @@ import { withinMemory } from '../process/memory-limit.js';
 import { VERSION } from '../version.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
-export type ApiSources = Pick<MetricsSources, 'broker' | 'figures' | 'journal' | 'cluster'> & {
+export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
   readonly readiness: () => Readiness;
   readonly partitionOf?: (site: RoutingTarget) => number;
 };
@@ -258,7 +258,7 @@ export class Serving {
         const sources = {
           ...sourcesOf(),
           connectors: () => this.connectors,
-          security: () => security.figures(),
+          security: () => security.stats(),
           clock: this.clock,
           version: VERSION,
         };

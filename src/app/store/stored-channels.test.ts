@@ -81,7 +81,7 @@ describe('what the connectors say of a stopped store', () => {
     );
     await cluster.serve(1, async (broker) => {
       void broker.send(['a', 'b'].map((body) => ({ channel: full, body: Buffer.from(body) })));
-      while (broker.letters < 2) await nextTurn();
+      while (broker.outboxMessages < 2) await nextTurn();
     });
     const machine = await new StoppedJournals(1).import(await cluster.export(restoreRouting));
     const ready = await machine.serve(CONTROLLER, (broker) =>

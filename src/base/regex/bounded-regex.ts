@@ -82,7 +82,7 @@ export class BoundedRegex {
     this.#flags = expression.flags;
     this.#parsed = expression.parsed;
     this.unsupported = expression.unsupported;
-    this.problem = faultOf(expression);
+    this.problem = problemOf(expression);
   }
 
   /** Throws `StepLimitError` when the budget is used up. */
@@ -117,7 +117,7 @@ export function listBudget(names: number): StepBudget {
   return new StepBudget(REGEX_LIMITS.listSteps + names * REGEX_LIMITS.listStepsPerName);
 }
 
-function faultOf({ parsed, length }: Expression): string | undefined {
+function problemOf({ parsed, length }: Expression): string | undefined {
   const { depthMax, setsMax, expansionMax } = REGEX_LIMITS;
   if (parsed === undefined) return `its groups are nested deeper than ${depthMax} levels`;
   if (parsed.setCount > setsMax) return `it has more than ${setsMax} different character classes and escapes`;

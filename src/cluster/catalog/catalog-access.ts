@@ -4,7 +4,7 @@ import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
-import type { Claim } from '../contract.js';
+import type { AcquiredLeadership } from '../contract.js';
 import { requireOnAllNodes } from '../features.js';
 import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
@@ -34,7 +34,11 @@ export class CatalogAccess {
   readonly #following: Promise<void>;
   readonly #held: HeldCalls;
   #controller:
-    | { readonly catalogLeader: CatalogLeader; readonly claim: Claim; readonly unserve: () => void }
+    | {
+        readonly catalogLeader: CatalogLeader;
+        readonly leadership: AcquiredLeadership;
+        readonly unserve: () => void;
+      }
     | undefined;
   /** A caller found the catalog not current, so `becameCurrent` is due when it recovers. */
   #wasMissed = true;
@@ -115,13 +119,13 @@ export class CatalogAccess {
   }
 
   /** Makes this node the catalog leader. Call it when the node starts to lead the controller partition. */
-  keep(broker: OpenBroker, claim: Claim): void {
+  lead(broker: OpenBroker, leadership: AcquiredLeadership): void {
     this.#follower.stop();
-    const catalogLeader = new CatalogLeader({ ...this.#parts, broker, claim });
+    const catalogLeader = new CatalogLeader({ ...this.#parts, broker, leadership });
     const unserve = this.#parts.links.serve(CHANGE_SERVICE, async (body) =>
       Buffer.from(JSON.stringify(await catalogLeader.change(decodeChanges(body)))),
     );
-    this.#controller = { catalogLeader, claim, unserve };
+    this.#controller = { catalogLeader, leadership, unserve };
     this.#wasMissed = true;
     this.#releaseIfCurrent();
   }
@@ -139,7 +143,7 @@ export class CatalogAccess {
   #isCurrent(): boolean {
     return (
       !this.#isClosed &&
-      (this.#controller === undefined ? this.#follower.isCurrent : this.#controller.claim.held)
+      (this.#controller === undefined ? this.#follower.isCurrent : this.#controller.leadership.held)
     );
   }
 

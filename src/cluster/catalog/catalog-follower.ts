@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
-import { claimOf } from '../partitions/claims.js';
+import { leadershipNameOf } from '../partitions/leadership-name.js';
 import type { Catalog, Fact } from './catalog.js';
 import { CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
 
@@ -81,7 +81,7 @@ export class CatalogFollower {
     const { coordinator, clock, log } = this.#parts;
     for (let tries = 0; !this.#stopped(); tries++) {
       try {
-        const controller = await coordinator.owner(claimOf(CONTROLLER));
+        const controller = await coordinator.leaderOf(leadershipNameOf(CONTROLLER));
         if (
           controller !== undefined &&
           controller.id !== coordinator.self.id &&

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { featuresInUse } from '../../core/ports/store-features.js';
-import type { Bus, BusStream, Claim, Coordinator, Member } from '../contract.js';
+import type { Bus, BusStream, AcquiredLeadership, Coordinator, Member } from '../contract.js';
 import { announces, upgradeAdvice } from '../features.js';
 import type { Catalog, Fact } from './catalog.js';
 import { CATALOG_SERVICE, factFrames, Frame, frame } from './frames.js';
@@ -17,7 +17,7 @@ export interface CatalogFollowersParts {
   readonly bus: Bus;
   readonly coordinator: Coordinator;
   readonly log: Log;
-  readonly claim: Pick<Claim, 'held' | 'leaseLeftMs'>;
+  readonly leadership: Pick<AcquiredLeadership, 'held' | 'leaseLeftMs'>;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
 }
@@ -144,8 +144,8 @@ class FollowerConnection {
 
   #grant(): void {
     if (this.#isEnding) return;
-    const { claim, monotonicMs } = this.#parts;
-    const ms = claim.held ? Math.floor(claim.leaseLeftMs) : 0;
+    const { leadership, monotonicMs } = this.#parts;
+    const ms = leadership.held ? Math.floor(leadership.leaseLeftMs) : 0;
     this.#grantedUntilMs = Math.max(this.#grantedUntilMs, monotonicMs() + ms);
     this.#write(frame(Frame.grant, String(ms)));
   }

@@ -37,8 +37,8 @@ export class Catalog {
   /** The number of queues and logs, by partition. */
   readonly #channelCounts = new Map<number, number>();
   readonly #names: AliasedNames = {
-    marks: () => this.#separators.keys(),
-    hasMark: (name, separator) =>
+    separators: () => this.#separators.keys(),
+    hasSeparator: (name, separator) =>
       this.channels.queue.get(name)?.settings.subChannelMarks.includes(separator) === true,
     aliasTarget: (alias) => this.aliases.get(alias),
     exists: (name) => this.channels.queue.has(name) || this.channels.log.has(name),

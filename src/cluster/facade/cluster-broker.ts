@@ -60,7 +60,10 @@ export class ClusterBroker implements Broker {
     this.#access = parts.access;
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
-    this.#counts = new Counts({ ...parts, ownerOf: (kind, channel) => this.ownerOf(kind, channel) });
+    this.#counts = new Counts({
+      ...parts,
+      ledPartitionOf: (kind, channel) => this.ledPartitionOf(kind, channel),
+    });
     // Requests check that the catalog is current when they arrive. The registry itself does not check, because timers
     // and shutdown code read it at any time and must not fail.
     this.registry = this.#catalog.registry;
@@ -79,7 +82,7 @@ export class ClusterBroker implements Broker {
    * Returns the channel's partition if this node leads it and has already created the channel that the catalog
    * describes.
    */
-  ownerOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
+  ledPartitionOf(kind: ChannelKind, channel: ChannelName): OwnPartition | undefined {
     const record = this.#catalog.find(kind, channel);
     const own = record === undefined ? undefined : this.#parts.own.get(record.partition);
     if (own === undefined || own.number === CONTROLLER) return own;
@@ -171,7 +174,7 @@ export class ClusterBroker implements Broker {
   }
 
   pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
-    const own = this.ownerOf('queue', channel) ?? this.ownerOf('log', channel);
+    const own = this.ledPartitionOf('queue', channel) ?? this.ledPartitionOf('log', channel);
     return own === undefined
       ? this.refresh([channel])?.catch(() => undefined)
       : own.broker.pendingDeadLetters(channel);
@@ -201,7 +204,7 @@ export class ClusterBroker implements Broker {
 
   subscribe({ createMissing = false, ...request }: logs.SubscribeRequest): logs.LogSubscription {
     const { channel } = request;
-    const own = this.ownerOf('log', channel);
+    const own = this.ledPartitionOf('log', channel);
     if (own !== undefined) return own.subscribe(request);
     if (!createMissing && this.#catalog.find('log', channel) === undefined)
       throw new BrokerError('not-found', `Log '${channel}' does not exist`);
@@ -294,7 +297,7 @@ export class ClusterBroker implements Broker {
    */
   #localBrokerOf(kind: ChannelKind, channel: ChannelName): Broker {
     const exists = this.#catalog.find(kind, channel) !== undefined;
-    const own = exists ? this.ownerOf(kind, channel) : this.#parts.own.all()[0];
+    const own = exists ? this.ledPartitionOf(kind, channel) : this.#parts.own.all()[0];
     if (own === undefined)
       throw new BrokerError('unavailable', `This node does not lead the partition of channel '${channel}'`);
     return own.broker;

@@ -59,8 +59,10 @@ export class ClusterPlacement implements Placement {
     if (number === CONTROLLER) return this.leads && own.get(CONTROLLER) !== undefined && access.isCurrent;
     if (target === ON_CONTROLLER || !access.isCurrent) return false;
     const partition =
-      'queue' in target ? broker.ownerOf('queue', target.queue) : broker.ownerOf('log', target.log);
-    return partition?.claim.held === true;
+      'queue' in target
+        ? broker.ledPartitionOf('queue', target.queue)
+        : broker.ledPartitionOf('log', target.log);
+    return partition?.leadership.held === true;
   }
 
   owns(target: RoutingTarget): boolean {

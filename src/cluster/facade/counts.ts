@@ -32,7 +32,7 @@ export interface CountsParts {
   readonly access: CatalogAccess;
   readonly routes: Routes;
   /** Returns the channel's partition if this node leads it and has already created the channel. */
-  readonly ownerOf: (kind: ChannelKind, channel: ChannelName) => OwnPartition | undefined;
+  readonly ledPartitionOf: (kind: ChannelKind, channel: ChannelName) => OwnPartition | undefined;
 }
 
 /**
@@ -52,7 +52,7 @@ export class Counts {
   }
 
   queueStats(name: ChannelName, withActivity?: boolean): QueueStats | undefined {
-    const own = this.#parts.ownerOf('queue', name);
+    const own = this.#parts.ledPartitionOf('queue', name);
     if (own !== undefined) return own.broker.queueStats(name, withActivity);
     const { catalog } = this.#parts.access;
     const channel = catalog.resolve(name);
@@ -65,7 +65,7 @@ export class Counts {
   }
 
   logStats(name: ChannelName): LogStats | undefined {
-    const own = this.#parts.ownerOf('log', name);
+    const own = this.#parts.ledPartitionOf('log', name);
     if (own !== undefined) return own.broker.logStats(name);
     const { catalog } = this.#parts.access;
     const channel = catalog.resolve(name);
@@ -95,12 +95,12 @@ export class Counts {
 
   /** Returns the resolved names of the channels that this node does not lead, by partition. */
   #elsewhere(names: readonly ChannelName[]): ReadonlyMap<number, ReadonlySet<ChannelName>> {
-    const { access, ownerOf } = this.#parts;
+    const { access, ledPartitionOf } = this.#parts;
     const found = new Map<number, Set<ChannelName>>();
     for (const name of names) {
       for (const kind of CHANNEL_KINDS) {
         const record = access.catalog.find(kind, name);
-        if (record === undefined || ownerOf(kind, name)?.claim.held === true) continue;
+        if (record === undefined || ledPartitionOf(kind, name)?.leadership.held === true) continue;
         const some = found.get(record.partition) ?? new Set();
         found.set(record.partition, some.add(access.catalog.resolve(name)));
       }

@@ -1,7 +1,7 @@
 import { JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it } from 'vitest';
-import { claimKey, claimNameOf, claimRecordOf, isConflict, heartbeatOf } from './bucket.js';
+import { leadershipKey, nameInLeadershipKey, leadershipRecordOf, isConflict, heartbeatOf } from './bucket.js';
 
 const entry = (text: string, operation = 'PUT'): KvEntry => ({ operation, string: () => text }) as KvEntry;
 
@@ -11,13 +11,13 @@ describe('the records in the KV bucket', () => {
       { owner: 'n1', term: 2, epoch: 3 },
       { term: 0, epoch: 3 },
     ])
-      expect(claimRecordOf(entry(JSON.stringify(record)))).toEqual(record);
+      expect(leadershipRecordOf(entry(JSON.stringify(record)))).toEqual(record);
     expect(heartbeatOf(entry('{"term":2,"about":{"lag":1}}'))).toEqual({ term: 2, about: { lag: 1 } });
-    expect(claimNameOf(claimKey('a.b *>ü'))).toBe('a.b *>ü');
+    expect(nameInLeadershipKey(leadershipKey('a.b *>ü'))).toBe('a.b *>ü');
   });
 
   it('keep the leader and epoch of a record that was written without a term', () => {
-    expect(claimRecordOf(entry('{"owner":"n1","epoch":3,"beat":9}'))).toEqual({
+    expect(leadershipRecordOf(entry('{"owner":"n1","epoch":3,"beat":9}'))).toEqual({
       owner: 'n1',
       term: 0,
       epoch: 3,
@@ -26,7 +26,7 @@ describe('the records in the KV bucket', () => {
 
   it('are not parsed from invalid values', () => {
     for (const text of ['', 'x', 'null', '{}', '{"epoch":"1","owner":2,"term":"1"}']) {
-      expect(claimRecordOf(entry(text))).toEqual({ term: 0, epoch: 0 });
+      expect(leadershipRecordOf(entry(text))).toEqual({ term: 0, epoch: 0 });
       expect(heartbeatOf(entry(text))?.term).toBe(0);
     }
     expect([heartbeatOf(null), heartbeatOf(entry('{"term":1}', 'DEL'))]).toEqual([undefined, undefined]);

@@ -8,7 +8,7 @@ import type { MemberAbout } from '../contract.js';
 export type LeaseBucket = Pick<KV, 'get' | 'create' | 'update' | 'delete' | 'watch'>;
 
 export const MEMBERS = 'members.';
-export const CLAIMS = 'claims.';
+export const LEADERSHIPS = 'claims.';
 
 /** The record that a node writes to renew its lease. */
 export interface Heartbeat {
@@ -21,7 +21,7 @@ export interface Heartbeat {
  * The stored form of a leadership. It lasts as long as the lease `term` of the node `owner`, and `owner` is absent
  * after a release. `epoch` keeps rising across leaders.
  */
-export interface ClaimRecord {
+export interface LeadershipRecord {
   readonly owner?: string;
   readonly term: number;
   readonly epoch: number;
@@ -32,12 +32,12 @@ export function memberKey(id: string): string {
 }
 
 /** The name is encoded because KV keys allow only a few characters. */
-export function claimKey(name: string): string {
-  return CLAIMS + Buffer.from(name).toString('base64url');
+export function leadershipKey(name: string): string {
+  return LEADERSHIPS + Buffer.from(name).toString('base64url');
 }
 
-export function claimNameOf(key: string): string {
-  return Buffer.from(key.slice(CLAIMS.length), 'base64url').toString();
+export function nameInLeadershipKey(key: string): string {
+  return Buffer.from(key.slice(LEADERSHIPS.length), 'base64url').toString();
 }
 
 /** Returns undefined if the node's key is missing or deleted. */
@@ -48,8 +48,8 @@ export function heartbeatOf(entry: KvEntry | null): Heartbeat | undefined {
 }
 
 /** A leadership that was never acquired has epoch 0. */
-export function claimRecordOf(entry: KvEntry | null): ClaimRecord {
-  const { owner, term, epoch } = entry?.operation === 'PUT' ? fieldsOf<ClaimRecord>(entry) : {};
+export function leadershipRecordOf(entry: KvEntry | null): LeadershipRecord {
+  const { owner, term, epoch } = entry?.operation === 'PUT' ? fieldsOf<LeadershipRecord>(entry) : {};
   return {
     ...(typeof owner === 'string' && { owner }),
     term: typeof term === 'number' ? term : 0,
@@ -69,7 +69,7 @@ function fieldsOf<T>(entry: KvEntry): Partial<T> {
 export function writeAt(
   kv: LeaseBucket,
   place: { readonly key: string; readonly revision: number; readonly timeoutMs?: number },
-  value: Heartbeat | ClaimRecord,
+  value: Heartbeat | LeadershipRecord,
 ): Promise<number> {
   const { key, revision, timeoutMs } = place;
   const text = JSON.stringify(value);

@@ -124,7 +124,7 @@ export class NatsBusStream implements BusStream {
     if (parts === undefined) return Buffer.from(last);
     const chunk = Buffer.concat([parts.buffer.subarray(0, parts.length), last]);
     this.#parts = undefined;
-    this.#assemblyBuffers.giveBack(parts);
+    this.#assemblyBuffers.release(parts);
     return chunk;
   }
 

@@ -5,10 +5,10 @@ describe('a leadership', () => {
   it('is renewed for as long as NATS answers', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
-    const claim = await rig.claim(one);
+    const leadership = await rig.acquire(one);
     for (let i = 0; i < 50; i++) {
       await rig.pass(100);
-      expect(claim?.held).toBe(true);
+      expect(leadership?.held).toBe(true);
     }
   });
 
@@ -18,10 +18,10 @@ describe('a leadership', () => {
   ])('is not held by a leader that %s, even before any of its timers run', async (_what, asleep) => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
-    const first = await rig.claim(one);
+    const first = await rig.acquire(one);
     await rig.pass(300);
     one.clock.pause();
-    const second = await rig.claimInTime(two);
+    const second = await rig.acquireInTime(two);
     expect(second.held).toBe(true);
     one.clock.resume(asleep);
     expect(first?.held).toBe(false);
@@ -33,20 +33,20 @@ describe('a leadership', () => {
   it("is not held while the wall clock is past the lease's end, and is held again after the next renewal", async () => {
     const rig = new Rig();
     const one = await rig.member('one');
-    const claim = await rig.claim(one);
+    const leadership = await rig.acquire(one);
     one.faults.wallOffsetMs += 5000;
-    expect(claim?.held).toBe(false);
+    expect(leadership?.held).toBe(false);
     await rig.pass(300);
-    expect(claim?.held).toBe(true);
+    expect(leadership?.held).toBe(true);
   });
 
   it('is not regained by a leader that slept when its wall clock is set back', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
-    const first = await rig.claim(one);
+    const first = await rig.acquire(one);
     await rig.pass(300);
     one.clock.pause();
-    await rig.claimInTime(two);
+    await rig.acquireInTime(two);
     one.clock.resume(true);
     expect(first?.held).toBe(false);
     one.faults.wallOffsetMs -= 5000;
@@ -56,7 +56,7 @@ describe('a leadership', () => {
   it('is in doubt from when the wall clock is set back until the next renewal, because a sleep would go unnoticed', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
-    const first = await rig.claim(one);
+    const first = await rig.acquire(one);
     await rig.pass(300);
     one.client.isSevered = true;
     one.faults.wallOffsetMs -= 5000;
@@ -67,7 +67,7 @@ describe('a leadership', () => {
     one.faults.wallOffsetMs -= 5000;
     expect(first?.held).toBe(false);
     one.clock.pause();
-    await rig.claimInTime(two);
+    await rig.acquireInTime(two);
     one.clock.resume(true);
     expect(first?.held).toBe(false);
   });
@@ -77,10 +77,10 @@ describe('a leadership', () => {
       for (let at = 0; at < 400; at += 40) {
         const rig = new Rig();
         const [one, two] = [await rig.member('one', { wallOffsetMs: 0, rate }), await rig.member('two')];
-        const first = await rig.claim(one);
+        const first = await rig.acquire(one);
         await rig.pass(300 + at);
         one.client.isSevered = true;
-        const second = await rig.claimInTime(two);
+        const second = await rig.acquireInTime(two);
         expect(second.epoch).toBeGreaterThan(first?.epoch ?? 0);
         expect(first?.held).toBe(false);
       }
@@ -90,15 +90,15 @@ describe('a leadership', () => {
   it('notifies the watchers when it is released', async () => {
     const rig = new Rig();
     const [one, two] = [await rig.member('one'), await rig.member('two')];
-    const claim = await rig.claim(one);
+    const leadership = await rig.acquire(one);
     let told = 0;
-    two.coordinator.watchClaims(() => told++);
+    two.coordinator.watchLeaderships(() => told++);
     await rig.pass(500);
     expect(told).toBe(0);
-    await rig.finish(claim?.release() ?? Promise.resolve());
+    await rig.finish(leadership?.release() ?? Promise.resolve());
     await rig.pass(20);
     expect(told).toBe(1);
-    expect(await rig.claim(two)).toBeDefined();
+    expect(await rig.acquire(two)).toBeDefined();
   });
 });
 
@@ -146,13 +146,13 @@ describe.each([2, -2])('a member that watches a replica whose revisions are off 
   it('keeps its leaderships', async () => {
     const rig = new Rig();
     const member = await shifted(rig);
-    const claim = await rig.claim(member);
+    const leadership = await rig.acquire(member);
     // The member then restarts its watch, and receives its own leadership record.
     member.client.isSevered = true;
     await rig.pass(times.leaseMs);
     member.client.isSevered = false;
     await rig.pass(times.leaseMs);
-    expect(claim?.held).toBe(true);
+    expect(leadership?.held).toBe(true);
   });
 
   it('notices that another member has died', async () => {
@@ -168,13 +168,13 @@ describe.each([2, -2])('a member that watches a replica whose revisions are off 
   it('releases a leadership again when the first release was lost', async () => {
     const rig = new Rig();
     const [other, member] = [await rig.member('other'), await shifted(rig)];
-    const claim = await rig.claim(member);
+    const leadership = await rig.acquire(member);
     await rig.pass(times.beatMs);
     member.client.lost = 1;
-    const released = claim?.release() ?? Promise.resolve();
+    const released = leadership?.release() ?? Promise.resolve();
     member.client.lost = 0;
     await rig.finish(released);
     await rig.pass(times.leaseMs);
-    expect(await rig.claim(other)).toBeDefined();
+    expect(await rig.acquire(other)).toBeDefined();
   });
 });

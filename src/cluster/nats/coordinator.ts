@@ -5,10 +5,10 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Claim, Coordinator, Member, MemberAbout } from '../contract.js';
-import { CLAIMS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
+import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../contract.js';
+import { LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { watchBucket } from './bucket-watch.js';
-import { Claims } from './claims.js';
+import { Leaderships } from './leaderships.js';
 import { OUT_OF_CONTACT_BEATS, Members } from './members.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 import { explainDenial } from './permissions.js';
@@ -129,7 +129,7 @@ class NatsCoordinator implements Coordinator {
   readonly #kv: LeaseBucket;
   readonly #lease: OwnLease;
   readonly #members: Members;
-  readonly #claims: Claims;
+  readonly #leaderships: Leaderships;
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
   #updatedAt: number;
@@ -146,11 +146,11 @@ class NatsCoordinator implements Coordinator {
     this.#lease = new OwnLease({
       ...shared,
       about: () => options.about?.(),
-      termEnded: (reason) => this.#claims.loseAll(reason),
-      heldAgain: () => this.#claims.notify(),
+      termEnded: (reason) => this.#leaderships.loseAll(reason),
+      heldAgain: () => this.#leaderships.notify(),
     });
     this.#members = new Members(shared);
-    this.#claims = new Claims({ ...shared, lease: this.#lease, members: this.#members });
+    this.#leaderships = new Leaderships({ ...shared, lease: this.#lease, members: this.#members });
     this.#updatedAt = options.monotonicMs();
   }
 
@@ -175,18 +175,18 @@ class NatsCoordinator implements Coordinator {
     return () => void this.#members.watchers.delete(seen);
   }
 
-  watchClaims(seen: () => void): () => void {
-    this.#claims.watchers.add(seen);
-    return () => void this.#claims.watchers.delete(seen);
+  watchLeaderships(seen: () => void): () => void {
+    this.#leaderships.watchers.add(seen);
+    return () => void this.#leaderships.watchers.delete(seen);
   }
 
-  async claim(name: string): Promise<Claim | undefined> {
+  async acquire(name: string): Promise<AcquiredLeadership | undefined> {
     if (this.#closing !== undefined) throw new BrokerError('draining', 'The cluster coordinator is closed');
-    return this.#claims.take(name).catch(unavailable);
+    return this.#leaderships.take(name).catch(unavailable);
   }
 
-  async owner(name: string): Promise<Member | undefined> {
-    const id = await this.#claims.leaderOf(name).catch(unavailable);
+  async leaderOf(name: string): Promise<Member | undefined> {
+    const id = await this.#leaderships.leaderOf(name).catch(unavailable);
     return id === undefined ? undefined : { id };
   }
 
@@ -198,14 +198,14 @@ class NatsCoordinator implements Coordinator {
   async #close(): Promise<void> {
     this.#timer?.cancel();
     await Promise.all([this.#ticking, this.#lease.stop()]);
-    await this.#claims.releaseAll();
+    await this.#leaderships.releaseAll();
     // Deleting the key tells the other nodes at once. If that fails, they notice when the lease expires.
     await this.#kv.delete(memberKey(this.self.id)).catch(() => undefined);
-    this.#claims.loseAll('The cluster coordinator is closed');
+    this.#leaderships.loseAll('The cluster coordinator is closed');
     this.#updates?.stop();
     await this.#watching;
     this.#members.watchers.clear();
-    this.#claims.watchers.clear();
+    this.#leaderships.watchers.clear();
   }
 
   #arm(): void {
@@ -225,7 +225,7 @@ class NatsCoordinator implements Coordinator {
       return;
     }
     await this.#members.endExpiredLeases();
-    await this.#claims.releaseOrphaned();
+    await this.#leaderships.releaseOrphaned();
   }
 
   /** Watches the bucket, and restarts the watch whenever it ends, until this coordinator is closed. */
@@ -253,7 +253,7 @@ class NatsCoordinator implements Coordinator {
     this.#updatedAt = this.#options.monotonicMs();
     this.#members.noteContact();
     if (entry.key.startsWith(MEMBERS)) this.#members.onUpdate(entry);
-    else if (entry.key.startsWith(CLAIMS)) this.#claims.onUpdate(entry);
+    else if (entry.key.startsWith(LEADERSHIPS)) this.#leaderships.onUpdate(entry);
   }
 }
 

@@ -56,7 +56,7 @@ export class Balancer {
       this.#updates++;
       this.#rebalance();
     };
-    this.#unwatch.push(coordinator.watchMembers(updated), coordinator.watchClaims(updated));
+    this.#unwatch.push(coordinator.watchMembers(updated), coordinator.watchLeaderships(updated));
     coordinator.announce();
     this.#poll();
   }
@@ -81,7 +81,7 @@ export class Balancer {
     coordinator.announce();
     for (let leftMs = graceMs; leftMs > 0 && !this.#isClosed; leftMs -= pollMs) {
       this.#rebalance();
-      const leadsAny = [...this.#replicas.values()].some(({ claim }) => claim !== undefined);
+      const leadsAny = [...this.#replicas.values()].some(({ leadership }) => leadership !== undefined);
       if (!leadsAny || this.#plan?.takers.length === 0) return;
       await pause(clock, pollMs);
     }
@@ -104,7 +104,7 @@ export class Balancer {
     const isCutOff =
       !hasCatalog() &&
       // A node without a node lease cannot tell, because no node has one while NATS elects a leader.
-      !this.replicas.some(({ claim }) => claim?.held === false) &&
+      !this.replicas.some(({ leadership }) => leadership?.held === false) &&
       coordinator
         .members()
         .some(
@@ -128,7 +128,7 @@ export class Balancer {
       const leader = plan.leaders.get(partition);
       const replica = this.#replicas.get(partition);
       if (replica?.isStopping === true) continue;
-      if (replica?.claim !== undefined) {
+      if (replica?.leadership !== undefined) {
         const follows = leader === undefined || leader === self ? [] : (reports.get(leader)?.follows ?? []);
         if (follows.some((one) => one.partition === partition && one.keepsUp)) replica.handOver();
       } else if (leader === self) {

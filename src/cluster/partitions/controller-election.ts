@@ -3,9 +3,9 @@ import { deferred, type Deferred } from '../../base/deferred.js';
 import { within } from '../../base/within.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { Claim, MemberAbout } from '../contract.js';
+import type { AcquiredLeadership, MemberAbout } from '../contract.js';
 import { pause } from '../held-calls.js';
-import { claimOf } from './claims.js';
+import { leadershipNameOf } from './leadership-name.js';
 import {
   CAUGHT_UP_LAG_MAX,
   PartitionReplica,
@@ -30,7 +30,7 @@ export interface ElectionParts extends Pick<
   'coordinator' | 'openJournal' | 'openBroker' | 'clock' | 'log'
 > {
   /** Called once, when it is clear that this node is not the leader at first. The election waits for it. */
-  readonly standBy?: () => Promise<void>;
+  readonly startStandby?: () => Promise<void>;
   /** Called once, when this node starts to lead. */
   readonly lead?: (opened: Opened) => void;
   /** A monotonic clock, in ms. */
@@ -69,7 +69,7 @@ export class ControllerElection {
     return this.#leading.promise;
   }
 
-  /** Rejects the first time that this node, as the leader, cannot open the partition, or when `standBy` fails. */
+  /** Rejects the first time that this node, as the leader, cannot open the partition, or when `startStandby` fails. */
   get failed(): Promise<never> {
     return this.#failed.promise;
   }
@@ -79,8 +79,8 @@ export class ControllerElection {
     return this.#lost.promise;
   }
 
-  get claim(): Claim | undefined {
-    return this.#replica?.claim;
+  get leadership(): AcquiredLeadership | undefined {
+    return this.#replica?.leadership;
   }
 
   get isCancelled(): boolean {
@@ -94,13 +94,13 @@ export class ControllerElection {
 
   /** Whether this node leads, and a follower will take over as soon as it resigns. */
   get hasSuccessor(): boolean {
-    return this.claim !== undefined && this.#caughtUpFollowers().length > 0;
+    return this.leadership !== undefined && this.#caughtUpFollowers().length > 0;
   }
 
   /** What this node tells the other members. See `ControllerReport`. */
   about(): MemberAbout {
-    const epoch = this.claim?.epoch ?? 0;
-    if (this.claim?.held === true) return { host: hostname(), role: 'owner', epoch, lag: 0 };
+    const epoch = this.leadership?.epoch ?? 0;
+    if (this.leadership?.held === true) return { host: hostname(), role: 'owner', epoch, lag: 0 };
     const role = this.#isGateway && !this.#isCancelled ? 'gateway' : this.phase;
     return { host: hostname(), role, epoch, lag: this.#replica?.lag ?? 0 };
   }
@@ -144,14 +144,14 @@ export class ControllerElection {
   }
 
   async #run(parts: ElectionParts): Promise<void> {
-    const unwatch = parts.coordinator.watchClaims(() => this.#wake.resolve());
+    const unwatch = parts.coordinator.watchLeaderships(() => this.#wake.resolve());
     let standingBy: Promise<void> | undefined;
     try {
       while (!this.#isCancelled && !this.#hasLed) {
         this.#wake = deferred();
         if (!this.#isGateway) await this.#campaign(parts);
-        if (this.claim === undefined && !(this.#isCancelled as boolean))
-          await (standingBy ??= parts.standBy?.());
+        if (this.leadership === undefined && !(this.#isCancelled as boolean))
+          await (standingBy ??= parts.startStandby?.());
         await within(parts.clock, POLL_MS, this.#wake.promise);
       }
     } finally {
@@ -164,7 +164,7 @@ export class ControllerElection {
     // Leave the leadership to a caught-up follower, or the whole cluster would wait for this node's replay.
     const mayAcquire = this.#hasCaughtUp || followers.length === 0;
     const replica = (this.#replica ??= this.#newReplica(parts, mayAcquire));
-    if (mayAcquire && replica.claim === undefined && (await this.#isNextInLine(parts, followers)))
+    if (mayAcquire && replica.leadership === undefined && (await this.#isNextInLine(parts, followers)))
       await replica.acquire();
   }
 
@@ -172,7 +172,7 @@ export class ControllerElection {
   async #isNextInLine({ coordinator, monotonicMs }: ElectionParts, followers: string[]): Promise<boolean> {
     const ahead = followers.filter((id) => id < coordinator.self.id).length;
     if (ahead === 0) return true;
-    const isLeaderless = await coordinator.owner(claimOf(CONTROLLER)).then(
+    const isLeaderless = await coordinator.leaderOf(leadershipNameOf(CONTROLLER)).then(
       (leader) => leader === undefined,
       () => undefined,
     );
@@ -204,7 +204,7 @@ export class ControllerElection {
 
   #serve({ coordinator, lead, log }: ElectionParts, opened: Opened): Service {
     lead?.(opened);
-    log.info('This node is now the leader', { node: coordinator.self.id, epoch: opened.claim.epoch });
+    log.info('This node is now the leader', { node: coordinator.self.id, epoch: opened.leadership.epoch });
     this.#hasLed = true;
     this.#leading.resolve(opened);
     return {

@@ -8,11 +8,11 @@ import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { notOwner } from '../../core/ports/leadership.js';
+import { notLeader } from '../../core/ports/leadership.js';
 import type * as queues from '../../core/queue-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
-import type { Claim } from '../contract.js';
+import type { AcquiredLeadership } from '../contract.js';
 import { Reconciler } from './reconciler.js';
 import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
@@ -36,7 +36,7 @@ export class OwnPartition implements Partition, Opened {
   readonly number: number;
   readonly broker: OpenBroker;
   readonly journal: Journal;
-  readonly claim: Claim;
+  readonly leadership: AcquiredLeadership;
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
   readonly #gate: AdmissionGate;
@@ -50,12 +50,12 @@ export class OwnPartition implements Partition, Opened {
     this.number = partition;
     this.broker = broker;
     this.journal = opened.journal;
-    this.claim = opened.claim;
+    this.leadership = opened.leadership;
     this.#parts = parts;
     for (const name of broker.logs('')) this.setFanOut(name);
     const onLogReconciled = (name: ChannelName): void => this.setFanOut(name);
     const onRoundEnd = (): void => {
-      this.look();
+      this.admitWaiting();
       parts.changed();
     };
     this.#reconciler =
@@ -75,7 +75,7 @@ export class OwnPartition implements Partition, Opened {
   }
 
   /** Admits waiting calls, for example when the catalog is current again. */
-  look(): void {
+  admitWaiting(): void {
     this.#gate.admitWaiting();
   }
 
@@ -200,7 +200,7 @@ export class OwnPartition implements Partition, Opened {
     const { broker } = this;
     const read = async (): Promise<ChannelStats> => {
       await Promise.all(channels.flatMap((name) => broker.pendingDeadLetters(name) ?? []));
-      if (!this.claim.held) throw notOwner();
+      if (!this.leadership.held) throw notLeader();
       return {
         queues: channels.flatMap((name) => broker.queueStats(name, true) ?? []),
         logs: channels.flatMap((name) => broker.logStats(name) ?? []),

@@ -6,8 +6,8 @@ import type { OpenBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import type { Leadership } from '../../core/ports/leadership.js';
-import type { Claim, Coordinator } from '../contract.js';
-import { claimOf } from './claims.js';
+import type { AcquiredLeadership, Coordinator } from '../contract.js';
+import { leadershipNameOf } from './leadership-name.js';
 
 /** A follower that is this many stream messages behind, or more, is not caught up. */
 export const CAUGHT_UP_LAG_MAX = 1_000;
@@ -20,9 +20,9 @@ const RETRY_MS = 500;
 /** A journal is opened with the leader's epoch, or with the promise of one, and then follows the current leader until it resolves. */
 export interface JournalRequest {
   readonly partition: number;
-  readonly claim: number | Promise<number>;
+  readonly leaderEpoch: number | Promise<number>;
   readonly onFollow: (lag: number) => void;
-  readonly onDeposed: (reason: string) => void;
+  readonly onFenced: (reason: string) => void;
 }
 
 export interface BrokerRequest {
@@ -37,7 +37,7 @@ export interface Opened {
   readonly number: number;
   readonly broker: OpenBroker;
   readonly journal: Journal;
-  readonly claim: Claim;
+  readonly leadership: AcquiredLeadership;
 }
 
 /** Whatever serves a partition while this node leads it. */
@@ -69,7 +69,7 @@ export interface ReplicaParts<S extends Service> {
 export class PartitionReplica<S extends Service> {
   readonly partition: number;
   /** Set from acquiring the leadership until it is released. */
-  claim: Claim | undefined;
+  leadership: AcquiredLeadership | undefined;
   /** Set while this node serves the partition. */
   service: S | undefined;
   /** Stream messages that the follower had not read at its last poll. */
@@ -109,8 +109,8 @@ export class PartitionReplica<S extends Service> {
       await Promise.race([beforeServing?.(), this.#stopAsked.promise]);
 
       // 3. Lead.
-      if (!this.isStopping && this.claim !== undefined) {
-        this.service = serve({ ...opened, number: partition, claim: this.claim });
+      if (!this.isStopping && this.leadership !== undefined) {
+        this.service = serve({ ...opened, number: partition, leadership: this.leadership });
         changed();
       }
       await Promise.race([this.#stopAsked.promise, this.#handOverAsked.promise]);
@@ -120,7 +120,7 @@ export class PartitionReplica<S extends Service> {
     } catch (error) {
       hasFailed = !this.isStopping;
       if (hasFailed) log.warn('Failed to open a partition', { partition, error: String(error) });
-      if (hasFailed && this.claim !== undefined) failedAsLeader?.(error);
+      if (hasFailed && this.leadership !== undefined) failedAsLeader?.(error);
     }
     this.#end();
     await this.#serviceEnded;
@@ -128,8 +128,8 @@ export class PartitionReplica<S extends Service> {
       log.warn('Failed to close a partition cleanly', { partition, error: String(error) });
     });
     await this.#acquiring;
-    await this.claim?.release();
-    this.claim = undefined;
+    await this.leadership?.release();
+    this.leadership = undefined;
     if (hasFailed) await within(clock, RETRY_MS, this.#stopAsked.promise);
   }
 
@@ -158,24 +158,24 @@ export class PartitionReplica<S extends Service> {
   async #acquire(): Promise<void> {
     const { partition } = this;
     const { coordinator, log } = this.#parts;
-    if (this.claim !== undefined || this.isStopping) return;
-    const claim = await coordinator.claim(claimOf(partition)).catch((error: unknown) => {
+    if (this.leadership !== undefined || this.isStopping) return;
+    const leadership = await coordinator.acquire(leadershipNameOf(partition)).catch((error: unknown) => {
       log.debug('Failed to request leadership of a partition', { partition, error: String(error) });
       return undefined;
     });
-    if (claim === undefined) return;
-    if (this.isStopping as boolean) return claim.release();
-    this.claim = claim;
-    this.#epoch.resolve(claim.epoch);
-    void claim.lost.then((reason) => this.#lose(reason));
+    if (leadership === undefined) return;
+    if (this.isStopping as boolean) return leadership.release();
+    this.leadership = leadership;
+    this.#epoch.resolve(leadership.epoch);
+    void leadership.lost.then((reason) => this.#lose(reason));
   }
 
   /** Resolves when this node is the leader and has replayed the whole journal. */
   async #replay(): Promise<Pick<Opened, 'broker' | 'journal'>> {
     const { partition } = this;
     const { openJournal, openBroker, log } = this.#parts;
-    const beganAsFollower = this.claim === undefined;
-    const isHeld = (): boolean => this.claim?.held === true;
+    const beganAsFollower = this.leadership === undefined;
+    const isHeld = (): boolean => this.leadership?.held === true;
     const leadership = {
       get held() {
         return isHeld();
@@ -184,15 +184,15 @@ export class PartitionReplica<S extends Service> {
     try {
       const journal = await openJournal({
         partition,
-        claim: this.claim?.epoch ?? this.#epoch.promise,
+        leaderEpoch: this.leadership?.epoch ?? this.#epoch.promise,
         onFollow: (lag) => this.#polled(lag),
-        onDeposed: (reason) => this.#lose(reason),
+        onFenced: (reason) => this.#lose(reason),
       });
       const lastCheckpoint = (): boolean => !this.#hasSuccessor && isHeld();
       return { journal, broker: await openBroker({ partition, journal, leadership, lastCheckpoint }) };
     } catch (error) {
       // The old leader may have deleted what a follower had yet to read. Once it is fenced, that cannot happen again.
-      if (!beganAsFollower || this.claim === undefined || this.isStopping) throw error;
+      if (!beganAsFollower || this.leadership === undefined || this.isStopping) throw error;
       log.warn('Failed to follow the journal; loading it again', { partition, error: String(error) });
       return this.#replay();
     }

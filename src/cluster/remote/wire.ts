@@ -185,7 +185,7 @@ export class Wire {
           await stream.write(part);
           this.#waitingBytes -= part.length;
         }
-        this.#writers.giveBack(w);
+        this.#writers.release(w);
         this.#wakeWaiters();
       }
     } catch (caught) {

@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Claim, Coordinator } from '../contract.js';
+import type { AcquiredLeadership, Coordinator } from '../contract.js';
 import { pause } from '../held-calls.js';
-import { claimOf } from '../partitions/claims.js';
+import { leadershipNameOf } from '../partitions/leadership-name.js';
 
 const POLL_MS = 150;
 
@@ -15,12 +15,12 @@ export async function acquireAll(
   partitions: number,
   waitMs: number,
   clock: Clock,
-): Promise<readonly Claim[]> {
-  const claims: Claim[] = [];
-  for (let leftMs = waitMs; claims.length < partitions;) {
-    const claim = await coordinator.claim(claimOf(claims.length));
-    if (claim !== undefined) {
-      claims.push(claim);
+): Promise<readonly AcquiredLeadership[]> {
+  const leaderships: AcquiredLeadership[] = [];
+  for (let leftMs = waitMs; leaderships.length < partitions;) {
+    const leadership = await coordinator.acquire(leadershipNameOf(leaderships.length));
+    if (leadership !== undefined) {
+      leaderships.push(leadership);
       continue;
     }
     if (leftMs <= 0)
@@ -28,5 +28,5 @@ export async function acquireAll(
     await pause(clock, POLL_MS);
     leftMs -= POLL_MS;
   }
-  return claims;
+  return leaderships;
 }

@@ -51,7 +51,7 @@ function fillOutbox(
       dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
     await broker.settle({ tokens, settlement });
-    while (broker.figures().letters < max) await nextTurn();
+    while (broker.stats().outboxMessages < max) await nextTurn();
     await nextTurn();
   };
   return store.serve(AT.source, use, deliver);

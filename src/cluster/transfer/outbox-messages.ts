@@ -131,7 +131,7 @@ class OutboxPort {
       const before = this.#deliveries;
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
       if (this.#failure !== undefined) throw this.#failure;
-      if (this.#inFlight === 0 && this.brokers.every((broker) => broker.figures().letters === 0)) return;
+      if (this.#inFlight === 0 && this.brokers.every((broker) => broker.stats().outboxMessages === 0)) return;
       stillMs = this.#deliveries === before ? stillMs + POLL_MS : 0;
     }
     throw new BrokerError(

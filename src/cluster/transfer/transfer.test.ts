@@ -271,7 +271,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
       expect(broker.logs('')).toEqual(['new', 'plain']);
       expect(broker.logStats(on('new'))?.settings.retentionCount).toBe(5);
       expect([...broker.records()].map(({ kind }) => kind)).toEqual(['test.things', FIRST_CHANNEL_ID.kind]);
-      expect(broker.figures().messages).toBe(7);
+      expect(broker.stats().messages).toBe(7);
       return Promise.resolve();
     });
   });

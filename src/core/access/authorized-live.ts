@@ -109,7 +109,7 @@ export class AuthorizedLive implements LiveTraffic {
     this.#live.forget(kind, channel);
   }
 
-  figures(): LiveStats {
-    return this.#live.figures();
+  stats(): LiveStats {
+    return this.#live.stats();
   }
 }

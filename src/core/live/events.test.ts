@@ -47,7 +47,7 @@ describe('events', () => {
     subscription.resume();
     live.publish(event('a', '3001'));
     expect(sink.bodies).toEqual(Array.from({ length: 3002 }, (_, i) => String(i)));
-    expect(live.figures()).toMatchObject({ published: 3002, delivered: 3002, dropped: 0 });
+    expect(live.stats()).toMatchObject({ published: 3002, delivered: 3002, dropped: 0 });
   });
 
   it('are dropped, counted, and told of once when a full subscriber takes none within its grace', () => {
@@ -63,7 +63,7 @@ describe('events', () => {
     clock.advance(1);
     live.publish(event('a', 'dropped'));
     live.publish(event('a', 'dropped'));
-    expect(live.figures().dropped).toBe(2);
+    expect(live.stats().dropped).toBe(2);
     expect(warnings).toHaveLength(1);
     sink.open = true;
     subscription.resume();
@@ -80,9 +80,9 @@ describe('events', () => {
     live.publish(event('a'));
     clock.advance(LIVE_LIMITS.graceMs);
     live.publish(event('a'));
-    expect(live.figures().dropped).toBe(0);
+    expect(live.stats().dropped).toBe(0);
     live.publish(event('a'));
-    expect(live.figures().dropped).toBe(1);
+    expect(live.stats().dropped).toBe(1);
   });
 
   it('are bounded in bytes that wait for one subscriber', () => {
@@ -92,7 +92,7 @@ describe('events', () => {
     const big = { ...event('a'), body: Buffer.alloc(LIVE_LIMITS.waitingBytesMax - 10) };
     live.publish(big);
     live.publish({ ...event('a'), body: Buffer.alloc(11) });
-    expect(live.figures().dropped).toBe(1);
+    expect(live.stats().dropped).toBe(1);
   });
 
   it('that wait for a member that leaves go to the rest of its group', () => {
@@ -106,7 +106,7 @@ describe('events', () => {
     leaving.cancel();
     leaving.cancel();
     expect(quick.bodies).toEqual(['1', '2']);
-    expect(live.figures().subscribers).toBe(1);
+    expect(live.stats().subscribers).toBe(1);
   });
 
   it('follow aliases on both sides', () => {

@@ -73,8 +73,8 @@ export class LiveService implements LiveTraffic {
   }
 
   subscribe({ pattern, group, sink }: EventSubscribeRequest): LiveSubscription {
-    const fault = patternProblem(pattern);
-    if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+    const problem = patternProblem(pattern);
+    if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
     const real = isWild(pattern) ? pattern : this.#options.resolve(pattern as ChannelName);
     return this.#router.subscribe({ kind: 'events', pattern: real, group, sink });
   }
@@ -115,7 +115,7 @@ export class LiveService implements LiveTraffic {
     this.#link.forget(kind, channel);
   }
 
-  figures(): LiveStats {
+  stats(): LiveStats {
     return {
       subscribers: this.#router.subscribers,
       subscribersElsewhere: this.#router.subscribersElsewhere,
@@ -140,8 +140,8 @@ export class LiveService implements LiveTraffic {
   }
 
   #channel(name: ChannelName): ChannelName {
-    const fault = channelNameProblem(name);
-    if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
+    const problem = channelNameProblem(name);
+    if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
     return this.#options.resolve(name);
   }
 }

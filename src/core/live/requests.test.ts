@@ -35,7 +35,7 @@ describe('requests', () => {
     live.reply(to, reply('second'));
     live.reply(to, reply('first'));
     expect(text(await asked.reply)).toBe('second');
-    expect(live.figures().pendingRequests).toBe(0);
+    expect(live.stats().pendingRequests).toBe(0);
   });
 
   it('go to one member of a group, and only to responders of their kind', async () => {
@@ -124,7 +124,7 @@ describe('requests', () => {
     clock.advance(5000);
     expect((await live.request(request('q', { cache })).reply)?.isCached).toBe(false);
     expect([inbox.messages.length, other.messages.length]).toEqual([4, 1]);
-    expect(live.figures().cachedReplies).toBe(1);
+    expect(live.stats().cachedReplies).toBe(1);
   });
 
   it('that failed, and commands, are never cached', async () => {

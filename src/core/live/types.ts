@@ -149,5 +149,5 @@ export interface LiveTraffic {
   activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]>;
   /** Forgets, on all nodes, the figures of a channel that nobody listens to. */
   forget(kind: LiveKind, channel: ChannelName): void;
-  figures(): LiveStats;
+  stats(): LiveStats;
 }

@@ -107,7 +107,7 @@ describe('rewinding a queue', () => {
     await world.append(`${'3'.repeat(900)}-`);
     world.faults.holdCommits = true;
     const moved = world.broker.checkpoint();
-    while (world.broker.figures().checkpoints === 0) {
+    while (world.broker.stats().checkpoints === 0) {
       world.journal?.commit();
       await turn();
     }
@@ -116,7 +116,7 @@ describe('rewinding a queue', () => {
     world.faults.holdCommits = false;
     world.journal?.commit();
     await Promise.all([moved, rewound]);
-    expect(world.broker.figures().cleanedBytes).toBeGreaterThan(0);
+    expect(world.broker.stats().cleanedBytes).toBeGreaterThan(0);
     expect(world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
   });
 

@@ -61,7 +61,7 @@ describe('a wide rewind', () => {
     world.clock.advance(120_000);
     expect(world.broker.queueStats(queue)).toMatchObject({ ready: 50, inFlight: 0 });
     expect(await world.drain()).toEqual(numbered(200).slice(150));
-    expect(world.broker.figures()).toMatchObject({ messages: 0 });
+    expect(world.broker.stats()).toMatchObject({ messages: 0 });
   });
 
   it('does not bring back what is settled while it is under way, also after a restart', async () => {
@@ -116,9 +116,9 @@ describe('a wide rewind', () => {
     await world.broker.change([{ do: 'delete-queue', channel: queue }]);
     await expect(rewound).rejects.toMatchObject({ kind: 'not-found' });
     const { bytes = 0 } = world.broker.logStats(log) ?? {};
-    expect(world.broker.figures()).toMatchObject({ messages: 0, liveBytes: bytes });
+    expect(world.broker.stats()).toMatchObject({ messages: 0, liveBytes: bytes });
     await world.restart();
-    expect(world.broker.figures()).toMatchObject({ messages: 0, liveBytes: bytes });
+    expect(world.broker.stats()).toMatchObject({ messages: 0, liveBytes: bytes });
   });
 
   it('is purged whole, and waits for the one before', async () => {
@@ -179,7 +179,7 @@ describe('a wide rewind', () => {
           await world.restart();
           expect(await drainable()).toEqual(shown);
           const { bytes = 0 } = world.broker.logStats(log) ?? {};
-          expect(world.broker.figures()).toMatchObject({ messages: 0, liveBytes: bytes, subChannels: 0 });
+          expect(world.broker.stats()).toMatchObject({ messages: 0, liveBytes: bytes, subChannels: 0 });
         },
       ),
       { numRuns: 100 },

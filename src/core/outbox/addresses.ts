@@ -84,7 +84,7 @@ export class Addresses implements OutboxPort {
 
   /** Ignores uncommitted messages, which the backlog limit bounds. Any batch fits while there is room. */
   #refuseWhenFull(outbox: Queue): void {
-    if (outbox.ready >= this.#core.limits.outboxLettersMax)
+    if (outbox.ready >= this.#core.limits.outboxMessagesMax)
       throw new BrokerError(
         'unavailable',
         'Too many messages are waiting to be forwarded to another partition. Try again later',
@@ -132,15 +132,15 @@ export class Addresses implements OutboxPort {
     if (away.size === 0) return undefined;
     return {
       here: events.filter((_, i) => !away.has(i)),
-      write: (letters, results) => {
+      write: (outboxMessages, results) => {
         const storedAt = this.#core.clock.now();
         for (const [i, to] of away) {
           const event = events[i] as OutgoingMessage;
           const enqueued = this.enter(to, { provenance: event.provenance }, storedAt);
           const slot = this.#writer.store(to.outbox, enqueued, event);
           setExtras(this.#core, slot, enqueued);
-          letters.slots.push(slot);
-          letters.queues.push(to.outbox);
+          outboxMessages.slots.push(slot);
+          outboxMessages.queues.push(to.outbox);
           const id = event.id ?? mintedId(to.outbox.groupedQueue.mintId, enqueued.sequence);
           results.splice(i, 0, { sequence: 0, id, storedAt });
         }
@@ -167,7 +167,7 @@ export class Addresses implements OutboxPort {
     if (!this.isMade(real))
       return { ...this.#address(real, partition), createMissing: createMissing || undefined };
     // Do not overtake messages that entered the outbox before the queue was created.
-    return this.#outboxes.hasLettersFor(partition) ? this.#address(real, partition) : undefined;
+    return this.#outboxes.hasOutboxMessagesFor(partition) ? this.#address(real, partition) : undefined;
   }
 
   forCopies(queue: ChannelName, refusable: boolean): Address | undefined {

@@ -83,7 +83,7 @@ describe('letters, while journals fail, partitions crash and answers are lost at
         const isOfWay = (body: string): boolean => body.startsWith(`${way} `);
         expect(arrived.filter(isOfWay)).toEqual(sent.filter(isOfWay));
       }
-      expect([0, 1, 2].map((partition) => p.at(partition).figures().letters)).toEqual([0, 0, 0]);
+      expect([0, 1, 2].map((partition) => p.at(partition).stats().outboxMessages)).toEqual([0, 0, 0]);
     },
   );
 });

@@ -42,7 +42,7 @@ async function inTheEnd(p: Partitions): Promise<string> {
   p.link = WORKING;
   void p.at(1).send([message('q', 'z')]);
   await p.pass(2 * LONGEST_PAUSE_MS);
-  expect(p.at(1).figures()).toMatchObject({ letters: 0, liveBytes: 0 });
+  expect(p.at(1).stats()).toMatchObject({ outboxMessages: 0, liveBytes: 0 });
   return (await p.bodies('q')).join('');
 }
 
@@ -133,10 +133,10 @@ describe('the target', () => {
     const p = await waiting({ limits: { subChannelsMax: 1 } });
     await p.at(2).send([message('q.g.held', 'held')]);
     void p.at(1).send([message('q.g.next', 'd')]);
-    const before = p.at(2).figures();
+    const before = p.at(2).stats();
     p.link = WORKING;
     await p.pass(100);
-    expect([p.at(2).figures(), await p.bodies('log')]).toEqual([before, []]);
+    expect([p.at(2).stats(), await p.bodies('log')]).toEqual([before, []]);
     await p.at(2).settle({ tokens: await p.take('q'), settlement: { kind: 'ack' } });
     expect(await inTheEnd(p)).toBe('abczd');
   });
@@ -205,11 +205,11 @@ describe('bugs that are planted show', () => {
     const p = await waiting();
     const { journal } = p.owner(2);
     const append = journal.append.bind(journal);
-    journal.append = (bytes, forced) => {
+    journal.append = (bytes, synced) => {
       const at = ENTRY_HEADER_BYTES;
       return append(
         bytes[at] === RecordType.cursor ? Buffer.from(bytes).fill(0, at + 1, at + 5) : bytes,
-        forced,
+        synced,
       );
     };
     p.link = ANSWER_LOST;

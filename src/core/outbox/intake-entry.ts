@@ -53,11 +53,11 @@ export class IntakeEntry {
   }
 
   /** Adds the messages to the open main entry and appends it. If one is refused, undoes all and throws. */
-  append(letters: readonly Incoming[], ended: (error?: BrokerError) => void): void {
+  append(outboxMessages: readonly Incoming[], ended: (error?: BrokerError) => void): void {
     const { pipeline } = this.#parts.core;
     let position: number;
     try {
-      for (const letter of letters) this.#take(letter);
+      for (const outboxMessage of outboxMessages) this.#take(outboxMessage);
       position = pipeline.append(pipeline.main, true, this.#operation(ended));
     } catch (caught) {
       if (pipeline.main.open) pipeline.main.abandon();

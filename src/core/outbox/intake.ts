@@ -5,17 +5,17 @@ import { reportNotEnqueued } from '../queue/reports/arrivals.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { RecordType } from '../records/records.js';
 import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
-import { notOwner } from '../ports/leadership.js';
+import { notLeader } from '../ports/leadership.js';
 import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
 import { reportReceived } from './intake-reports.js';
 import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.js';
 import type { Outboxes } from './outboxes.js';
 
 /** A log without events. Its cursors hold each source partition's high-water mark: the last number stored. */
-export const MARKS = `${INTERNAL_PREFIX}marks` as ChannelName;
+export const HIGH_WATER_MARKS = `${INTERNAL_PREFIX}marks` as ChannelName;
 
 /** Estimated entry bytes per outbox message, on top of its content. */
-const LETTER_BYTES = 128;
+const OUTBOX_MESSAGE_BYTES = 128;
 
 type Opened = Omit<Incoming, 'onward'>;
 
@@ -48,39 +48,39 @@ export class Intake {
   }
 
   #admit(): void {
-    if (!this.#parts.core.leadership.held) throw notOwner();
+    if (!this.#parts.core.leadership.held) throw notLeader();
     this.#parts.queues.admission.check([]);
   }
 
-  async #accept({ source, letters }: Batch): Promise<void> {
-    const mark = this.#parts.logs.byName.get(MARKS)?.cursors.get(String(source)) ?? 0;
-    const fresh = letters.filter(({ number }) => number > mark);
+  async #accept({ source, outboxMessages }: Batch): Promise<void> {
+    const highWaterMark = this.#parts.logs.byName.get(HIGH_WATER_MARKS)?.cursors.get(String(source)) ?? 0;
+    const fresh = outboxMessages.filter(({ number }) => number > highWaterMark);
     const last = fresh.at(-1);
     if (last === undefined) return;
     const opened = fresh.map(({ envelope, at, content }) => ({ envelope: unsealed(envelope), at, content }));
     const missing = this.#peerPartitions.partition === CONTROLLER ? this.#missing(opened) : [];
     if (missing.length > 0) await this.#peerPartitions.createOnController(missing);
     this.#admit();
-    const incoming = opened.flatMap((letter) => this.#placed(letter) ?? []);
-    await this.#write(incoming, { source: String(source), before: mark, after: last.number });
+    const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage) ?? []);
+    await this.#write(incoming, { source: String(source), before: highWaterMark, after: last.number });
   }
 
-  #missing(letters: readonly Opened[]): ChannelName[] {
-    const wanted = letters.filter(({ envelope }) => envelope.createMissing === true);
+  #missing(outboxMessages: readonly Opened[]): ChannelName[] {
+    const wanted = outboxMessages.filter(({ envelope }) => envelope.createMissing === true);
     const names = new Set(wanted.map(({ envelope }) => this.#peerPartitions.resolve(envelope.to)));
     return [...names].filter((name) => this.#peerPartitions.queueAt(name) === undefined);
   }
 
   /** Routes a message. Undefined if its channel is gone. Throws `unavailable` if it is not yet created. */
-  #placed(letter: Opened): Incoming | undefined {
+  #placed(outboxMessage: Opened): Incoming | undefined {
     const { addresses, logs } = this.#parts;
-    const to = this.#peerPartitions.resolve(letter.envelope.to);
-    const envelope = { ...letter.envelope, to };
+    const to = this.#peerPartitions.resolve(outboxMessage.envelope.to);
+    const envelope = { ...outboxMessage.envelope, to };
     const { toLog, incarnation, createMissing } = envelope;
     const partition = this.#partitionOf(envelope);
     if (partition === undefined) {
       const { core } = this.#parts;
-      const message = new MessageView(letter.content, core.translators);
+      const message = new MessageView(outboxMessage.content, core.translators);
       const arrival = isReporting(core) ? reportReceived(core, to, message, envelope) : undefined;
       if (arrival !== undefined)
         reportNotEnqueued(core, arrival, 'its target was deleted while it was on its way');
@@ -88,7 +88,7 @@ export class Intake {
     }
     if (partition !== this.#peerPartitions.partition) {
       const onward = { outbox: this.#outboxes.queueFor(partition), to, toLog, incarnation, createMissing };
-      return { ...letter, envelope, onward };
+      return { ...outboxMessage, envelope, onward };
     }
     const isMade =
       toLog === true
@@ -96,7 +96,7 @@ export class Intake {
         : addresses.isMade(to) && this.#peerPartitions.queueAt(to) !== undefined;
     if (!isMade)
       throw new BrokerError('unavailable', `Channel '${to}' has not been created on its partition yet`);
-    return { ...letter, envelope, onward: undefined };
+    return { ...outboxMessage, envelope, onward: undefined };
   }
 
   #partitionOf({ to, toLog, incarnation, createMissing }: Envelope): number | undefined {
@@ -106,29 +106,31 @@ export class Intake {
   }
 
   #write(
-    letters: readonly Incoming[],
-    mark: { source: string; before: number; after: number },
+    outboxMessages: readonly Incoming[],
+    highWaterMark: { source: string; before: number; after: number },
   ): Promise<void> {
     const { core, logs } = this.#parts;
-    const marks = logs.byName.get(MARKS) ?? logs.openInternal(MARKS);
+    const highWaterMarks = logs.byName.get(HIGH_WATER_MARKS) ?? logs.openInternal(HIGH_WATER_MARKS);
     const { main } = core.pipeline;
-    const contents = [...new Set(letters.map(({ content }) => content))];
-    main.begin(contents.reduce((sum, { length }) => sum + length, (letters.length + 1) * LETTER_BYTES));
+    const contents = [...new Set(outboxMessages.map(({ content }) => content))];
+    main.begin(
+      contents.reduce((sum, { length }) => sum + length, (outboxMessages.length + 1) * OUTBOX_MESSAGE_BYTES),
+    );
     main.u8(RecordType.cursor);
-    main.u32(marks.id);
-    main.text(mark.source);
-    main.u64(mark.after);
+    main.u32(highWaterMarks.id);
+    main.text(highWaterMark.source);
+    main.u64(highWaterMark.after);
     return new Promise((resolve, reject) => {
-      new IntakeEntry(this.#parts).append(letters, (error) => {
+      new IntakeEntry(this.#parts).append(outboxMessages, (error) => {
         if (error === undefined) {
           resolve();
           return;
         }
-        marks.cursors.set(mark.source, mark.before);
+        highWaterMarks.cursors.set(highWaterMark.source, highWaterMark.before);
         reject(error);
       });
       // Set before the commit, because a checkpoint taken meanwhile counts the messages as enqueued.
-      marks.cursors.set(mark.source, mark.after);
+      highWaterMarks.cursors.set(highWaterMark.source, highWaterMark.after);
     });
   }
 }

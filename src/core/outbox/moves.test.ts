@@ -129,7 +129,7 @@ describe('dead letters for other partitions', () => {
     p.at(1).registerRouter('r', () => [{ channel: named('log'), toLog: true }]);
     await p.at(1).send([message('q', 'a')]);
     void p.at(1).settle({ tokens: await p.take('q'), settlement: { kind: 'reject' } });
-    await p.at(1).lettersDelivered();
+    await p.at(1).outboxesDelivered();
     expect(p.at(2).logStats(named('log'))?.events).toBe(1);
   });
 
@@ -178,7 +178,7 @@ describe('dead letters for other partitions', () => {
     p.queues.set('dead', { partition: 1, settings: DEFAULT_QUEUE_SETTINGS });
     void reject(p, 'q', 'a');
     await p.pass(300);
-    expect([p.at(1).queues('dead'), p.at(1).figures().letters]).toEqual([[], 1]);
+    expect([p.at(1).queues('dead'), p.at(1).stats().outboxMessages]).toEqual([[], 1]);
     await p.queue('dead', 1);
     void reject(p, 'q', 'b');
     await p.pass(1000);
@@ -200,7 +200,7 @@ describe('a letter whose channel has changed on its way', () => {
     await p.pass(100);
     const found = await Promise.all(['moved', 'stays', 'log'].map((name) => p.bodies(name)));
     expect(found).toEqual([['a'], ['c'], ['e']]);
-    expect([p.at(2).figures().messages, p.at(1).figures().letters]).toEqual([1, 0]);
+    expect([p.at(2).stats().messages, p.at(1).stats().outboxMessages]).toEqual([1, 0]);
   });
 
   it('is passed on to home when its queue is to be made', async () => {

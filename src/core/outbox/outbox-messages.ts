@@ -7,7 +7,7 @@ import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
  * and time (u64), envelope (JSON text) and content (0 and a block, or 1 + the index of an earlier equal one).
  */
 const FORMAT = 1;
-const LETTER_BYTES = 40;
+const OUTBOX_MESSAGE_BYTES = 40;
 
 /** An outbox message's address and options. The outbox stores it in the message's `reRoutedFrom` field. */
 export type Envelope = Omit<Address, 'outbox'> & Handling;
@@ -25,7 +25,7 @@ export interface OutboxMessage {
 
 export interface Batch {
   readonly source: number;
-  readonly letters: readonly OutboxMessage[];
+  readonly outboxMessages: readonly OutboxMessage[];
 }
 
 export function sealed({ to, toLog, incarnation, createMissing }: Address, handling: Handling): string {
@@ -51,11 +51,11 @@ export function unsealed(envelope: string): Envelope {
   return JSON.parse(envelope) as Envelope;
 }
 
-export function encodeBatch({ source, letters }: Batch): Uint8Array {
+export function encodeBatch({ source, outboxMessages }: Batch): Uint8Array {
   const first = new Map<Uint8Array, number>();
-  let bytes = LETTER_BYTES;
-  letters.forEach(({ envelope, content }, i) => {
-    bytes += LETTER_BYTES + envelope.length;
+  let bytes = OUTBOX_MESSAGE_BYTES;
+  outboxMessages.forEach(({ envelope, content }, i) => {
+    bytes += OUTBOX_MESSAGE_BYTES + envelope.length;
     if (first.has(content)) return;
     first.set(content, i);
     bytes += content.length;
@@ -63,8 +63,8 @@ export function encodeBatch({ source, letters }: Batch): Uint8Array {
   const w = new ByteWriter(bytes);
   w.u8(FORMAT);
   w.varint(source);
-  w.varint(letters.length);
-  letters.forEach(({ number, at, envelope, content }, i) => {
+  w.varint(outboxMessages.length);
+  outboxMessages.forEach(({ number, at, envelope, content }, i) => {
     w.u64(number);
     w.u64(at);
     w.text(envelope);
@@ -81,16 +81,16 @@ export function decodeBatch(bytes: Uint8Array): Batch {
     const r = new ByteReader(bytes);
     if (r.u8() !== FORMAT) throw new RangeError('Unknown format of an outbox batch');
     const source = r.varint();
-    const letters: OutboxMessage[] = [];
+    const outboxMessages: OutboxMessage[] = [];
     for (let left = r.varint(); left > 0; left--) {
       const head = { number: r.u64(), at: r.u64(), envelope: r.text() };
       const same = r.varint();
-      const content = same === 0 ? r.block() : letters[same - 1]?.content;
+      const content = same === 0 ? r.block() : outboxMessages[same - 1]?.content;
       if (content === undefined)
         throw new RangeError('An outbox message refers to the content of a later message');
-      letters.push({ ...head, content });
+      outboxMessages.push({ ...head, content });
     }
-    return { source, letters };
+    return { source, outboxMessages };
   } catch (caught) {
     throw new BrokerError('invalid-argument', 'Malformed batch of outbox messages', { cause: caught });
   }

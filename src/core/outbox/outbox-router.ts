@@ -9,7 +9,7 @@ import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
 import { Addresses } from './addresses.js';
-import { Intake, MARKS } from './intake.js';
+import { Intake, HIGH_WATER_MARKS } from './intake.js';
 import { Outboxes } from './outboxes.js';
 
 /** Estimated memory of an outbox message's envelope, with names of typical length. */
@@ -49,27 +49,27 @@ export class OutboxRouter {
   }
 
   get logs(): number {
-    return this.#logs.byName.has(MARKS) ? 1 : 0;
+    return this.#logs.byName.has(HIGH_WATER_MARKS) ? 1 : 0;
   }
 
-  get letters(): number {
-    return this.#outboxes.letters;
+  get outboxMessages(): number {
+    return this.#outboxes.outboxMessages;
   }
 
   get memoryBytes(): number {
-    return this.#outboxes.letters * ENVELOPE_BYTES;
+    return this.#outboxes.outboxMessages * ENVELOPE_BYTES;
   }
 
   /** Called after each commit, and at the start. */
-  look(): void {
-    this.#outboxes.look();
+  poll(): void {
+    this.#outboxes.poll();
   }
 
-  accept(letters: Uint8Array): Promise<void> {
-    return this.#intake.accept(letters);
+  accept(outboxMessages: Uint8Array): Promise<void> {
+    return this.#intake.accept(outboxMessages);
   }
 
-  /** See `OpenBroker.lettersDelivered`. */
+  /** See `OpenBroker.outboxesDelivered`. */
   delivered(): Promise<void> | undefined {
     const outboxes = this.#outboxes;
     const leaving = this.#queues.pendingDeadLetters.awaited(NOWHERE);
@@ -93,9 +93,9 @@ export class OutboxRouter {
   #after<T>(answer: Promise<T>, since: number): Promise<T> {
     const outboxes = this.#outboxes;
     if (outboxes.written === since) return answer;
-    const letters = outboxes.awaited(since);
+    const outboxMessages = outboxes.awaited(since);
     return answer.then(async (result) => {
-      await outboxes.delivered(letters);
+      await outboxes.delivered(outboxMessages);
       return result;
     });
   }

@@ -1,6 +1,6 @@
 import type { CoreContext } from '../core-context.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
-import { notOwner } from '../ports/leadership.js';
+import { notLeader } from '../ports/leadership.js';
 import { Bodies } from '../queue/state/bodies.js';
 import { Effects } from '../queue/state/effects.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
@@ -102,21 +102,21 @@ export class Outbox {
     this.#requireLeadership();
     while (this.doubtful) await this.#durable();
     const slots = this.#front();
-    const letters = await this.#read(slots);
+    const outboxMessages = await this.#read(slots);
     this.#requireLeadership();
-    await peerPartitions.deliver(target, encodeBatch({ source: peerPartitions.partition, letters }));
+    await peerPartitions.deliver(target, encodeBatch({ source: peerPartitions.partition, outboxMessages }));
     // If leadership was lost, the next leader delivers them again and the target drops the duplicates.
     this.#requireLeadership();
     this.#effects.remove(
       this.queue.groupedQueue,
-      letters.map(({ number }) => number),
+      outboxMessages.map(({ number }) => number),
     );
     for (const slot of slots) this.#core.queues.remove(this.queue, slot);
     this.#parts.delivered();
   }
 
   #requireLeadership(): void {
-    if (this.#stopped || !this.#core.leadership.held) throw notOwner();
+    if (this.#stopped || !this.#core.leadership.held) throw notLeader();
   }
 
   #durable(): Promise<void> {
@@ -148,7 +148,7 @@ export class Outbox {
   async #read(slots: readonly number[]): Promise<OutboxMessage[]> {
     const { table } = this.#core.queues;
     const contents = new Map<number, Uint8Array>();
-    const letters: OutboxMessage[] = [];
+    const outboxMessages: OutboxMessage[] = [];
     for (const slot of slots) {
       const position = table.position(slot);
       // Copy it, because peeked bytes may be reused while the next body is read.
@@ -156,8 +156,8 @@ export class Outbox {
         contents.get(position) ?? Buffer.from(this.#bodies.peek(slot) ?? (await this.#bodies.read(slot)));
       contents.set(position, content);
       const envelope = table.extrasOf(slot).reRoutedFrom;
-      letters.push({ number: table.sequence(slot), at: table.enqueuedAt(slot), envelope, content });
+      outboxMessages.push({ number: table.sequence(slot), at: table.enqueuedAt(slot), envelope, content });
     }
-    return letters;
+    return outboxMessages;
   }
 }

@@ -18,7 +18,7 @@ export type Awaited = readonly (readonly [Outbox, number])[];
 
 interface Wait {
   /** Undefined while the messages to wait for are not known yet. */
-  letters: Awaited | undefined;
+  outboxMessages: Awaited | undefined;
   readonly end: () => void;
 }
 
@@ -36,7 +36,7 @@ export class Outboxes {
   /** Outbox messages written since the start. */
   written = 0;
   /** Outbox messages waiting, as of the last commit or delivery. */
-  letters = 0;
+  outboxMessages = 0;
 
   constructor(core: CoreContext, peerPartitions: PeerPartitions, channels: Channels) {
     this.#core = core;
@@ -61,27 +61,27 @@ export class Outboxes {
   }
 
   #adopt(target: number, queue: Queue): void {
-    const delivered = (): void => this.look();
+    const delivered = (): void => this.poll();
     const outbox = new Outbox(this.#core, { peerPartitions: this.#peerPartitions, target, queue, delivered });
     if (this.#stopped) outbox.stop();
     this.#byTarget.set(target, outbox);
     this.#byQueue.set(queue, outbox);
   }
 
-  hasLettersFor(target: number): boolean {
+  hasOutboxMessagesFor(target: number): boolean {
     return this.#byTarget.get(target)?.queue.empty === false;
   }
 
   /** Numbers a message. Numbers must follow journal order, so deferred ones are flushed before others. */
-  enter(queue: Queue, letter: { envelope: string; at: number; aside: boolean }): EnqueueRecord {
-    if (this.#aside && !letter.aside) this.#core.pipeline.flushDeferred();
-    this.#aside = letter.aside;
+  enter(queue: Queue, outboxMessage: { envelope: string; at: number; aside: boolean }): EnqueueRecord {
+    if (this.#aside && !outboxMessage.aside) this.#core.pipeline.flushDeferred();
+    this.#aside = outboxMessage.aside;
     (this.#byQueue.get(queue) as Outbox).writtenAt = ++this.written;
     const enqueued = blankEnqueueRecord();
     enqueued.queue = queue.id;
     enqueued.sequence = queue.groupedQueue.nextSequence++;
-    enqueued.enqueuedAt = letter.at;
-    enqueued.reRoutedFrom = letter.envelope;
+    enqueued.enqueuedAt = outboxMessage.at;
+    enqueued.reRoutedFrom = outboxMessage.envelope;
     return enqueued;
   }
 
@@ -91,13 +91,14 @@ export class Outboxes {
   }
 
   /** Recounts the messages, wakes the outboxes and ends finished waits. Call it after any change. */
-  look(): void {
-    this.letters = 0;
+  poll(): void {
+    this.outboxMessages = 0;
     for (const outbox of this.#byTarget.values()) {
-      this.letters += outbox.queue.ready;
+      this.outboxMessages += outbox.queue.ready;
       outbox.wake();
     }
-    for (const wait of this.#waits) if (wait.letters !== undefined && arePast(wait.letters)) wait.end();
+    for (const wait of this.#waits)
+      if (wait.outboxMessages !== undefined && arePast(wait.outboxMessages)) wait.end();
   }
 
   /** The current messages of the outboxes written to since `written` was `since` (default: all). */
@@ -108,8 +109,8 @@ export class Outboxes {
   }
 
   /** Resolves on delivery or timeout; undefined if already delivered. A promise argument must not reject. */
-  delivered(letters: Awaited | Promise<Awaited>): Promise<void> | undefined {
-    const known = letters instanceof Promise ? undefined : letters;
+  delivered(outboxMessages: Awaited | Promise<Awaited>): Promise<void> | undefined {
+    const known = outboxMessages instanceof Promise ? undefined : outboxMessages;
     if (this.#stopped || (known !== undefined && arePast(known))) return undefined;
     const { timeouts, clock, scheduler } = this.#core;
     return new Promise((resolve) => {
@@ -122,12 +123,12 @@ export class Outboxes {
         timeouts.cancel(timer);
         resolve();
       };
-      const wait: Wait = { letters: known, end };
+      const wait: Wait = { outboxMessages: known, end };
       this.#waits.add(wait);
       scheduler.poke();
-      if (letters instanceof Promise)
-        void letters.then((later) => {
-          wait.letters = later;
+      if (outboxMessages instanceof Promise)
+        void outboxMessages.then((later) => {
+          wait.outboxMessages = later;
           if (arePast(later)) end();
         });
     });
@@ -141,6 +142,6 @@ export class Outboxes {
   }
 }
 
-function arePast(letters: Awaited): boolean {
-  return letters.every(([outbox, number]) => outbox.isPast(number));
+function arePast(outboxMessages: Awaited): boolean {
+  return outboxMessages.every(([outbox, number]) => outbox.isPast(number));
 }

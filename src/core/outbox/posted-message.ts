@@ -53,7 +53,8 @@ export class PostedMessage extends Acceptance implements Posted {
   #delayMs(): number {
     const asked = this.#message.policy?.delayMs ?? 0;
     const { orderedDelayMsMax = asked, subChannels, subChannelMarks } = this.#settings;
-    const isOrdered = subChannels !== 'fair' && subChannelMarks.some((mark) => this.channel.includes(mark));
+    const isOrdered =
+      subChannels !== 'fair' && subChannelMarks.some((separator) => this.channel.includes(separator));
     return isOrdered ? Math.min(asked, orderedDelayMsMax) : asked;
   }
 }

@@ -86,11 +86,11 @@ describe('a send with messages for another partition', () => {
 
   it('gets the largest batch through, in bounded parts and in order', async () => {
     const p = await Partitions.open({
-      limits: { batchMax: 2500, messageBytesMax: 1 << 20, outboxLettersMax: 10 },
+      limits: { batchMax: 2500, messageBytesMax: 1 << 20, outboxMessagesMax: 10 },
     });
     await p.queue('q', 2);
     const sizes: number[] = [];
-    p.link = (arrive, { bytes }) => (sizes.push(decodeBatch(bytes).letters.length), arrive());
+    p.link = (arrive, { bytes }) => (sizes.push(decodeBatch(bytes).outboxMessages.length), arrive());
     const bodies = Array.from({ length: 2500 }, (_, i) =>
       i === 1 ? 'x'.repeat(BATCH_BYTES_MAX * 2) : String(i),
     );
@@ -140,7 +140,7 @@ describe('a partition that is away', () => {
   it('holds up for a bounded time those who have letters for it, and nobody else', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('near', 1), p.queue('home', 0), p.queue('far', 2)]);
-    expect(p.at(1).lettersDelivered()).toBeUndefined();
+    expect(p.at(1).outboxesDelivered()).toBeUndefined();
     p.link = (arrive, batch) => (batch.to === 2 ? CUT : WORKING)(arrive, batch);
     const ended: string[] = [];
     void p
@@ -149,18 +149,18 @@ describe('a partition that is away', () => {
       .then(() => ended.push('send'));
     void p
       .at(1)
-      .lettersDelivered()
+      .outboxesDelivered()
       ?.then(() => ended.push('wait'));
     await p.at(1).send([message('near', 'b'), message('home', 'c')]);
     await p.pass(DELIVERY_WAIT_MS - 100);
     expect(ended).toEqual([]);
     await p.pass(200);
     expect(ended.sort()).toEqual(['send', 'wait']);
-    expect(p.at(1).figures()).toMatchObject({ letters: 1, messages: 1, queues: 1, subChannels: 0 });
+    expect(p.at(1).stats()).toMatchObject({ outboxMessages: 1, messages: 1, queues: 1, subChannels: 0 });
     p.link = WORKING;
     await p.pass(500);
-    expect([await p.bodies('far'), p.at(1).figures().letters]).toEqual([['a'], 0]);
-    expect([p.at(1).queues(''), p.at(2).logs(''), p.at(2).figures().logs]).toEqual([['near'], [], 0]);
+    expect([await p.bodies('far'), p.at(1).stats().outboxMessages]).toEqual([['a'], 0]);
+    expect([p.at(1).queues(''), p.at(2).logs(''), p.at(2).stats().logs]).toEqual([['near'], [], 0]);
     expect(channelNameProblem(';outbox.2')).toBeDefined();
   });
 
@@ -178,7 +178,7 @@ describe('a partition that is away', () => {
   });
 
   it('fills its outbox: senders are refused then, dead letters never', async () => {
-    const p = await Partitions.open({ limits: { outboxLettersMax: 2 } });
+    const p = await Partitions.open({ limits: { outboxMessagesMax: 2 } });
     const deadLetter = { target: { channel: named('far') }, reasons: ['rejected'] } as const;
     await Promise.all([p.queue('near', 1, { deadLetter }), p.queue('far', 2), p.log('l', 1), p.log('fl', 2)]);
     p.at(1).setFanOut(named('l'), [{ queue: named('far') }]);
@@ -219,7 +219,7 @@ describe('partitions of one cluster', () => {
     const own = p.at(1).memoryBytes;
     p.otherBytes = 100_001 - own;
     await expect(p.at(1).send([message('q', 'm')])).rejects.toMatchObject({ kind: 'unavailable' });
-    expect([p.at(1).resourceAlarms(), p.at(1).figures().memoryBytes]).toEqual([['memory'], own]);
+    expect([p.at(1).resourceAlarms(), p.at(1).stats().memoryBytes]).toEqual([['memory'], own]);
     p.otherBytes--;
     expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
   });

@@ -87,7 +87,7 @@ export interface Journal {
    */
   readonly position: Position;
   /** The text of the resource alarm, if any. It blocks sends but not settlements. Read on every send. */
-  readonly shortage: string | undefined;
+  readonly resourceAlarm: string | undefined;
   /** The journal has failed and writes nothing until it is reopened. */
   readonly broken: boolean;
 
@@ -112,10 +112,10 @@ export interface Journal {
   /**
    * Queues one entry: ENTRY_HEADER_BYTES of free space, then the payload. Returns the payload's position. The
    * journal owns the buffer from now on, and it must not change. After a crash, the entry is whole or absent.
-   * A synced (`forced`) entry is durable once `committed` passes it. An unsynced one joins the next commit,
+   * A synced (`synced`) entry is durable once `committed` passes it. An unsynced one joins the next commit,
    * or is written without a sync within a few ms.
    */
-  append(entry: Uint8Array, forced: boolean): Position;
+  append(entry: Uint8Array, synced: boolean): Position;
 
   /** The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. */
   peek(position: Position, length: number): Uint8Array | undefined;

@@ -12,6 +12,6 @@ export interface Leadership {
 /** For a broker that is the only user of its journal. */
 export const UNCONTESTED: Leadership = { held: true };
 
-export function notOwner(): BrokerError {
+export function notLeader(): BrokerError {
   return new BrokerError('unavailable', 'This node is not the leader at the moment. Try again');
 }

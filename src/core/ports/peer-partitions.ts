@@ -23,7 +23,7 @@ export interface PeerPartitions {
   /** The lowest id for a new channel. Imported messages may have ids derived from lower channel ids. */
   firstChannelId(): number;
   /** Calls `acceptOutboxMessages` on a partition, possibly this one. Rejects unless known to be durable there. */
-  deliver(partition: number, letters: Uint8Array): Promise<void>;
+  deliver(partition: number, outboxMessages: Uint8Array): Promise<void>;
   /** Creates on the controller partition those of these queues that do not exist anywhere. */
   createOnController(queues: readonly ChannelName[]): Promise<void>;
   /** Memory used by this node's other partitions, because the memory limit applies to their sum. */

@@ -7,7 +7,7 @@ import { isFarBehind, refuseWhenFarBehind } from './state/backlog.js';
 import { PurgeBits } from '../records/records.js';
 import { readOrDamage, setAsideWaiting } from './state/damaged-bodies.js';
 import { DamagedBytes } from '../ports/journal.js';
-import { notOwner } from '../ports/leadership.js';
+import { notLeader } from '../ports/leadership.js';
 import { Browser } from './browse/browser.js';
 import { Admission } from './enqueue/admission.js';
 import type { AppendAlong } from './enqueue/along.js';
@@ -229,7 +229,7 @@ export class QueueService {
   /** Rejects a settlement because leadership is in doubt. See `UnansweredSettlements`. */
   refuseToSettle(request: SettleRequest): Promise<never> {
     this.#unanswered.add(request);
-    return Promise.reject(notOwner());
+    return Promise.reject(notLeader());
   }
 
   deadLettersInto(name: ChannelName): Promise<void> | undefined {

@@ -4,7 +4,7 @@ import type { Position } from '../ports/journal.js';
 /** An entry that is written again if its commit fails, with its callbacks. */
 export interface Lasting {
   readonly entry: Uint8Array;
-  readonly forced: boolean;
+  readonly synced: boolean;
   readonly slots?: readonly number[];
   /** Called with the payload's position each time the entry is written. */
   readonly placed?: (position: Position) => void;

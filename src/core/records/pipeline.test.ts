@@ -80,7 +80,7 @@ describe('pipeline', () => {
     commit();
     expect(await entries()).toEqual(['xy', 'z']);
     expect(said).toContain('xy committed');
-    // `z` is written and not forced: whoever wants to know it on disk has that done.
+    // `z` is written and not synced: whoever wants to know it on disk has that done.
     pipeline.whenDurable(operation(said, 'z'));
     expect(said.at(-1)).not.toBe('z committed');
     await turn();
@@ -170,13 +170,13 @@ describe('pipeline', () => {
     expect(await entries()).toEqual(['one', 'two', 'three', 'four']);
   });
 
-  it('forces what was written unforced when the entry that was to force it is lost', () => {
+  it('forces what was written unsynced when the entry that was to force it is lost', () => {
     const { journal, pipeline, commit, faults, said } = world();
-    write(pipeline.main, 'unforced');
+    write(pipeline.main, 'unsynced');
     pipeline.append(pipeline.main, false, undefined);
     commit();
-    write(pipeline.main, 'forced');
-    pipeline.append(pipeline.main, true, operation(said, 'forced'));
+    write(pipeline.main, 'synced');
+    pipeline.append(pipeline.main, true, operation(said, 'synced'));
     faults.failNextGroup = noSpace();
     commit();
     pipeline.whenDurable(operation(said, 'durable'));

@@ -120,16 +120,16 @@ export class Pipeline implements JournalListener {
   }
 
   /** Appends the open entry of `writer` and reports the outcome to `operation`. */
-  append(writer: EntryWriter, forced: boolean, operation: PendingOperation | undefined): Position {
+  append(writer: EntryWriter, synced: boolean, operation: PendingOperation | undefined): Position {
     this.#writeLost();
-    const position = this.#write(writer.take(), forced);
+    const position = this.#write(writer.take(), synced);
     if (operation !== undefined) this.#expect(operation, position);
     return position;
   }
 
-  #write(entry: Uint8Array, forced: boolean): Position {
-    const position = this.#journal.append(entry, forced);
-    this.#loose = !forced;
+  #write(entry: Uint8Array, synced: boolean): Position {
+    const position = this.#journal.append(entry, synced);
+    this.#loose = !synced;
     return position;
   }
 
@@ -151,10 +151,10 @@ export class Pipeline implements JournalListener {
    */
   appendKept(
     writer: EntryWriter,
-    enqueued: Omit<Lasting, 'entry' | 'forced'> & { readonly forced?: boolean },
+    enqueued: Omit<Lasting, 'entry' | 'synced'> & { readonly synced?: boolean },
   ): void {
     this.#writeLost();
-    this.#lasting({ ...enqueued, entry: writer.take(), forced: enqueued.forced ?? true });
+    this.#lasting({ ...enqueued, entry: writer.take(), synced: enqueued.synced ?? true });
   }
 
   /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */
@@ -163,7 +163,7 @@ export class Pipeline implements JournalListener {
   }
 
   #lasting(lasting: Lasting): Position {
-    const position = this.#write(lasting.entry, lasting.forced);
+    const position = this.#write(lasting.entry, lasting.synced);
     lasting.placed?.(position);
     this.#expect(new LastingOperation(lasting, this.#lost), position);
     return position;
@@ -182,7 +182,7 @@ export class Pipeline implements JournalListener {
 
   /** Queues an entry to precede the next append. Called from `lose`, so the last one queued goes first. */
   writeAgain(entry: Uint8Array): void {
-    this.#lost.add({ entry, forced: false, commit: NOTHING });
+    this.#lost.add({ entry, synced: false, commit: NOTHING });
   }
 
   /**
@@ -279,7 +279,7 @@ export class Pipeline implements JournalListener {
     if (!this.#deferred.open) return;
     const entry = this.#takeBehindMain(this.#deferred);
     const waiting = this.#deferredWaiting;
-    const forced = this.#deferredSynced;
+    const synced = this.#deferredSynced;
     this.#deferredSynced = false;
     if (waiting.length > 0) this.#deferredWaiting = [];
     if (this.#closed !== undefined) {
@@ -288,7 +288,7 @@ export class Pipeline implements JournalListener {
     }
     let position: Position;
     try {
-      position = this.#lasting({ entry, forced, commit: NOTHING });
+      position = this.#lasting({ entry, synced, commit: NOTHING });
     } catch (caught) {
       // The journal was closed, so these and all later waiters fail.
       this.#closed = BrokerError.from(caught);

@@ -20,9 +20,9 @@ async function sendOneByOne(broker: OpenBroker, count: number): Promise<void> {
 it('a checkpoint is written after so many commits, however few bytes they have', async () => {
   const broker = await open(new MemoryJournal(), 100);
   await sendOneByOne(broker, 90);
-  expect(broker.figures().checkpoints).toBe(0);
+  expect(broker.stats().checkpoints).toBe(0);
   await sendOneByOne(broker, 30);
-  expect(broker.figures().checkpoints).toBe(1);
+  expect(broker.stats().checkpoints).toBe(1);
 });
 
 it('what earlier owners committed since the last one counts', async () => {
@@ -31,14 +31,14 @@ it('what earlier owners committed since the last one counts', async () => {
   const next = await open(new MemoryJournal({ image: journal.crash() }), 100);
   await sendOneByOne(next, 20);
   // Not while the clients of the earlier one come back.
-  expect(next.figures().checkpoints).toBe(0);
+  expect(next.stats().checkpoints).toBe(0);
   await sendOneByOne(next, 10);
-  expect(next.figures().checkpoints).toBe(1);
+  expect(next.stats().checkpoints).toBe(1);
 });
 
 it('none is begun by a broker that rests', async () => {
   const broker = await open(new MemoryJournal(), 100);
   await broker.rest();
   await sendOneByOne(broker, 120);
-  expect(broker.figures().checkpoints).toBe(0);
+  expect(broker.stats().checkpoints).toBe(0);
 });

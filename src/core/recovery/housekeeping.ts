@@ -83,7 +83,7 @@ export class Housekeeping {
   }
 
   /** Called after each group commit. Starts a checkpoint if enough was written since the last one. */
-  look(): void {
+  poll(): void {
     const { journal, limits, clock } = this.#state.core;
     this.#commits++;
     if (!this.#mayBegin) return;
@@ -231,7 +231,7 @@ export class Housekeeping {
     const { journal, queues } = this.#state.core;
     const { table } = queues;
     const found = new Map<number, Survivor>();
-    const look = (position: number, length: number): Survivor | undefined => {
+    const poll = (position: number, length: number): Survivor | undefined => {
       if (position < 0 || length === 0 || !extents.has(Math.floor(position / journal.extentBytes)))
         return undefined;
       let survivor = found.get(position);
@@ -242,11 +242,11 @@ export class Housekeeping {
       return survivor;
     };
     for (let slot = 0; slot < table.end; slot++) {
-      if (table.state(slot) !== State.free) look(table.position(slot), table.length(slot))?.slots.push(slot);
+      if (table.state(slot) !== State.free) poll(table.position(slot), table.length(slot))?.slots.push(slot);
     }
     for (const log of this.#state.logs.byId.values()) {
       for (let s = log.index.first; s < log.index.end; s++) {
-        look(log.index.position(s), log.index.length(s))?.events.push({ log, sequence: s });
+        poll(log.index.position(s), log.index.length(s))?.events.push({ log, sequence: s });
       }
     }
     return [...found.values()].sort((a, b) => a.position - b.position);

@@ -19,10 +19,10 @@ it('what was consumed is given up when the store is nearly full, however little 
   const broker = await openBroker({ journal, clock, log: silentLog });
   await broker.change([{ do: 'create-queue', channel: QUEUE, settings: {} }]);
   for (let i = 0; i < MESSAGES; i++) await broker.send([{ channel: QUEUE, body: Buffer.alloc(10_000, i) }]);
-  journal.sayShort();
+  journal.reportLackOfSpace();
   await turns();
   // All of it waits for somebody.
-  expect(broker.figures().checkpoints).toBe(0);
+  expect(broker.stats().checkpoints).toBe(0);
 
   const taken = await broker.receive({
     channel: QUEUE,
@@ -33,18 +33,18 @@ it('what was consumed is given up when the store is nearly full, however little 
   expect(taken).toHaveLength(MESSAGES - 1);
   await turns();
   expect(journal.space().usedBytes).toBeGreaterThan(10 * EXTENT_BYTES);
-  journal.sayShort();
+  journal.reportLackOfSpace();
   await turns();
   expect(journal.space().usedBytes).toBeLessThan(2 * EXTENT_BYTES);
 
   // Not over and over, while others fill the disk.
-  journal.sayShort();
+  journal.reportLackOfSpace();
   clock.advance(60_000);
-  journal.sayShort();
+  journal.reportLackOfSpace();
   await turns();
   clock.advance(60_000);
-  journal.sayShort();
+  journal.reportLackOfSpace();
   await turns();
-  expect(broker.figures().checkpoints).toBeLessThanOrEqual(2);
+  expect(broker.stats().checkpoints).toBeLessThanOrEqual(2);
   await broker.close();
 });

@@ -72,14 +72,14 @@ export async function* exportStates(
   states: readonly PartitionState[],
   join: () => PartitionState,
 ): AsyncGenerator<PortableItem, PortableStats> {
-  const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
+  const stats = { messages: 0, events: 0, bodies: 0, bytes: 0 };
   const sources = states.map((state) => {
-    const bodies = new Map([...bodiesOf(state, figures).lengths].sort(([a], [b]) => a - b));
+    const bodies = new Map([...bodiesOf(state, stats).lengths].sort(([a], [b]) => a - b));
     const carried = new Recovery(state);
     for (const [position, length] of bodies) {
-      carried.relocate(position, CARRIED_FROM + figures.bytes);
-      figures.bodies++;
-      figures.bytes += length;
+      carried.relocate(position, CARRIED_FROM + stats.bytes);
+      stats.bodies++;
+      stats.bytes += length;
     }
     carried.finish();
     state.core.journal.readAhead?.(bodies);
@@ -96,7 +96,7 @@ export async function* exportStates(
     }
     await journal.close();
   }
-  return figures;
+  return stats;
 }
 
 /** Imports into an empty store, or rejects with `precondition`. The store is unusable until this resolves. */
@@ -115,14 +115,14 @@ export async function importStates(
 ): Promise<PortableStats> {
   for (const { journal } of stores) await mustBeEmpty(journal);
   const writers = stores.map(({ journal }) => new BodyWriter(journal, stores.length));
-  const figures = { messages: 0, events: 0, bodies: 0, bytes: 0 };
+  const stats = { messages: 0, events: 0, bodies: 0, bytes: 0 };
   const described: Uint8Array[] = [];
   const divided = (): readonly Share[] => {
     const whole = emptyState(stores[0]);
     readCheckpoint(whole, Buffer.concat(described.splice(0)));
-    return divide(whole, figures.bodies > 0).map((state, i) => ({
+    return divide(whole, stats.bodies > 0).map((state, i) => ({
       state,
-      bodies: bodiesOf(state, figures),
+      bodies: bodiesOf(state, stats),
       writer: writers[i] as BodyWriter,
     }));
   };
@@ -136,8 +136,8 @@ export async function importStates(
     if (shares === undefined) await writers[0]?.add(item.position, item.bytes);
     for (const { bodies, writer } of shares ?? [])
       if (bodies.lengths.has(item.position)) await writer.add(item.position, item.bytes);
-    figures.bodies++;
-    figures.bytes += item.bytes.byteLength;
+    stats.bodies++;
+    stats.bytes += item.bytes.byteLength;
   }
   shares ??= divided();
   for (const share of shares) await place(share);
@@ -146,7 +146,7 @@ export async function importStates(
     await journal.raiseFormat?.(formatFor(featuresInUse(state.registry)));
     await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
   }
-  return figures;
+  return stats;
 }
 
 /** Rejects with `precondition` when the journal holds anything. */
@@ -188,7 +188,7 @@ interface Bodies {
 }
 
 /** Every body that something refers to. */
-function bodiesOf(state: PartitionState, figures: PortableStats): Bodies {
+function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
   const { table } = state.core.queues;
   const lengths = new Map<Position, number>();
   const shared = new Set<Position>();
@@ -198,14 +198,14 @@ function bodiesOf(state: PartitionState, figures: PortableStats): Bodies {
   };
   for (let slot = 0; slot < table.end; slot++) {
     if (table.state(slot) === State.free || table.position(slot) < 0) continue;
-    figures.messages++;
+    stats.messages++;
     found(table.position(slot), table.length(slot));
   }
   for (const { index } of state.logs.byId.values()) {
     for (let s = index.first; s < index.end; s++) {
       // Set aside as damaged.
       if (index.length(s) === 0) continue;
-      figures.events++;
+      stats.events++;
       found(index.position(s), index.length(s));
     }
   }

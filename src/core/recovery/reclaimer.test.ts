@@ -46,7 +46,7 @@ describe.each([
     expect(store.disk.usedBytes).toBeLessThan(
       Math.min(DRAINED_BYTES_MAX, store.disk.capacityBytes - EXTENT_BYTES / 2),
     );
-    expect(broker.figures().shortage).toBeUndefined();
+    expect(broker.stats().resourceAlarm).toBeUndefined();
     expect(await broker.send([{ channel: QUEUE, body: Buffer.from('after') }])).toMatchObject([{ ok: true }]);
     store.disk.losePower();
     expect(await drain(await store.start(), QUEUE)).toEqual(['after']);
@@ -72,7 +72,7 @@ describe.each([
     if (stop !== 'SIGKILL') await first.close();
     await fillDisk(store);
     const broker = await store.start();
-    expect(broker.figures().outage).toBeUndefined();
+    expect(broker.stats().outage).toBeUndefined();
     const { length } = await drain(broker, QUEUE);
     if (stop === 'SIGKILL') expect(length).toBeGreaterThanOrEqual(850);
     else expect(length).toBe(850);
@@ -99,9 +99,9 @@ describe('a disk with enough space', () => {
     await store.pass(30_000);
     expect(store.disk.usedBytes).toBeLessThan(DRAINED_BYTES_MAX);
     expect(store.paths('checkpoint-')).toHaveLength(2);
-    const { checkpoints } = broker.figures();
+    const { checkpoints } = broker.stats();
     await store.pass(30_000);
-    expect(broker.figures().checkpoints, 'an idle broker writes no more checkpoints').toBe(checkpoints);
+    expect(broker.stats().checkpoints, 'an idle broker writes no more checkpoints').toBe(checkpoints);
   });
 
   it('copies the few messages that remain, and frees their segments', async () => {
@@ -119,9 +119,9 @@ describe('a disk with enough space', () => {
     const broker = await withBacklog(store, 0);
     await broker.send([{ channel: QUEUE, body: Buffer.alloc(3 * EXTENT_BYTES) }]);
     await store.pass(25_000);
-    const { checkpoints } = broker.figures();
+    const { checkpoints } = broker.stats();
     await store.pass(25_000);
-    expect(broker.figures().checkpoints).toBe(checkpoints);
+    expect(broker.stats().checkpoints).toBe(checkpoints);
   });
 });
 
@@ -144,5 +144,5 @@ it('opens a checkpoint that was taken while an acknowledged early delivery was n
     broker.checkpoint(),
   ]);
   expect(bodies).toEqual(['early']);
-  expect((await store.start()).figures().messages).toBe(0);
+  expect((await store.start()).stats().messages).toBe(0);
 });

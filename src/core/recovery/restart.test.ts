@@ -62,20 +62,20 @@ describe('bytes that something refers to', () => {
       ...queues.map((queue) => ({ do: 'create-queue', channel: queue, settings: {} }) as const),
     ]);
     await broker.append([{ channel: log, body: Buffer.alloc(1000) }]);
-    const once = broker.figures().liveBytes;
+    const once = broker.stats().liveBytes;
     expect(once).toBeGreaterThan(1000);
     broker.setFanOut(
       log,
       queues.map((queue) => ({ queue })),
     );
     await broker.append([{ channel: log, body: Buffer.alloc(1000) }]);
-    expect(broker.figures().liveBytes).toBe(once + 4 * once);
+    expect(broker.stats().liveBytes).toBe(once + 4 * once);
     const again = await openBroker({
       journal: createMemoryJournal({ image: journal.image() }),
       clock,
       log: new RecordingLog(),
     });
-    expect(again.figures().liveBytes).toBe(5 * once);
+    expect(again.stats().liveBytes).toBe(5 * once);
   });
 });
 

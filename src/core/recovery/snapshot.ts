@@ -2,7 +2,7 @@ import { realTime, type Timer } from '../../base/clock.js';
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../errors.js';
 import { ENTRY_HEADER_BYTES, type Position } from '../ports/journal.js';
-import { notOwner } from '../ports/leadership.js';
+import { notLeader } from '../ports/leadership.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { writeCheckpoint, type PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
@@ -60,7 +60,7 @@ export class Snapshot {
       await nextTurn();
     }
     if (this.#isClosed) throw new BrokerError('unavailable', 'The backup has ended');
-    if (!leadership.held) throw notOwner();
+    if (!leadership.held) throw notLeader();
     pipeline.flushDeferred();
     const waiting = pipeline.waiting();
     const arriving = waiting.flatMap((operation) => operation.slots ?? []);

@@ -73,8 +73,8 @@ describe('an extent with bodies that many subscriptions share', () => {
     await takeMost(broker);
     await broker.checkpoint();
     await broker.checkpoint();
-    expect(broker.figures().cleanedBytes).toBeGreaterThan(2 * BODY_BYTES);
-    expect(broker.figures().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
+    expect(broker.stats().cleanedBytes).toBeGreaterThan(2 * BODY_BYTES);
+    expect(broker.stats().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
     expect(extentsOf(journal)).not.toContain(0);
   });
 
@@ -115,7 +115,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     await takeMost(broker);
     await broker.checkpoint();
     await broker.checkpoint();
-    expect(broker.figures().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
+    expect(broker.stats().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
     expect(extentsOf(journal)).not.toContain(0);
   });
 
@@ -128,7 +128,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     await takeMost(broker);
     await broker.checkpoint();
     await broker.checkpoint();
-    expect(broker.figures().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
+    expect(broker.stats().cleanedBytes).toBeLessThan(3 * BODY_BYTES);
     expect(extentsOf(journal)).not.toContain(0);
     for (const channel of QUEUES) expect(broker.queueStats(channel)?.inFlight).toBe(2);
   });
@@ -144,8 +144,8 @@ describe('an extent with bodies that many subscriptions share', () => {
     const tokens = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
     const append = journal.append.bind(journal);
     let copies = -1;
-    journal.append = (entry, forced) => {
-      const position = append(entry, forced);
+    journal.append = (entry, synced) => {
+      const position = append(entry, synced);
       if (entry[ENTRY_HEADER_BYTES] === RecordType.relocate && copies < 0) {
         copies = Math.floor(position / EXTENT_BYTES);
         void broker.settle({ tokens, settlement: { kind: 'ack' } });
@@ -166,7 +166,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     const first = await published(before);
     await takeMost(first);
     await first.checkpoint();
-    expect(first.figures().cleanedBytes).toBeGreaterThan(2 * BODY_BYTES);
+    expect(first.stats().cleanedBytes).toBeGreaterThan(2 * BODY_BYTES);
     const copies = Math.floor(before.position / EXTENT_BYTES);
     const journal = createMemoryJournal({ image: before.image() });
     const broker = await open(journal);

@@ -1,4 +1,4 @@
-import { notOwner, type Leadership } from '../ports/leadership.js';
+import { notLeader, type Leadership } from '../ports/leadership.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
 
 /** A leader's registry. Reads fail while leadership is in doubt, since another node may have changed it. */
@@ -42,6 +42,6 @@ export class OwnedRegistry implements RegistryView {
   }
 
   #check(): void {
-    if (!this.#leadership.held) throw notOwner();
+    if (!this.#leadership.held) throw notLeader();
   }
 }

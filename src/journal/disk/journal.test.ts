@@ -43,7 +43,7 @@ describe('a full disk', () => {
       await open.put('before');
       files.failWrites(code);
       expect(await open.put('lost')).toBeUndefined();
-      expect(open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
+      expect(open.journal.resourceAlarm).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
       for (let i = 0; i < 5; i++) {
         expect(await open.put('refused at once')).toBeUndefined();
         await afterPause(open);
@@ -53,7 +53,7 @@ describe('a full disk', () => {
       await afterPause(open);
       expect(await open.put('after')).toBeDefined();
       open.clock.advance(1000);
-      await expect.poll(() => open.journal.shortage).toBeUndefined();
+      await expect.poll(() => open.journal.resourceAlarm).toBeUndefined();
       await open.journal.close();
       expect(await texts()).toEqual(['before', 'after']);
     });
@@ -149,10 +149,12 @@ describe('a full disk', () => {
     await open.journal.writeCheckpoint(open.journal.position, []);
     open.journal.discard(open.journal.extents().slice(0, -1));
     await expect.poll(() => store.names('spare-').length).toBe(8);
-    expect(open.journal.shortage).toBeUndefined();
+    expect(open.journal.resourceAlarm).toBeUndefined();
     files.freeBytes = 999;
     open.clock.advance(1000);
-    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
+    await expect
+      .poll(() => open.journal.resourceAlarm)
+      .toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
     await expect.poll(() => store.names('spare-').length).toBe(0);
     expect(await open.put('settling goes on')).toBeDefined();
     await expect
@@ -165,7 +167,7 @@ describe('a full disk', () => {
     await expect
       .poll(() => {
         open.clock.advance(1000);
-        return open.journal.shortage;
+        return open.journal.resourceAlarm;
       })
       .toBeUndefined();
   });
@@ -179,7 +181,9 @@ describe('a disk that is nearly full', () => {
     await open.journal.writeCheckpoint(open.journal.position, []);
     files.freeBytes = 999;
     open.clock.advance(1000);
-    await expect.poll(() => open.journal.shortage).toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
+    await expect
+      .poll(() => open.journal.resourceAlarm)
+      .toBe('the disk is nearly full (see STORE_MIN_FREE_BYTES)');
     const before = store.names('').length;
     open.journal.discard(open.journal.extents().slice(0, 3));
     await expect.poll(() => store.names('').length).toBe(before - 3);
@@ -188,7 +192,7 @@ describe('a disk that is nearly full', () => {
     await expect
       .poll(() => {
         open.clock.advance(1000);
-        return open.journal.shortage;
+        return open.journal.resourceAlarm;
       })
       .toBeUndefined();
     open.journal.discard(open.journal.extents().slice(0, -1));
@@ -248,7 +252,7 @@ describe('a disk that fails', () => {
       expect(await open.put('lost too')).toBeUndefined();
       await expect(open.journal.flush()).rejects.toMatchObject({ kind: 'unavailable' });
       await expect(open.journal.writeCheckpoint(open.journal.position, [])).rejects.toThrow();
-      expect(open.journal.shortage).toBe('the store has failed after a disk error');
+      expect(open.journal.resourceAlarm).toBe('the store has failed after a disk error');
       expect(
         log.lines.some((line) => line.level === 'error' && line.message.includes('restart the broker')),
       ).toBe(true);

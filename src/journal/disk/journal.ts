@@ -294,7 +294,7 @@ export class DiskJournal implements Journal {
     return this.#writer?.broken === true;
   }
 
-  get shortage(): string | undefined {
+  get resourceAlarm(): string | undefined {
     if (this.broken) return 'the store has failed after a disk error';
     if (this.#space.low || this.#usesReserve) return 'the disk is nearly full (see STORE_MIN_FREE_BYTES)';
     return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX

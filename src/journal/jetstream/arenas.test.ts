@@ -26,7 +26,7 @@ class Scene {
     const parts = { stream, checkpoints: scene.#connect(), names: journalNames('sim', 0), log: silentLog };
     const times = { clock, monotonicMs: () => clock.now(), giveUpMs: GIVE_UP_MS };
     const journal = await scene.finish(
-      openJetStreamJournal({ ...parts, ...times, claim: 1, freshBytesMax: MIB }),
+      openJetStreamJournal({ ...parts, ...times, leaderEpoch: 1, freshBytesMax: MIB }),
     );
     await scene.finish(journal.replay(0, () => undefined));
     journal.start({ committed: () => undefined, lost: () => undefined });
@@ -109,10 +109,10 @@ describe('the arenas of the JetStream journal', () => {
     await scene.fill(3);
     scene.stream.isSevered = true;
     const lost = Array.from({ length: 4 }, () => scene.append(400_000));
-    await scene.until(() => scene.journal.shortage === 'NATS is not responding');
+    await scene.until(() => scene.journal.resourceAlarm === 'NATS is not responding');
     const refused = Array.from({ length: 8 }, () => scene.append(400_000));
     scene.stream.isSevered = false;
-    await scene.until(() => scene.journal.shortage === undefined);
+    await scene.until(() => scene.journal.resourceAlarm === undefined);
     await scene.fill(8);
     for (const { appended, payload } of [...lost, ...refused]) expect(same(appended, payload)).toBe(true);
   });

@@ -404,7 +404,7 @@ async function publishWithRetries(publish: () => Promise<number>): Promise<numbe
     try {
       return await publish();
     } catch (error) {
-      if (tries >= TRIES || !(error instanceof PublishError) || error.fault !== 'unknown') throw error;
+      if (tries >= TRIES || !(error instanceof PublishError) || error.failure !== 'unknown') throw error;
     }
   }
 }

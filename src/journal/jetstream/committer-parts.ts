@@ -10,7 +10,7 @@ export interface CommitterParts {
   readonly stream: FencedStream;
   readonly names: JournalNames;
   readonly extentBytes: number;
-  readonly claim: number;
+  readonly leaderEpoch: number;
   /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */
   readonly giveUpMs: number;
   /** The sequence of this writer's fencing record, which is the last message of the log. */

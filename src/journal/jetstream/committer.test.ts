@@ -10,7 +10,7 @@ import type { CommitterParts } from './committer-parts.js';
 import { Committer } from './committer.js';
 import { GroupKind, readGroup } from './group.js';
 import { LogReader } from './log-reader.js';
-import { markMessage } from './marks.js';
+import { encodeFencingRecord } from './fencing-records.js';
 import { journalNames } from './names.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
 
@@ -31,7 +31,7 @@ function committerOf(stream: FencedStream, parts: Partial<CommitterParts>): Comm
   const { clock = new SystemClock() } = parts;
   const ignore = (): void => undefined;
   return new Committer({
-    ...{ stream, names, extentBytes: EXTENT_BYTES, claim: 1, giveUpMs: 10_000, epoch: 1, logEnd: 0 },
+    ...{ stream, names, extentBytes: EXTENT_BYTES, leaderEpoch: 1, giveUpMs: 10_000, epoch: 1, logEnd: 0 },
     ...{ clock, monotonicMs: () => clock.now(), log: silentLog },
     ...{
       stored: ignore,
@@ -47,12 +47,12 @@ function committerOf(stream: FencedStream, parts: Partial<CommitterParts>): Comm
 
 /** A stream that stores each message, fails to acknowledge it, and then stores another writer's fencing record. */
 function silentStream(): FencedStream {
-  const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: new Uint8Array() }];
+  const stored: StoredMessage[] = [{ seq: 1, subject: names.fencingRecord, payload: new Uint8Array() }];
   const stream: Partial<FencedStream> = {
     publish: (subject, payload) => {
       stored.push({ seq: stored.length + 1, subject, payload });
-      const fencingRecord = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
-      stored.push({ seq: stored.length + 1, subject: names.mark, payload: fencingRecord });
+      const fencingRecord = encodeFencingRecord({ extentBytes: EXTENT_BYTES, leaderEpoch: 2, before: 1 });
+      stored.push({ seq: stored.length + 1, subject: names.fencingRecord, payload: fencingRecord });
       return Promise.reject(new PublishError('unknown', 'no answer'));
     },
     next: (seq) => Promise.resolve(stored[seq - 1]),
@@ -118,8 +118,8 @@ function hidingStream(stored: StoredMessage[]): FencedStream {
 describe('a large entry whose first part is stored twice', () => {
   it('is complete for a reader of the log', async () => {
     const clock = new ManualClock();
-    const record = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 0 });
-    const stored: StoredMessage[] = [{ seq: 1, subject: names.mark, payload: record }];
+    const record = encodeFencingRecord({ extentBytes: EXTENT_BYTES, leaderEpoch: 1, before: 0 });
+    const stored: StoredMessage[] = [{ seq: 1, subject: names.fencingRecord, payload: record }];
     let committed = 0;
     const committer = committerOf(hidingStream(stored), { clock, committed: (below) => (committed = below) });
     const send = (start: number, kind: GroupKind): void => {
@@ -158,7 +158,7 @@ describe('a leader', () => {
 
   it("does not commit a message that only the stream's leader has in place of the next fencing record", async () => {
     const clock = new ManualClock();
-    const record = markMessage({ extentBytes: EXTENT_BYTES, claim: 2, before: 1 });
+    const record = encodeFencingRecord({ extentBytes: EXTENT_BYTES, leaderEpoch: 2, before: 1 });
     let sent: StoredMessage | undefined;
     const stream: Partial<FencedStream> = {
       mayDiffer: true,
@@ -168,7 +168,7 @@ describe('a leader', () => {
       },
       lastSeq: () => Promise.resolve(2),
       next: () => Promise.resolve(sent),
-      get: () => Promise.resolve({ seq: 2, subject: names.mark, payload: record }),
+      get: () => Promise.resolve({ seq: 2, subject: names.fencingRecord, payload: record }),
     };
     const end = deferred<string>();
     const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };
@@ -198,7 +198,7 @@ describe("a leader whose fencing record is missing on the stream's leader", () =
     const clock = new ManualClock();
     const stream: Partial<FencedStream> = {
       publish: (subject) =>
-        Promise.reject(new PublishError(subject === names.mark ? 'conflict' : 'full', '')),
+        Promise.reject(new PublishError(subject === names.fencingRecord ? 'conflict' : 'full', '')),
       last: () => Promise.resolve(undefined),
     };
     const reason = deferred<string>();

@@ -6,7 +6,7 @@ import type { Batch } from './batch.js';
 import type { CommitterParts } from './committer-parts.js';
 import { readGroup, stampGroup } from './group.js';
 import { IN_FLIGHT_MAX } from './log-reader.js';
-import { renewFencingRecord } from './marks.js';
+import { renewFencingRecord } from './fencing-records.js';
 import { PublishError, type StoredMessage } from './stream.js';
 import { byVote } from './vote.js';
 
@@ -136,7 +136,7 @@ export class Committer {
       // record.
       else this.#awaitGapCheck(batch);
     } catch (error) {
-      batch.state = error instanceof PublishError ? error.fault : 'unknown';
+      batch.state = error instanceof PublishError ? error.failure : 'unknown';
     }
   }
 
@@ -279,7 +279,7 @@ export class Committer {
       // One `next` request, because only a server that returns a message can vouch that there is none before it.
       const message = (await this.#tryRequest(() => this.#readNext()))?.answer;
       if (message === undefined || this.#hasEnded()) break;
-      if (message.subject === names.mark) {
+      if (message.subject === names.fencingRecord) {
         this.#becomeFenced(`message ${message.seq} of the stream is another leader's fencing record`);
         break;
       }
@@ -361,13 +361,13 @@ export class Committer {
   }
 
   async #writeNewFencingRecord(): Promise<void> {
-    const { extentBytes, claim } = this.#parts;
+    const { extentBytes, leaderEpoch } = this.#parts;
     for (let unseen = 0; !this.#hasEnded();) {
       await this.#pause();
       if (this.#hasEnded()) return;
       const record = {
         extentBytes,
-        claim,
+        leaderEpoch,
         prev: this.#committed,
         before: this.#epoch,
         storedSeq: this.#storedSeq,

@@ -57,7 +57,7 @@ describe('a stream with compression', () => {
       stream.publish('s', text(40_000), { lastSeq: 7 }),
       stream.publish('s', text(1), {}),
     ];
-    await expect(refused).rejects.toMatchObject({ fault: 'conflict' });
+    await expect(refused).rejects.toMatchObject({ failure: 'conflict' });
     expect(await next).toBe(1);
   });
 

@@ -24,7 +24,13 @@ it('keeps a discarded extent if the entry that dropped the last reference to it 
     return watched;
   };
   const stream = connect();
-  const parts = { stream, checkpoints: connect(), names: journalNames('sim', 0), claim: 1, log: silentLog };
+  const parts = {
+    stream,
+    checkpoints: connect(),
+    names: journalNames('sim', 0),
+    leaderEpoch: 1,
+    log: silentLog,
+  };
   const journal = await finish(
     openJetStreamJournal({
       ...parts,
@@ -47,7 +53,7 @@ it('keeps a discarded extent if the entry that dropped the last reference to it 
   // This entry is refused, and the refusal has not been reported yet.
   append();
   journal.discard([Math.floor(first / EXTENT_BYTES)]);
-  while (journal.shortage !== undefined) await finish(Promise.resolve());
+  while (journal.resourceAlarm !== undefined) await finish(Promise.resolve());
   append();
   await finish(journal.flush());
   expect(journal.extents()).toContain(Math.floor(first / EXTENT_BYTES));

@@ -25,7 +25,7 @@ class Rig {
   readonly log = new SimulatedStream();
   readonly #checkpoints = new SimulatedStream();
 
-  open(claim: JetStreamJournalOptions['claim']): {
+  open(leaderEpoch: JetStreamJournalOptions['leaderEpoch']): {
     readonly journal: Promise<Journal>;
     sever(isSevered: boolean): void;
   } {
@@ -36,13 +36,13 @@ class Rig {
       stream,
       checkpoints,
       names,
-      claim,
+      leaderEpoch,
       extentBytes: EXTENT_BYTES,
       clock: this.clock,
       monotonicMs: () => this.clock.now(),
       log: silentLog,
-      onDeposed: (reason) => {
-        if (typeof claim === 'number' && claim > 1) this.fenced.push(reason);
+      onFenced: (reason) => {
+        if (typeof leaderEpoch === 'number' && leaderEpoch > 1) this.fenced.push(reason);
       },
     });
     return { journal, sever: (isSevered) => (stream.isSevered = checkpoints.isSevered = isSevered) };
@@ -57,8 +57,8 @@ class Rig {
   }
 
   /** Opens the journal as the leader with this epoch, and replays it. */
-  async lead(claim: number): Promise<Leader> {
-    const opened = this.open(claim);
+  async lead(leaderEpoch: number): Promise<Leader> {
+    const opened = this.open(leaderEpoch);
     const journal = await this.finish(opened.journal);
     const texts = await this.finish(replayed(journal));
     journal.start({ committed: () => undefined, lost: () => undefined });
@@ -125,7 +125,7 @@ describe('successive leaders of the journal', () => {
       await rig.finish(journal.close());
     }
     // One for each of the two newest checkpoints.
-    expect(rig.log.messages.filter(({ subject }) => subject === names.mark)).toHaveLength(2);
+    expect(rig.log.messages.filter(({ subject }) => subject === names.fencingRecord)).toHaveLength(2);
   });
 });
 
@@ -154,7 +154,7 @@ describe('two leaders whose fencing records are accepted at once', () => {
     const [early, late] = [await rig.finish(first.journal), await rig.finish(second.journal)];
     const replays = [replayed(early), replayed(late)];
     for (const replay of replays) replay.catch(() => undefined);
-    const records = rig.log.messages.filter(({ subject }) => subject === names.mark);
+    const records = rig.log.messages.filter(({ subject }) => subject === names.fencingRecord);
     expect(records).toHaveLength(3);
     const ends = await rig.finish(Promise.allSettled(replays));
     expect(ends.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
@@ -171,8 +171,8 @@ describe('a follower of the journal', () => {
     const rig = new Rig();
     const { journal: leader, sever } = await rig.lead(1);
     await rig.append(leader, numbered(0, 10));
-    const claim = deferred<number>();
-    const follower = rig.open(claim.promise);
+    const leaderEpoch = deferred<number>();
+    const follower = rig.open(leaderEpoch.promise);
     const journal = await rig.finish(follower.journal);
     rig.followers.push(journal);
     const replay = replayed(journal);
@@ -181,21 +181,21 @@ describe('a follower of the journal', () => {
     follower.sever(true);
     await afterCut(rig, leader, sever);
     follower.sever(false);
-    return { rig, replay, claim };
+    return { rig, replay, leaderEpoch };
   }
 
   it('catches up on the entries that it missed when it takes over', async () => {
-    const { rig, replay, claim } = await cutOff((at, leader) => at.append(leader, numbered(10, 30)));
-    claim.resolve(2);
+    const { rig, replay, leaderEpoch } = await cutOff((at, leader) => at.append(leader, numbered(10, 30)));
+    leaderEpoch.resolve(2);
     expect(await rig.finish(replay)).toEqual(numbered(0, 30));
   });
 
   it("does not fence the node's next journal after it was closed", async () => {
-    const { rig, replay, claim } = await cutOff((at, leader) => at.append(leader, numbered(10, 12)));
+    const { rig, replay, leaderEpoch } = await cutOff((at, leader) => at.append(leader, numbered(10, 12)));
     const given = rig.followers.at(-1) as Journal;
     const closed = given.close();
     const { journal, texts } = await rig.lead(2);
-    claim.resolve(2);
+    leaderEpoch.resolve(2);
     await rig.pass(500);
     await rig.append(journal, numbered(12, 20));
     expect(texts).toEqual(numbered(0, 12));
@@ -205,7 +205,7 @@ describe('a follower of the journal', () => {
   });
 
   it('must start again if a fencing record that it missed was purged', async () => {
-    const { rig, replay, claim } = await cutOff(async (at, leader) => {
+    const { rig, replay, leaderEpoch } = await cutOff(async (at, leader) => {
       await at.finish(leader.close());
       let texts = numbered(0, 10);
       for (const epoch of [2, 3, 4]) {
@@ -219,7 +219,7 @@ describe('a follower of the journal', () => {
         await at.finish(next.journal.close());
       }
     });
-    claim.resolve(5);
+    leaderEpoch.resolve(5);
     await expect(rig.finish(replay)).rejects.toMatchObject({ kind: 'unavailable' });
     expect((await rig.lead(6)).texts).toEqual(numbered(0, 25));
   });
@@ -232,7 +232,7 @@ describe('a follower of the journal', () => {
   ])(
     'must start again if entries that it missed were purged (%s; the leader wrote a new fencing record: %s)',
     async (when, hasNewRecord) => {
-      const { rig, replay, claim } = await cutOff(async (at, leader, sever) => {
+      const { rig, replay, leaderEpoch } = await cutOff(async (at, leader, sever) => {
         await at.append(leader, numbered(10, 20));
         for (const to of [20, 25]) {
           await at.append(leader, numbered(20, to));
@@ -249,9 +249,9 @@ describe('a follower of the journal', () => {
         await at.append(leader, numbered(25, 30));
         await at.pass(100);
       });
-      if (when === 'as the leader') claim.resolve(2);
+      if (when === 'as the leader') leaderEpoch.resolve(2);
       await expect(rig.finish(replay)).rejects.toMatchObject({ kind: 'unavailable' });
-      claim.resolve(2);
+      leaderEpoch.resolve(2);
       // Let the follower write its fencing record first, if it still does. Otherwise the servers could accept both at
       // once.
       await rig.pass(100);

@@ -42,7 +42,7 @@ export interface GroupHeader {
   readonly start: Position;
   readonly prev: Position;
   /** In a fencing record: the epoch of the writer's leadership. */
-  readonly claim?: number;
+  readonly leaderEpoch?: number;
   /** In all other messages: the position below which the writer had confirmed the log. */
   readonly confirmed?: Position;
 }
@@ -58,7 +58,7 @@ export function stampGroup(message: Buffer, header: GroupHeader): void {
   message.writeBigUInt64LE(BigInt(header.epoch), 16);
   message.writeBigUInt64LE(BigInt(header.start), 24);
   message.writeBigUInt64LE(BigInt(header.prev), 32);
-  message.writeBigUInt64LE(BigInt(header.claim ?? header.confirmed ?? 0), 40);
+  message.writeBigUInt64LE(BigInt(header.leaderEpoch ?? header.confirmed ?? 0), 40);
   message.writeUInt32LE(crc32(message), 4);
 }
 
@@ -77,6 +77,6 @@ export function readGroup(payload: Uint8Array): GroupHeader | undefined {
     epoch: Number(message.readBigUInt64LE(16)),
     start: Number(message.readBigUInt64LE(24)),
     prev: Number(message.readBigUInt64LE(32)),
-    [kind === GroupKind.fencingRecord ? 'claim' : 'confirmed']: Number(message.readBigUInt64LE(40)),
+    [kind === GroupKind.fencingRecord ? 'leaderEpoch' : 'confirmed']: Number(message.readBigUInt64LE(40)),
   };
 }

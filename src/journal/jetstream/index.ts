@@ -5,7 +5,7 @@ import type { Journal } from '../../core/ports/journal.js';
 import { readGroup } from './group.js';
 import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
 import type { JournalNames } from './names.js';
-import { closedWhileFollowing, writeFencingRecord } from './marks.js';
+import { closedWhileFollowing, writeFencingRecord } from './fencing-records.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames, partitionCount } from './names.js';
@@ -25,7 +25,7 @@ export interface JetStreamJournalOptions {
    * The epoch of this node's leadership, or a promise of it while the node follows. An epoch older than the last
    * fencing record's is refused.
    */
-  readonly claim: number | Promise<number>;
+  readonly leaderEpoch: number | Promise<number>;
   /** The extent size for a new journal. An existing journal keeps its own. */
   readonly extentBytes?: number;
   /** Memory limits for recently written entries and for entries that were read back from the stream. */
@@ -40,39 +40,39 @@ export interface JetStreamJournalOptions {
   readonly monotonicMs: () => number;
   readonly log: Log;
   readonly onFollow?: (lag: number) => void;
-  readonly onDeposed?: (reason: string) => void;
+  readonly onFenced?: (reason: string) => void;
 }
 
 /**
  * Opens the journal as its leader or as a follower.
  *
- * - If `claim` is an epoch, a fencing record is written before anything is read, which fences all earlier leaders.
- * - If `claim` is a promise, the replay follows the current leader. The fencing record is written when the promise
+ * - If `leaderEpoch` is an epoch, a fencing record is written before anything is read, which fences all earlier leaders.
+ * - If `leaderEpoch` is a promise, the replay follows the current leader. The fencing record is written when the promise
  *   resolves, and the replay ends at that record.
  *
  * Rejects with `unavailable` if a newer leader has taken over or NATS does not answer. A follower gets these errors
  * from `replay`.
  */
 export async function openJetStreamJournal(options: JetStreamJournalOptions): Promise<Journal> {
-  const { stream, names, claim } = options;
-  if (typeof claim === 'number') return openAsLeader(options, claim);
+  const { stream, names, leaderEpoch } = options;
+  if (typeof leaderEpoch === 'number') return openAsLeader(options, leaderEpoch);
   // The rejection is handled below or in the replay, but it may come before either awaits the promise.
-  claim.catch(() => undefined);
-  let record = await stream.last(names.mark);
+  leaderEpoch.catch(() => undefined);
+  let record = await stream.last(names.fencingRecord);
   // The nodes of a new cluster start together, so the elected leader may not have written its fencing record yet.
-  for (let polls = 1; record === undefined && (await isStillFollowing(claim, options.clock)); polls++) {
-    record = await stream.last(names.mark);
+  for (let polls = 1; record === undefined && (await isStillFollowing(leaderEpoch, options.clock)); polls++) {
+    record = await stream.last(names.fencingRecord);
     // A replica that differs may lack the only fencing record. Any other message has the journal's header too.
     if (polls >= FIRST_RECORD_POLLS && stream.mayDiffer === true) record ??= await stream.next(1);
   }
   const header = record === undefined ? undefined : readGroup(record.payload);
   // The journal is empty, so there is nothing to follow.
-  if (header === undefined) return openAsLeader(options, await claim);
+  if (header === undefined) return openAsLeader(options, await leaderEpoch);
   // A follower that is closed must not write its fencing record later, because that would fence the next journal that
   // this node opens.
   const closed = deferred<never>();
   const lifecycle = { isOver: false };
-  const takenOver = Promise.race([claim, closed.promise]).then((epoch) =>
+  const takenOver = Promise.race([leaderEpoch, closed.promise]).then((epoch) =>
     writeFencingRecord(options, epoch, lifecycle),
   );
   takenOver.catch(() => undefined);
@@ -85,15 +85,18 @@ export async function openJetStreamJournal(options: JetStreamJournalOptions): Pr
 
 /**
  * Waits for one poll interval and returns true, or returns false as soon as the leadership is acquired. Rejects if
- * `claim` rejects.
+ * `leaderEpoch` rejects.
  */
-function isStillFollowing(claim: Promise<number>, clock: JetStreamJournalOptions['clock']): Promise<boolean> {
+function isStillFollowing(
+  leaderEpoch: Promise<number>,
+  clock: JetStreamJournalOptions['clock'],
+): Promise<boolean> {
   const paused = new Promise<boolean>((resolve) => clock.after(FIRST_RECORD_POLL_MS, () => resolve(true)));
-  return Promise.race([claim.then(() => false), paused]);
+  return Promise.race([leaderEpoch.then(() => false), paused]);
 }
 
-async function openAsLeader(options: JetStreamJournalOptions, claim: number): Promise<Journal> {
-  const record = await writeFencingRecord(options, claim, { isOver: false });
+async function openAsLeader(options: JetStreamJournalOptions, leaderEpoch: number): Promise<Journal> {
+  const record = await writeFencingRecord(options, leaderEpoch, { isOver: false });
   return journalOf(options, record.extentBytes, {
     takenOver: Promise.resolve(record),
     onClose: () => undefined,
@@ -113,6 +116,6 @@ function journalOf(
     minFreeBytes: options.minFreeBytes ?? 0,
     giveUpMs: options.giveUpMs ?? DEFAULT_GIVE_UP_MS,
     onFollow: options.onFollow,
-    onDeposed: options.onDeposed ?? (() => undefined),
+    onFenced: options.onFenced ?? (() => undefined),
   });
 }

@@ -50,7 +50,7 @@ export interface JetStreamJournalParts {
   readonly log: Log;
   readonly onFollow: ReplayParts['onFollow'];
   /** Called when another leader has taken over the journal. This instance never commits again. */
-  readonly onDeposed: (reason: string) => void;
+  readonly onFenced: (reason: string) => void;
 }
 
 /** The journal of one partition, stored in a JetStream stream. docs/adr/0011 specifies the protocol. */
@@ -146,7 +146,7 @@ export class JetStreamJournal implements Journal {
     if (reader.end < this.#checkpoints.oldest) throw fellBehind();
     // NATS may accept two fencing records at once. A leader that answers only from memory would not notice that it was
     // fenced.
-    const newest = await stream.last(names.mark);
+    const newest = await stream.last(names.fencingRecord);
     if (newest !== undefined && newest.seq > epoch) throw new NewerLeaderError('the journal');
     // Not awaited, because clients are waiting for the replay to end.
     this.#tidying = this.#checkpoints.tidy();
@@ -157,7 +157,7 @@ export class JetStreamJournal implements Journal {
     const fencingRecord = this.#fencingRecord;
     if (writer === undefined || fencingRecord === undefined)
       throw new BrokerError('internal', 'The journal must be replayed before it starts');
-    const { stream, names, giveUpMs, clock, monotonicMs, log, onDeposed } = this.#parts;
+    const { stream, names, giveUpMs, clock, monotonicMs, log, onFenced } = this.#parts;
     const committer = new Committer({
       stream,
       names,
@@ -176,7 +176,7 @@ export class JetStreamJournal implements Journal {
       failed: (error) => writer.failed(error),
       roomAvailable: () => writer.roomAvailable(),
       resumed: () => writer.resume(),
-      fenced: onDeposed,
+      fenced: onFenced,
     });
     this.#committer = committer;
     const lost: JournalListener['lost'] = (from, error) => {
@@ -257,7 +257,7 @@ export class JetStreamJournal implements Journal {
     return this.#committer?.fenced === true;
   }
 
-  get shortage(): string | undefined {
+  get resourceAlarm(): string | undefined {
     const refusal = this.#writer?.refusal;
     if (refusal !== undefined) return refusal;
     if (this.#space.isLow)
@@ -315,7 +315,7 @@ export class JetStreamJournal implements Journal {
     await this.#checkpoints.tidy();
     // A replay needs only the fencing records from the oldest checkpoint on. Each older one would pin a whole block of
     // the NATS server's file.
-    await stream.purge(names.mark, this.#checkpoints.oldestEpoch).catch(() => undefined);
+    await stream.purge(names.fencingRecord, this.#checkpoints.oldestEpoch).catch(() => undefined);
   }
 
   #freeDiscarded(): void {

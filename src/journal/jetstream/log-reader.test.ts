@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { markMessage } from './marks.js';
+import { encodeFencingRecord } from './fencing-records.js';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
 import { LogReader } from './log-reader.js';
 import { journalNames } from './names.js';
@@ -18,8 +18,13 @@ class Stream {
   fence(prev?: number, before = this.#epoch): this {
     this.#epoch = this.#seq + 1;
     this.#take(
-      names.mark,
-      markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before, ...(prev === undefined ? {} : { prev }) }),
+      names.fencingRecord,
+      encodeFencingRecord({
+        extentBytes: EXTENT_BYTES,
+        leaderEpoch: 1,
+        before,
+        ...(prev === undefined ? {} : { prev }),
+      }),
     );
     return this;
   }

@@ -3,7 +3,7 @@ export interface JournalNames {
   readonly stream: string;
   readonly checkpoints: string;
   /** The subject of the fencing records. */
-  readonly mark: string;
+  readonly fencingRecord: string;
   /** The subject of an extent's messages. */
   extent(number: number): string;
   /** The extent number in a subject, or undefined for other subjects. */
@@ -24,7 +24,7 @@ export function journalNames(prefix: string, partition: number): JournalNames {
   return {
     stream: `${prefix}-journal-${partition}`,
     checkpoints: `${prefix}-checkpoint-${partition}`,
-    mark: `${base}.mark`,
+    fencingRecord: `${base}.mark`,
     extent: (number) => `${base}.extent.${number}`,
     extentOf: (subject) => {
       const number = withoutPrefix(`${base}.extent.`, subject);

@@ -153,9 +153,11 @@ class NatsStream implements ServerStream {
       return ack.seq;
     } catch (error) {
       const code = error instanceof JetStreamApiError ? error.code : 0;
-      const fault =
+      const failure =
         code === JetStreamApiCodes.StreamWrongLastSequence ? 'conflict' : FULL.has(code) ? 'full' : 'unknown';
-      throw new PublishError(fault, error instanceof Error ? error.message : String(error), { cause: error });
+      throw new PublishError(failure, error instanceof Error ? error.message : String(error), {
+        cause: error,
+      });
     }
   }
 

@@ -5,13 +5,13 @@ import { deferred } from '../../base/deferred.js';
 import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
 import { LogReader } from './log-reader.js';
-import { markMessage } from './marks.js';
+import { encodeFencingRecord } from './fencing-records.js';
 import { Replay, type FencingRecord } from './replay.js';
 import type { FencedStream } from './stream.js';
 
 const extentBytes = 4096;
 const fencingRecord = (before: number, prev?: number): Buffer =>
-  markMessage({ extentBytes, claim: 1, before, ...(prev !== undefined && { prev }) });
+  encodeFencingRecord({ extentBytes, leaderEpoch: 1, before, ...(prev !== undefined && { prev }) });
 
 /** Returns a group of 100 bytes from the first leader. */
 function entries(start: number, kind: GroupKind = GroupKind.entries): Buffer {
@@ -39,7 +39,7 @@ async function endOf(
   };
   const stream = { mayDiffer: true, get, next: get, lastSeq: () => Promise.resolve(stored.length) };
   const own = deferred<FencingRecord>();
-  const takeOver = (): void => own.resolve({ claim: 1, epoch: stored.length, payload: stored.at(-1)! });
+  const takeOver = (): void => own.resolve({ leaderEpoch: 1, epoch: stored.length, payload: stored.at(-1)! });
   if (!follows) takeOver();
   const reader = new LogReader(undefined, () => undefined);
   const parts = {

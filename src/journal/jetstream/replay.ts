@@ -22,9 +22,9 @@ const FOLLOW_IDLE_MS = 500;
 const HEAD_POLLS = 60;
 const HEAD_POLL_MS = 200;
 
-/** A leader's fencing record. `claim` is the epoch of its leadership, and `epoch` is the record's stream sequence. */
+/** A leader's fencing record. `leaderEpoch` is the epoch of its leadership, and `epoch` is the record's stream sequence. */
 export interface FencingRecord {
-  readonly claim: number;
+  readonly leaderEpoch: number;
   readonly epoch: number;
   readonly payload: Uint8Array;
 }

@@ -37,7 +37,7 @@ describe('the resource alarm of the JetStream journal', () => {
 
   const append = (): number => journal.append(Buffer.alloc(ENTRY_HEADER_BYTES + 100), true);
 
-  async function open(claim: number): Promise<Journal> {
+  async function open(leaderEpoch: number): Promise<Journal> {
     const connect = (to: SimulatedStream): SimulatedConnection =>
       new SimulatedConnection({ stream: to, clock, random: randomFrom(1) });
     stream = connect(log);
@@ -47,7 +47,7 @@ describe('the resource alarm of the JetStream journal', () => {
         stream,
         checkpoints: connect(new SimulatedStream()),
         names: journalNames('sim', 0),
-        claim,
+        leaderEpoch,
         minFreeBytes: MIN_FREE_BYTES,
         giveUpMs: GIVE_UP_MS,
         clock,
@@ -75,50 +75,50 @@ describe('the resource alarm of the JetStream journal', () => {
   it('is off while NATS answers', async () => {
     append();
     await finish(journal.flush());
-    expect(journal.shortage).toBeUndefined();
+    expect(journal.resourceAlarm).toBeUndefined();
   });
 
   it('is raised while NATS does not answer', async () => {
     stream.isSevered = true;
     append();
     await pass(GIVE_UP_MS * 2);
-    expect(journal.shortage).toBe('NATS is not responding');
+    expect(journal.resourceAlarm).toBe('NATS is not responding');
     stream.isSevered = false;
     await pass(1000);
-    expect(journal.shortage).toBeUndefined();
+    expect(journal.resourceAlarm).toBeUndefined();
   });
 
   it('is raised when more than 64 MiB are uncommitted', () => {
     stream.isSevered = true;
     const entry = Buffer.alloc(1 << 20);
     for (let i = 0; i <= 64; i++) journal.append(entry, true);
-    expect(journal.shortage).toBe('NATS cannot keep up with writes');
+    expect(journal.resourceAlarm).toBe('NATS cannot keep up with writes');
   });
 
   it('is raised when the stream is nearly full, and when it is full', async () => {
     freeBytes = MIN_FREE_BYTES - 1;
     await pass(SPACE_MS);
-    expect(journal.shortage).toBe(
+    expect(journal.resourceAlarm).toBe(
       "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
     );
     stream.failNext = true;
     append();
     await pass(20);
-    expect(journal.shortage).toBe(
+    expect(journal.resourceAlarm).toBe(
       "the journal's NATS stream is full (see NATS_MAX_BYTES and the NATS account's max_file)",
     );
     freeBytes = MIN_FREE_BYTES;
     await pass(SPACE_MS);
-    expect(journal.shortage).toBeUndefined();
+    expect(journal.resourceAlarm).toBeUndefined();
   });
 
   it('counts the bytes written since the last poll of the free space', async () => {
     freeBytes = MIN_FREE_BYTES + 500;
     await pass(SPACE_MS);
-    expect(journal.shortage).toBeUndefined();
+    expect(journal.resourceAlarm).toBeUndefined();
     for (let i = 0; i < 5; i++) append();
     await finish(journal.flush());
-    expect(journal.shortage).toBe(
+    expect(journal.resourceAlarm).toBe(
       "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
     );
   });
@@ -127,7 +127,7 @@ describe('the resource alarm of the JetStream journal', () => {
     freeBytes = MIN_FREE_BYTES - 1;
     journal = await open(1);
     await pass(1);
-    expect(journal.shortage).toBe(
+    expect(journal.resourceAlarm).toBe(
       "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)",
     );
     const before = told;
@@ -142,6 +142,6 @@ describe('the resource alarm of the JetStream journal', () => {
     append();
     await pass(GIVE_UP_MS);
     expect(before).not.toBe(stream);
-    expect(first.shortage).toBe('this node is no longer the leader');
+    expect(first.resourceAlarm).toBe('this node is no longer the leader');
   });
 });

@@ -9,15 +9,15 @@ export interface StoredMessage {
  * Why a publish was not acknowledged. After `conflict` and `full`, the message is not stored. After `unknown`, it may
  * be stored, now or later.
  */
-export type PublishFault = 'conflict' | 'full' | 'unknown';
+export type PublishFailure = 'conflict' | 'full' | 'unknown';
 
 export class PublishError extends Error {
-  readonly fault: PublishFault;
+  readonly failure: PublishFailure;
 
-  constructor(fault: PublishFault, message: string, options?: ErrorOptions) {
+  constructor(failure: PublishFailure, message: string, options?: ErrorOptions) {
     super(message, options);
     this.name = 'PublishError';
-    this.fault = fault;
+    this.failure = failure;
   }
 }
 

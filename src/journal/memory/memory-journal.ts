@@ -190,12 +190,12 @@ export class MemoryJournal implements Journal {
     return this.faults.broken === true;
   }
 
-  get shortage(): string | undefined {
+  get resourceAlarm(): string | undefined {
     return this.faults.lowSpace === true ? 'the disk is nearly full (see STORE_MIN_FREE_BYTES)' : undefined;
   }
 
   /** Tells the listener that space is low, as the disk journal does every second while it is. */
-  sayShort(): void {
+  reportLackOfSpace(): void {
     this.#listener?.lacksSpace?.();
   }
 

@@ -14,7 +14,7 @@ import { createApiServer, type ApiServer } from './server.js';
 
 interface State {
   readonly phase?: Phase;
-  readonly shortage?: string;
+  readonly resourceAlarm?: string;
   readonly render?: () => Promise<string>;
 }
 
@@ -40,7 +40,7 @@ async function start(state: State = {}): Promise<(path: string, request?: Reques
     clock: new SystemClock(),
     ids: new SystemIds(),
     metrics: { contentType: 'text/plain', render: state.render ?? (() => Promise.resolve('polymq_x 1\n')) },
-    readiness: () => readiness(state.phase ?? 'serving', state.shortage),
+    readiness: () => readiness(state.phase ?? 'serving', state.resourceAlarm),
     overview: NO_SOURCES,
     pages,
     addresses: () => [{ name: 'aws', host: '127.0.0.1', port: 4566 }],
@@ -71,7 +71,7 @@ describe('the port of the API', () => {
   it.each([
     [{ phase: 'starting' as const }, /starting/],
     [{ phase: 'draining' as const }, /draining/],
-    [{ shortage: 'the disk is nearly full' }, /refused: the disk is nearly full/],
+    [{ resourceAlarm: 'the disk is nearly full' }, /refused: the disk is nearly full/],
   ])('tells that it is not ready when %j', async (state, why) => {
     const answer = await (await start(state))('/ready');
     expect(answer.status).toBe(503);

@@ -57,7 +57,7 @@ function load({ flags = {}, environment = {}, yaml = '' }: Given): Loaded<v.Infe
   ]);
 }
 
-function faultsOf(given: Given): readonly string[] {
+function problemsOf(given: Given): readonly string[] {
   try {
     load(given);
   } catch (error) {
@@ -71,7 +71,7 @@ describe('settings of a schema', () => {
   it('take a unit where they count bytes, and only there', () => {
     expect(load({ environment: { GRPC_BODY_LIMIT: '2M' } }).config.grpc.bodyLimit).toBe(2 << 20);
     expect(load({ yaml: 'grpc: { bodyLimit: 64 KiB }' }).config.grpc.bodyLimit).toBe(64 << 10);
-    expect(faultsOf({ environment: { GRPC_PORT: '2K', GRPC_BODY_LIMIT: '2X' } })).toHaveLength(2);
+    expect(problemsOf({ environment: { GRPC_PORT: '2K', GRPC_BODY_LIMIT: '2X' } })).toHaveLength(2);
   });
 
   it('have an environment name, a flag and a key derived from their place', () => {
@@ -140,11 +140,11 @@ describe('a group with a second place', () => {
   });
 
   it('is named in problems as it was written', () => {
-    expect(faultsOf({ environment: { CONNECTORS_GRPC_PORT: 'x' } })[0]).toMatch(/^CONNECTORS_GRPC_PORT: /);
-    expect(faultsOf({ yaml: 'connectors:\n  grpc:\n    port: x\n' })[0]).toMatch(
+    expect(problemsOf({ environment: { CONNECTORS_GRPC_PORT: 'x' } })[0]).toMatch(/^CONNECTORS_GRPC_PORT: /);
+    expect(problemsOf({ yaml: 'connectors:\n  grpc:\n    port: x\n' })[0]).toMatch(
       /^connectors\.grpc\.port \(polymq\.yaml:3\): /,
     );
-    expect(faultsOf({ yaml: 'connectors:\n  grpc:\n    pork: 1\n' })[0]).toContain('is not a setting');
+    expect(problemsOf({ yaml: 'connectors:\n  grpc:\n    pork: 1\n' })[0]).toContain('is not a setting');
   });
 });
 
@@ -172,10 +172,10 @@ describe('values as text', () => {
       { id: 'B', key: 'xyz' },
     ]);
     expect(load({ yaml: 'keys:\n  - { id: A, key: xyz }\n' }).config.keys).toEqual([{ id: 'A', key: 'xyz' }]);
-    expect(faultsOf({ environment: { KEYS: 'hunter2' } })).toEqual([
+    expect(problemsOf({ environment: { KEYS: 'hunter2' } })).toEqual([
       'KEYS: must be a list such as id=key,id=key, not the given value',
     ]);
-    expect(faultsOf({ environment: { KEYS: 'A=x' } })[0]).not.toMatch(/A=x/);
+    expect(problemsOf({ environment: { KEYS: 'A=x' } })[0]).not.toMatch(/A=x/);
   });
 
   it('reads aliases from the file', () => {
@@ -194,49 +194,51 @@ describe('declarations', () => {
     expect(load({ environment: { QUEUES: '[{"name":"a"}]' } }).config.queues).toEqual([
       { name: 'a', limits: {} },
     ]);
-    expect(faultsOf({ environment: { QUEUES: 'a' } })).toEqual(['QUEUES: must be a list, as JSON, not "a"']);
+    expect(problemsOf({ environment: { QUEUES: 'a' } })).toEqual([
+      'QUEUES: must be a list, as JSON, not "a"',
+    ]);
   });
 
   it('are refused by the place that is wrong, with its line', () => {
-    expect(faultsOf({ yaml })).toEqual([
+    expect(problemsOf({ yaml })).toEqual([
       'queues[2].nam (polymq.yaml:6): unknown key. Did you mean name?',
       expect.stringMatching(/^queues\[1\]\.limits\.most \(polymq\.yaml:5\): /),
       expect.stringMatching(/^queues\[2\]\.name \(polymq\.yaml:6\): /),
     ]);
-    expect(faultsOf({ environment: { QUEUES: '[{}]' } })[0]).toMatch(/^QUEUES\[0\]\.name: /);
+    expect(problemsOf({ environment: { QUEUES: '[{}]' } })[0]).toMatch(/^QUEUES\[0\]\.name: /);
   });
 });
 
 describe('problems', () => {
   it.each(['abc', '70000', '-1', '1.5', '0x10', 'NaN'])('refuses port %j and names the variable', (text) => {
-    expect(faultsOf({ environment: { CONNECTORS_AWS_PORT: text } })).toEqual([
+    expect(problemsOf({ environment: { CONNECTORS_AWS_PORT: text } })).toEqual([
       `CONNECTORS_AWS_PORT: must be a whole number (0–65535), not "${text}"`,
     ]);
   });
 
   it('names the flag', () => {
-    expect(faultsOf({ flags: { 'connectors.aws.enable': 'maybe' } })).toEqual([
+    expect(problemsOf({ flags: { 'connectors.aws.enable': 'maybe' } })).toEqual([
       '--connectors-aws-enable: must be true or false, not "maybe"',
     ]);
   });
 
   it('names the key, the file and the line', () => {
-    expect(faultsOf({ yaml: 'host: here\nconnectors:\n  aws:\n    port: lots\n' })).toEqual([
+    expect(problemsOf({ yaml: 'host: here\nconnectors:\n  aws:\n    port: lots\n' })).toEqual([
       'connectors.aws.port (polymq.yaml:4): must be a whole number (0–65535), not "lots"',
     ]);
   });
 
   it('refuses unknown keys of the file, with their line', () => {
-    expect(faultsOf({ yaml: 'connectors:\n  aws:\n    prot: 1\nconectors: {}\n' })).toEqual([
+    expect(problemsOf({ yaml: 'connectors:\n  aws:\n    prot: 1\nconectors: {}\n' })).toEqual([
       'polymq.yaml:3: connectors.aws.prot is not a setting. Did you mean connectors.aws.port?',
       'polymq.yaml:4: conectors is not a setting. Did you mean connectors?',
     ]);
   });
 
   it('refuses a group that is no group, broken YAML and doubled keys', () => {
-    expect(faultsOf({ yaml: 'connectors: 5\n' })[0]).toMatch(/connectors must hold settings/);
-    expect(faultsOf({ yaml: '{ a: [\n' })[0]).toMatch(/^polymq\.yaml:1: not valid YAML/);
-    expect(faultsOf({ yaml: 'host: a\nhost: b\n' })[0]).toMatch(/unique/);
+    expect(problemsOf({ yaml: 'connectors: 5\n' })[0]).toMatch(/connectors must hold settings/);
+    expect(problemsOf({ yaml: '{ a: [\n' })[0]).toMatch(/^polymq\.yaml:1: not valid YAML/);
+    expect(problemsOf({ yaml: 'host: a\nhost: b\n' })[0]).toMatch(/unique/);
   });
 
   it('keeps the leading zeros of an unquoted id', () => {
@@ -245,7 +247,7 @@ describe('problems', () => {
   });
 
   it('lists all problems at once', () => {
-    expect(faultsOf({ environment: { CONNECTORS_AWS_PORT: 'x', LOG_FORMAT: 'xml' } })).toEqual([
+    expect(problemsOf({ environment: { CONNECTORS_AWS_PORT: 'x', LOG_FORMAT: 'xml' } })).toEqual([
       'CONNECTORS_AWS_PORT: must be a whole number (0–65535), not "x"',
       expect.stringMatching(/^LOG_FORMAT: /),
     ]);

@@ -48,7 +48,7 @@ interface Part {
 }
 
 /** What was refused since the start. */
-export interface SecurityFigures {
+export interface SecurityStats {
   /** Undefined: tokens are not looked at. */
   readonly tokensRefused: number | undefined;
   /** Empty: there are no rules. */
@@ -63,7 +63,7 @@ export class Security {
   readonly #log: Log;
   readonly #parts: Part[] = [];
   readonly #timers = new Map<Part, Timer>();
-  readonly #faults = new Map<Part, string>();
+  readonly #problems = new Map<Part, string>();
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
   #verifier: TokenVerifier | undefined;
@@ -123,7 +123,7 @@ export class Security {
     return this.#gate;
   }
 
-  figures(): SecurityFigures {
+  stats(): SecurityStats {
     return { tokensRefused: this.#verifier?.refused, refusals: this.#gate?.refusals ?? [] };
   }
 
@@ -155,12 +155,12 @@ export class Security {
   #refresh(part: Part): void {
     try {
       if (part.refresh()) this.#log.info('reloaded', { what: part.name });
-      this.#faults.delete(part);
+      this.#problems.delete(part);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       // The same error is logged once, not at every check.
-      if (this.#faults.get(part) === why) return;
-      this.#faults.set(part, why);
+      if (this.#problems.get(part) === why) return;
+      this.#problems.set(part, why);
       this.#log.error('Failed to reload a security file; the previous version stays in effect', {
         what: part.name,
         error: why,

@@ -10,20 +10,20 @@ const OPTIONS = ['timeoutMs', 'count'];
 
 /** Why JSON cannot carry a value. It would drop a function, write NaN as null, and turn a regular expression or a Map into `{}`. */
 export function plainDataProblem(value: unknown): string | undefined {
-  return faultIn(value, [], () => true);
+  return problemIn(value, [], () => true);
 }
 
 /** Like `plainDataProblem`, but also refuses undefined. JSON would drop such a condition, and what remains matches other messages. */
 export function queryProblem(query: unknown): string | undefined {
   if (query === null) return 'The conditions are null. Give an object, such as { channel: "orders" }.';
-  return faultIn(
+  return problemIn(
     query,
     [],
     ([name, ...below]) => name === undefined || (below.length === 0 && OPTIONS.includes(name)),
   );
 }
 
-function faultIn(
+function problemIn(
   value: unknown,
   path: string[],
   mayBeUndefined: (path: readonly string[]) => boolean,
@@ -41,9 +41,9 @@ function faultIn(
   // Unlike `Object.entries`, a list's own iterator includes its holes.
   for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value as object)) {
     path.push(String(key));
-    const fault = faultIn(item, path, mayBeUndefined);
+    const problem = problemIn(item, path, mayBeUndefined);
     path.pop();
-    if (fault !== undefined) return fault;
+    if (problem !== undefined) return problem;
   }
   return undefined;
 }

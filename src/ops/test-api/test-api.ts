@@ -85,7 +85,7 @@ export class TestApi {
       await this.#empty();
       if (!keepResources) await this.#restore();
       await Promise.all(connectors.map(async (connector) => connector.clear()));
-      if (broker.figures().messages > 0) await this.#empty();
+      if (broker.stats().messages > 0) await this.#empty();
       this.#waits.clear();
     });
   }
@@ -174,7 +174,7 @@ export class TestApi {
       await broker.flush();
       await broker.empty();
       await nextTurn();
-      if (broker.figures().messages === 0) return;
+      if (broker.stats().messages === 0) return;
     }
   }
 }

@@ -13,36 +13,36 @@ export async function exchange(
 ): Promise<readonly string[]> {
   await within(timeoutMs, `${producer.name} did not confirm the send`, producer.send(message));
   const first = await within(timeoutMs, `nothing arrived at ${consumer.name}`, consumer.receive());
-  const faults = [...faultsOf(first, producer, consumer, message)];
+  const problems = [...problemsOf(first, producer, consumer, message)];
   if ((first.receiveCount ?? 1) !== 1 || first.isRedelivered === true)
-    faults.push('the first delivery was not the first');
+    problems.push('the first delivery was not the first');
   await first.requeue();
   const second = await within(timeoutMs, 'the requeued message was not redelivered', consumer.receive());
-  faults.push(...faultsOf(second, producer, consumer, message).map((fault) => `again: ${fault}`));
-  if (second.id !== first.id) faults.push('another message arrived instead of the requeued one');
+  problems.push(...problemsOf(second, producer, consumer, message).map((problem) => `again: ${problem}`));
+  if (second.id !== first.id) problems.push('another message arrived instead of the requeued one');
   if ((second.receiveCount ?? 2) !== 2 || second.isRedelivered === false)
-    faults.push('the second delivery was not marked');
+    problems.push('the second delivery was not marked');
   await second.accept();
-  return faults;
+  return problems;
 }
 
-function faultsOf(received: Received, producer: Producer, consumer: Consumer, sent: Message): string[] {
-  const faults: string[] = [];
-  if (!received.body.equals(sent.body)) faults.push('the body changed on the way');
+function problemsOf(received: Received, producer: Producer, consumer: Consumer, sent: Message): string[] {
+  const problems: string[] = [];
+  if (!received.body.equals(sent.body)) problems.push('the body changed on the way');
   const { name, value } = expectedAttribute(producer.name, consumer.name, sent);
   const found = received.attributes.get(name);
-  if (found !== value) faults.push(`attribute ${name} is ${found ?? 'missing'}, not ${value}`);
+  if (found !== value) problems.push(`attribute ${name} is ${found ?? 'missing'}, not ${value}`);
   const metadata = expectedMetadata(producer.name, consumer.name, sent);
   if (received.metadata !== metadata) {
-    faults.push(`the metadata is ${received.metadata ?? 'missing'}, not ${metadata ?? 'absent'}`);
+    problems.push(`the metadata is ${received.metadata ?? 'missing'}, not ${metadata ?? 'absent'}`);
   }
-  return faults;
+  return problems;
 }
 
-async function within<T>(timeoutMs: number, fault: string, work: Promise<T>): Promise<T> {
+async function within<T>(timeoutMs: number, problem: string, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`${fault} within ${timeoutMs / 1000} s`)), timeoutMs);
+    timer = setTimeout(() => reject(new Error(`${problem} within ${timeoutMs / 1000} s`)), timeoutMs);
   });
   try {
     return await Promise.race([work, late]);

@@ -34,7 +34,7 @@ async function enqueuedPerTick(total: number): Promise<number[]> {
   const counts: number[] = [];
   for (let before = 0; before < total;) {
     await nextTurn();
-    const now = server.broker.figures().messages;
+    const now = server.broker.stats().messages;
     if (now > before) counts.push(now - before);
     before = now;
   }

@@ -66,7 +66,7 @@ class DecodingSink implements CommandSink {
     // Its body was left out.
   }
 
-  onFault(caught: unknown): void {
+  onError(caught: unknown): void {
     throw caught;
   }
 }

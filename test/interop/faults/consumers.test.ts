@@ -97,7 +97,7 @@ describe('disconnect ends a waiting', () => {
     const channel = channelName(rig().name());
     const { broker } = rig().running;
     const listening = (): number =>
-      broker.live.figures().subscribers + (broker.logStats(channel)?.subscriptions ?? 0);
+      broker.live.stats().subscribers + (broker.logStats(channel)?.subscriptions ?? 0);
     const errors: string[] = [];
     const note = (error: Error | null): void => void errors.push(String(error));
     await live.subscribe({ channel }, note);

@@ -70,7 +70,7 @@ describe('no space', () => {
     const client = server.client();
     await client.send({ Channel: 'q', Body });
     faults.lowSpace = true;
-    await until(() => server.broker.figures().shortage !== undefined);
+    await until(() => server.broker.stats().resourceAlarm !== undefined);
     await expect(client.send({ Channel: 'q', Body })).rejects.toMatchObject({ code: 14 });
     await expect(client.sendEvent({ Channel: 'e', Body, Store: true })).rejects.toMatchObject({ code: 14 });
     const upstream = client.upstream();
@@ -84,7 +84,7 @@ describe('no space', () => {
     events.end();
     expect((await client.receive('q')).Messages).toHaveLength(1);
     faults.lowSpace = false;
-    await until(() => server.broker.figures().shortage === undefined);
+    await until(() => server.broker.stats().resourceAlarm === undefined);
     expect(await client.send({ Channel: 'q', Body })).toMatchObject({ IsError: false });
   });
 });
@@ -165,7 +165,7 @@ describe('limits', () => {
       if (place % 64 === 63) stream.write({ ClientID, Channel: 'live', Body });
       return result;
     });
-    const read = (): number => server.broker.live.figures().published * 64;
+    const read = (): number => server.broker.live.stats().published * 64;
     await until(() => read() >= NATIVE_LIMITS.unconfirmedPerStreamMax);
     await untilConstant(read, server.client());
     // Besides what is gathered, the first batch waits for the disk, and some were in the stream's own buffer already.

@@ -64,8 +64,8 @@ async function tryAll<Lane extends { close(): void }>(
 
 async function nothingStays(): Promise<void> {
   await until(() => server.connector.status().connections === 0);
-  await until(() => server.broker.live.figures().pendingRequests === 0);
-  expect(server.broker.live.figures().subscribers).toBe(0);
+  await until(() => server.broker.live.stats().pendingRequests === 0);
+  expect(server.broker.live.stats().subscribers).toBe(0);
   for (const channel of server.broker.queues('')) {
     await until(() => server.broker.queueStats(channel)?.inFlight === 0);
     expect(server.broker.queueStats(channel)).toMatchObject({ waiters: 0, consumers: 0 });

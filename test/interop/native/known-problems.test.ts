@@ -28,7 +28,7 @@ const stats = (channel: string) => server.broker.queueStats(channel as never)!;
 describe('known problems', () => {
   it("a sender's client id in a tag passes through events as it is (kubemq-go 9)", async () => {
     const live = client.listen({ Channel: 'e' });
-    await until(() => server.broker.live.figures().subscribers === 1);
+    await until(() => server.broker.live.stats().subscribers === 1);
     const Tags = { 'x-kubemq-client-id': 'sender' };
     await client.sendEvent({ Channel: 'e', Body: text('x'), Tags });
     await client.sendEvent({ Channel: 'e', Body: text('x'), Tags, Store: true });
@@ -243,7 +243,7 @@ describe("what the tests of KubeMQ's version 3 clients expect", () => {
   it('events reach two subscribers, commands their responder with an error text', async () => {
     const both = [client.listen({ Channel: 'e' }), client.listen({ Channel: 'e' })];
     const serving = client.serve({ Channel: 'rpc', SubscribeTypeData: 3 });
-    await until(() => server.broker.live.figures().subscribers === 3);
+    await until(() => server.broker.live.stats().subscribers === 3);
     await client.sendEvent({ Channel: 'e', Metadata: 'm', Body: text('x'), Tags: { a: 'b' } });
     for (const each of both)
       expect((await each.has(1))[0]).toMatchObject({ Metadata: 'm', Tags: { a: 'b' } });

@@ -24,7 +24,7 @@ function made<T extends { close(): void }>(client: T): T {
 const body = (text: string): Uint8Array => Utils.stringToBytes(text);
 const textOf = (message: { body?: Uint8Array | string }): string =>
   Buffer.from(message.body as Uint8Array).toString();
-const subscribers = (count: number) => until(() => server.broker.live.figures().subscribers === count);
+const subscribers = (count: number) => until(() => server.broker.live.stats().subscribers === count);
 
 describe('kubemq-js events', () => {
   it('send and stream to wildcards and groups, until they unsubscribe', async () => {

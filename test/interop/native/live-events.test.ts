@@ -12,7 +12,7 @@ beforeEach(async () => {
 afterEach(() => server.stop());
 
 const Body = Buffer.from('x');
-const subscribed = (count: number) => until(() => server.broker.live.figures().subscribers === count);
+const subscribed = (count: number) => until(() => server.broker.live.stats().subscribers === count);
 const bodies = (events: readonly { Body: Buffer }[]) => events.map((event) => event.Body.toString());
 
 describe('live events', () => {
@@ -115,6 +115,6 @@ describe('live events', () => {
     await subscribed(1);
     await server.connector.drain(5000);
     expect(await subscription.ended).toEqual({ code: 14, details: TEXTS.shutdown });
-    expect(server.broker.live.figures().subscribers).toBe(0);
+    expect(server.broker.live.stats().subscribers).toBe(0);
   });
 });

@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => server.stop());
 
 const Body = Buffer.from('x');
-const subscribed = (count: number) => until(() => server.broker.live.figures().subscribers === count);
+const subscribed = (count: number) => until(() => server.broker.live.stats().subscribers === count);
 
 /** Serves queries of a channel, each with this answer. */
 async function responder(
@@ -23,7 +23,7 @@ async function responder(
   answer: Response,
   group = '',
 ): Promise<Subscription<ReceivedRequest>> {
-  const before = server.broker.live.figures().subscribers;
+  const before = server.broker.live.stats().subscribers;
   const own = server.client('responder');
   const subscription = own.serve({ Channel: channel, Group: group });
   let answered = 0;
@@ -118,7 +118,7 @@ describe('queries and commands', () => {
     try {
       const asked = own.client().ask({ Channel: 'nobody', Body, Timeout: 300 });
       const failed = expect(asked).rejects.toMatchObject({ code: 13, details: TEXTS.requestTimeout });
-      const pending = () => own.broker.live.figures().pendingRequests;
+      const pending = () => own.broker.live.stats().pendingRequests;
       await until(() => pending() === 1);
       await pass(clock, 299);
       expect(pending()).toBe(1);
@@ -150,7 +150,7 @@ describe('queries and commands', () => {
         100,
       ),
     ).rejects.toMatchObject({ code: 4 });
-    await until(() => server.broker.live.figures().pendingRequests === 0);
+    await until(() => server.broker.live.stats().pendingRequests === 0);
   });
 
   it("are refused with KubeMQ's texts", async () => {
@@ -184,7 +184,7 @@ describe('queries and commands', () => {
     const asked = client.ask({ Channel: 'q', Body, Timeout: 60_000 });
     asked.catch(() => undefined);
     const serving = client.serve({ Channel: 'other' });
-    await until(() => server.broker.live.figures().pendingRequests === 1);
+    await until(() => server.broker.live.stats().pendingRequests === 1);
     await subscribed(1);
     await server.connector.drain(5000);
     await expect(asked).rejects.toMatchObject({ code: 14, details: TEXTS.shutdown });

@@ -201,7 +201,7 @@ describe('events, commands and queries', () => {
     const client = server.client();
     const live = client.listen({ Channel: 'e' });
     const stored = client.subscribe({ Channel: 'e' });
-    await until(() => server.broker.live.figures().subscribers === 1);
+    await until(() => server.broker.live.stats().subscribers === 1);
     const event = { EventID: 'id', ClientId: 'c', Channel: 'e', Body: base64('x'), Tags: { k: 'v' } };
     expect((await call('/send/event', event)).body.data).toEqual({ EventID: 'id', Sent: true });
     expect((await call('/send/event', { ...event, store: true })).body.data).toEqual({
@@ -219,7 +219,7 @@ describe('events, commands and queries', () => {
   it('are asked and answered', async () => {
     const client = server.client();
     const served = client.serve({ Channel: 'q' });
-    await until(() => server.broker.live.figures().subscribers === 1);
+    await until(() => server.broker.live.stats().subscribers === 1);
     const query = { RequestTypeData: 2, ClientID: 'c', Channel: 'q', Body: base64('?'), Timeout: 5000 };
     const asked = call('/send/request', { RequestID: 'mine', ...query });
     const [request] = await served.has(1);

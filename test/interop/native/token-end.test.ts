@@ -48,7 +48,7 @@ async function client(seconds: number): Promise<NativeClient> {
 }
 
 const text = (body: string) => Buffer.from(body);
-const liveStats = () => server.broker.live.figures();
+const liveStats = () => server.broker.live.stats();
 const openStreams = () => server.connector.status().counters['open_streams'];
 
 describe('when a token expires', () => {

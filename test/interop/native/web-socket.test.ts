@@ -60,7 +60,7 @@ async function refusal(path: string): Promise<{ status: number; body: Frame }> {
   return { status: response.statusCode, body: JSON.parse(text) as Frame };
 }
 
-const subscribers = (count: number) => until(() => server.broker.live.figures().subscribers === count);
+const subscribers = (count: number) => until(() => server.broker.live.stats().subscribers === count);
 
 describe('subscriptions', () => {
   it('give live events, stored ones, commands and queries as they are', async () => {

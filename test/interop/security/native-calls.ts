@@ -97,7 +97,7 @@ export const readers = (running: RunningBroker, channel: string) => () =>
 /** Resolves when nobody subscribes any more: ends of connections are noticed in their own time. */
 export async function unsubscribed({ broker }: RunningBroker): Promise<void> {
   const logs = () => broker.logs('').some((name) => broker.logStats(name)?.subscriptions !== 0);
-  await expect.poll(() => broker.live.figures().subscribers > 0 || logs()).toBe(false);
+  await expect.poll(() => broker.live.stats().subscribers > 0 || logs()).toBe(false);
 }
 
 /** One call of the REST API. */

@@ -77,7 +77,7 @@ const streamed: readonly PolicyCase[] = [
     run: () =>
       calls.subscribed(
         calls.client.listen({ Channel: 'e.*' }),
-        () => server().running.broker.live.figures().subscribers,
+        () => server().running.broker.live.stats().subscribers,
       ),
   },
   ...['', 'group'].map((Group) => ({
@@ -297,7 +297,7 @@ describe('the native API over gRPC', () => {
     server().allow([live('Events', 'e.*', 'Read'), live('Events', 'e.seen', 'Read')]);
     const subscription = calls.client.listen({ Channel: 'e.*' });
     streams.push(subscription);
-    await expect.poll(() => server().running.broker.live.figures().subscribers).toBe(1);
+    await expect.poll(() => server().running.broker.live.stats().subscribers).toBe(1);
     const at = { clientId: '', metadata: '', tags: new Map<string, string>(), body: Buffer.from('x') };
     for (const channel of ['e.unseen', 'e.seen'].map(as)) {
       server().running.broker.live.publish({ id: channel, channel, ...at });

@@ -65,16 +65,16 @@ beforeEach(() => server().replacePolicy(POLICY));
 /** Begins something that lasts, and says when it does; gives how it ends. */
 type Begin = () => Promise<{ readonly ended: Promise<unknown> }>;
 
-const figures = () => server().running.broker.live.figures();
+const stats = () => server().running.broker.live.stats();
 const subscribed = async (before: number): Promise<void> => {
-  await expect.poll(() => figures().subscribers).toBe(before + 1);
+  await expect.poll(() => stats().subscribers).toBe(before + 1);
 };
 const grpcDenied = { code: 7, details: DENIED };
 
 const LASTING: Readonly<Record<string, readonly [Begin, expected: unknown]>> = {
   'native: live events': [
     async () => {
-      const before = figures().subscribers;
+      const before = stats().subscribers;
       const { ended } = alice().listen({ Channel: 'native.orders' });
       await subscribed(before);
       return { ended };
@@ -85,7 +85,7 @@ const LASTING: Readonly<Record<string, readonly [Begin, expected: unknown]>> = {
   'native: events of a store, in a group': [() => readLog('g'), grpcDenied],
   'native: serving queries': [
     async () => {
-      const before = figures().subscribers;
+      const before = stats().subscribers;
       const { ended } = alice().serve({ Channel: 'native.orders' });
       await subscribed(before);
       return { ended };
@@ -110,7 +110,7 @@ const LASTING: Readonly<Record<string, readonly [Begin, expected: unknown]>> = {
   ],
   'native: a WebSocket': [
     async () => {
-      const before = figures().subscribers;
+      const before = stats().subscribers;
       const { port } = server().running.address('native-rest');
       const socket = new WebSocket(
         `ws://127.0.0.1:${port}/subscribe/events?subscribe_type=events&client_id=c&channel=native.orders`,

@@ -98,7 +98,7 @@ describe('after every kind of resource and connection was created, used and dele
     const running = await startServer({ folder: store, connectors: [], alone: true });
     const stored = running.broker as OpenBroker;
     const all = [...stored.queues(''), ...stored.logs(''), ...stored.aliases(), ...stored.records()];
-    const { messages } = stored.figures();
+    const { messages } = stored.stats();
     await running.stop();
     expect(all.filter((one) => JSON.stringify(one).includes(`${MARK}-`))).toEqual([]);
     expect(messages).toBe(0);

@@ -350,7 +350,7 @@ export class LogRun {
     for (const reader of this.#readers) reader.subscription.close();
     while (this.#copies.size > 0) await this.#take(10);
     await this.#broker.change(LOGS.map((log) => ({ do: 'delete-log' as const, channel: name(log) })));
-    expect(this.#broker.figures()).toMatchObject({ messages: 0, liveBytes: 0, logs: 0, subChannels: 0 });
+    expect(this.#broker.stats()).toMatchObject({ messages: 0, liveBytes: 0, logs: 0, subChannels: 0 });
     await this.#broker.close();
   }
 }

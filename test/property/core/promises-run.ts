@@ -481,7 +481,7 @@ export class PromisesRun {
       await purged;
     }
     await this.#broker.change([{ do: 'delete-log', channel: LOG }]);
-    expect(this.#broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(this.#broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
     await this.#broker.close();
   }
 }

@@ -23,7 +23,7 @@ interface Said {
 export class Promises {
   readonly #said = new Map<string, Said>();
   /** What holders noticed: the broker catches what they throw. */
-  readonly #faults: string[] = [];
+  readonly #problems: string[] = [];
 
   sending(text: string, { notBefore = 0, mayExpire = false } = {}): void {
     this.#said.set(text, { confirmed: false, gone: 'no', notBefore, mayExpire });
@@ -43,7 +43,7 @@ export class Promises {
   repeated(text: string, original: string): void {
     this.#of(text).gone = 'surely';
     const said = this.#of(original);
-    if (said.isLost === true) this.#faults.push(`${text} is said to be ${original}, which is lost`);
+    if (said.isLost === true) this.#problems.push(`${text} is said to be ${original}, which is lost`);
     said.confirmed = true;
   }
 
@@ -78,24 +78,24 @@ export class Promises {
     for (const delivery of deliveries) {
       const text = textOf(delivery.message.body);
       const said = this.#of(text);
-      if (said.gone === 'surely') this.#faults.push(`${text} came again`);
+      if (said.gone === 'surely') this.#problems.push(`${text} came again`);
       said.at = delivery.channel;
-      if (delivery.delayedTo > 0 && delivery.delayedTo > now) this.#faults.push(`${text} came too early`);
+      if (delivery.delayedTo > 0 && delivery.delayedTo > now) this.#problems.push(`${text} came too early`);
       if (said.notBefore > now && delivery.reRoutedFrom === '')
-        this.#faults.push(`${text} came before its delay was over`);
+        this.#problems.push(`${text} came before its delay was over`);
       if (auto) this.ending(text);
       // What was moved, or had its delay behind it, is there before what was sent earlier and is still on its way.
       const isNew = delivery.receiveCount === 1 && delivery.reRoutedFrom === '' && delivery.delayedTo === 0;
       if (!isNew || delivery.channel === 'short') continue;
       if (delivery.sequence < (newest.get(delivery.channel) ?? 0))
-        this.#faults.push(`${text} was delivered after a newer message of ${delivery.channel}`);
+        this.#problems.push(`${text} was delivered after a newer message of ${delivery.channel}`);
       newest.set(delivery.channel, delivery.sequence);
     }
   }
 
   /** What was confirmed is there, once; what ended for good is not. */
   check(seen: readonly Seen[]): void {
-    expect(this.#faults).toEqual([]);
+    expect(this.#problems).toEqual([]);
     const found = new Set<string>();
     for (const { text } of seen) {
       if (found.has(text)) expect.fail(`${text} is there twice`);

@@ -123,7 +123,7 @@ export class QueueRun extends QueueRig {
     const stored = sends.filter((_, i) => expected[i] === 'stored');
     const noted = stored.map((one) => this.note(one.text));
     // One that is forced takes its whole batch along.
-    const forced = stored.some((one) => !one.transient && this.isDurable(one.channel));
+    const synced = stored.some((one) => !one.transient && this.isDurable(one.channel));
     const before = this.handed.length;
     const sent = this.broker.send(messages, { allOrNothing, early });
     this.handedEarly(this.handed.slice(before), early);
@@ -135,7 +135,7 @@ export class QueueRun extends QueueRig {
           if (!ok)
             expect.fail(`${sends[i]!.text} to ${sends[i]!.channel}: ${found}, expected ${expected[i]}`);
         });
-        if (forced) for (const trace of noted) trace.mark = -1;
+        if (synced) for (const trace of noted) trace.mark = -1;
         return true;
       },
       (error: unknown) => {
@@ -409,8 +409,8 @@ export class QueueRun extends QueueRig {
       } as const;
       while (this.available(channel)) await this.run(receive);
     }
-    const figures = this.broker.figures();
-    expect(figures).toMatchObject({ messages: 0, liveBytes: 0, subChannels: 0 });
+    const stats = this.broker.stats();
+    expect(stats).toMatchObject({ messages: 0, liveBytes: 0, subChannels: 0 });
     await this.broker.close();
   }
 }

@@ -63,14 +63,14 @@ export class Ending {
       ({ answers, process, node }) => answers && !process.isStopping && node.access.isCurrent,
     );
     if (ready.length < machines.length) return 'a node does not serve';
-    const led = members.flatMap(({ node }) => node.own.all()).filter(({ claim }) => claim.held);
+    const led = members.flatMap(({ node }) => node.own.all()).filter(({ leadership }) => leadership.held);
     if (led.length < journals.length) return 'a partition has no leader';
     const shares = members
       .filter(({ process }) => !process.isGateway)
       .map(({ node }) => node.own.all().filter(({ number }) => number !== CONTROLLER).length);
     const isShared = shares.reduce((sum, share) => sum + share) === journals.length - 1;
     if (!isShared || Math.max(...shares) - Math.min(...shares) > 1) return `the shares are ${shares.join()}`;
-    if (led.some(({ broker }) => broker.letters > 0)) return 'outbox messages are pending';
+    if (led.some(({ broker }) => broker.outboxMessages > 0)) return 'outbox messages are pending';
     return calls.waiting;
   }
 
@@ -96,7 +96,7 @@ export class Ending {
   #unready(): string | undefined {
     for (const { number, broker } of this.#world.members.flatMap(({ node }) => node.own.all())) {
       const ready = broker.queues('').reduce((sum, queue) => sum + (broker.queueStats(queue)?.ready ?? 0), 0);
-      if (broker.figures().messages !== ready) return `partition ${number} has messages that nobody gets`;
+      if (broker.stats().messages !== ready) return `partition ${number} has messages that nobody gets`;
     }
     return undefined;
   }
@@ -179,19 +179,19 @@ export class Ending {
 
   async #readLog(): Promise<void> {
     const world = this.#world;
-    const own = world.members.map(({ node }) => node.broker.ownerOf('log', TOPIC)).find(Boolean);
+    const own = world.members.map(({ node }) => node.broker.ledPartitionOf('log', TOPIC)).find(Boolean);
     if (own === undefined) throw new Violation(`nobody has ${TOPIC}`);
     for (let fromSequence = 1; ;) {
       const events = await world.finish(own.readLog({ channel: TOPIC, fromSequence, max: 1000 }));
       if (events.length === 0) return;
-      world.ledger.dispatched(events, own.claim.epoch, own.number);
+      world.ledger.dispatched(events, own.leadership.epoch, own.number);
       for (const event of events) this.#left.add(keyOf(event));
       fromSequence += events.length;
     }
   }
 
   #leaderOf(queue: ChannelName): Member | undefined {
-    return this.#world.members.find(({ node }) => node.broker.ownerOf('queue', queue) !== undefined);
+    return this.#world.members.find(({ node }) => node.broker.ledPartitionOf('queue', queue) !== undefined);
   }
 
   #requireLeaderOf(queue: ChannelName): Member {

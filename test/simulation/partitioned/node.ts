@@ -163,7 +163,7 @@ export class PartitionedProcess extends BaseProcess {
     const broker = await openBroker(options);
     const [receive, consume] = [broker.receive.bind(broker), broker.consume.bind(broker)];
     const watcher = (): ((deliveries: readonly Delivery[]) => readonly Delivery[]) => {
-      const epoch = node.own.get(partition)?.claim.epoch ?? 0;
+      const epoch = node.own.get(partition)?.leadership.epoch ?? 0;
       return (deliveries) => {
         if (!this.clock.ended) this.#world.dispatched(deliveries, epoch, partition);
         return deliveries;

@@ -97,7 +97,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       if (member === undefined) continue;
       this.#changes.check(member);
       for (let partition = 0; partition < this.journals.length; partition++) {
-        if (member.node.own.get(partition)?.claim.held !== true) continue;
+        if (member.node.own.get(partition)?.leadership.held !== true) continue;
         if ((held & (1 << partition)) !== 0) throw new Violation(`partition ${partition} has two leaders`);
         held |= 1 << partition;
       }

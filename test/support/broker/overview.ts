@@ -2,9 +2,9 @@ import type { OverviewSources } from '../../../src/ops/overview.js';
 
 /** Of a broker about which nobody asks. */
 export const NO_SOURCES: OverviewSources = {
-  figures: () => ({ shortage: undefined }),
+  stats: () => ({ resourceAlarm: undefined }),
   journal: {
-    shortage: undefined,
+    resourceAlarm: undefined,
     space: () => ({ usedBytes: 1, freeBytes: 2 }),
     stats: () => ({ entries: 0, bytes: 0, groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 }),
   },

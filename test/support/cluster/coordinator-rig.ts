@@ -1,5 +1,5 @@
 import { silentLog } from '../../../src/base/log.js';
-import type { Claim, Coordinator } from '../../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.js';
 import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { randomFrom } from '../harness/random.js';
 import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
@@ -37,15 +37,15 @@ export class Rig {
     while (this.time.step(until));
   }
 
-  async claim({ coordinator }: Member): Promise<Claim | undefined> {
-    return this.finish(coordinator.claim('p'));
+  async acquire({ coordinator }: Member): Promise<AcquiredLeadership | undefined> {
+    return this.finish(coordinator.acquire('p'));
   }
 
   /** Retries until the member has acquired the leadership. */
-  async claimInTime(member: Member): Promise<Claim> {
+  async acquireInTime(member: Member): Promise<AcquiredLeadership> {
     for (;;) {
-      const claim = await this.claim(member);
-      if (claim !== undefined) return claim;
+      const leadership = await this.acquire(member);
+      if (leadership !== undefined) return leadership;
       await this.pass(20);
     }
   }

@@ -1,4 +1,4 @@
-import type { Claim, Coordinator, Member } from '../../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator, Member } from '../../../src/cluster/contract.js';
 
 /**
  * The coordinator of a single node, which acquires every leadership that it does not hold already. Epochs start at the
@@ -30,11 +30,11 @@ export class LocalCoordinator implements Coordinator {
   }
 
   /** No other member can be waiting for a leadership. */
-  watchClaims(): () => void {
+  watchLeaderships(): () => void {
     return () => undefined;
   }
 
-  async claim(name: string): Promise<Claim | undefined> {
+  async acquire(name: string): Promise<AcquiredLeadership | undefined> {
     if (this.#closed) throw new Error('The cluster coordinator is closed');
     if (this.#held.has(name)) return undefined;
     const epoch = (this.#epochs.get(name) ?? this.#firstEpoch - 1) + 1;
@@ -63,7 +63,7 @@ export class LocalCoordinator implements Coordinator {
     };
   }
 
-  async owner(name: string): Promise<Member | undefined> {
+  async leaderOf(name: string): Promise<Member | undefined> {
     return this.#held.has(name) ? this.self : undefined;
   }
 

@@ -4,10 +4,10 @@ import { deferred } from '../../../src/base/deferred.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import { nextTurn } from '../../../src/base/turn.js';
-import type { Claim, Coordinator, Member, MemberAbout } from '../../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../../../src/cluster/contract.js';
 import { withFeatures } from '../../../src/cluster/features.js';
 import { ClusterNode, type NodeParts } from '../../../src/cluster/node.js';
-import { claimOf } from '../../../src/cluster/partitions/claims.js';
+import { leadershipNameOf } from '../../../src/cluster/partitions/leadership-name.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { RoutingTarget } from '../../../src/core/ports/placement.js';
@@ -49,7 +49,7 @@ export class MemoryCluster {
   readonly #options: MemoryClusterOptions;
   readonly #clock: Clock = new SystemClock();
   readonly #net = new Map<string, MemoryBus>();
-  readonly #claims = new Map<string, { epoch: number; owner: string | undefined }>();
+  readonly #leaderships = new Map<string, { epoch: number; owner: string | undefined }>();
   readonly #watchers = new Set<() => void>();
   #joined = 0;
 
@@ -74,9 +74,9 @@ export class MemoryCluster {
       coordinator,
       bus,
       leaseMs: LEASE_MS,
-      openJournal: async ({ partition, claim, onFollow }) => {
+      openJournal: async ({ partition, leaderEpoch, onFollow }) => {
         onFollow(0);
-        await claim;
+        await leaderEpoch;
         return this.#open(partition);
       },
       clusterClock: this.#clock,
@@ -84,7 +84,7 @@ export class MemoryCluster {
       ids: new SystemIds(),
       log: silentLog,
     });
-    let controllerClaim: Claim | undefined;
+    let controllerLeadership: AcquiredLeadership | undefined;
     const joined: MemoryNode = {
       id,
       node,
@@ -92,22 +92,22 @@ export class MemoryCluster {
       bus,
       announce: withFeatures,
       leadController: async () => {
-        const claim = (await coordinator.claim(claimOf(CONTROLLER))) as Claim;
-        controllerClaim = claim;
+        const leadership = (await coordinator.acquire(leadershipNameOf(CONTROLLER))) as AcquiredLeadership;
+        controllerLeadership = leadership;
         const journal = this.#open(CONTROLLER);
         const broker = await node.open({
           partition: CONTROLLER,
           journal,
-          leadership: claim,
+          leadership,
           lastCheckpoint: () => true,
         });
-        node.leadController({ number: CONTROLLER, journal, claim, broker });
+        node.leadController({ number: CONTROLLER, journal, leadership, broker });
         node.lead();
       },
       stop: async () => {
         await node.leave(GRANT_MS);
         await node.close();
-        await controllerClaim?.release();
+        await controllerLeadership?.release();
         await bus.close();
         bus.cut();
         this.nodes.splice(this.nodes.indexOf(joined), 1);
@@ -122,7 +122,7 @@ export class MemoryCluster {
     return joined;
   }
 
-  ownerOf(site: RoutingTarget): MemoryNode {
+  ledPartitionOf(site: RoutingTarget): MemoryNode {
     const found = this.nodes.find(({ node }) => node.placement.owns(site));
     if (found === undefined) throw new Error(`nobody owns ${JSON.stringify(site)}`);
     return found;
@@ -184,21 +184,21 @@ export class MemoryCluster {
       members,
       announce: () => undefined,
       watchMembers: (seen) => watch(() => seen(members())),
-      watchClaims: watch,
-      claim: async (name) => this.#claim(name, id),
-      owner: async (name) => {
-        const owner = this.#claims.get(name)?.owner;
+      watchLeaderships: watch,
+      acquire: async (name) => this.#acquire(name, id),
+      leaderOf: async (name) => {
+        const owner = this.#leaderships.get(name)?.owner;
         return owner === undefined ? undefined : { id: owner };
       },
       close: () => Promise.resolve(),
     };
   }
 
-  #claim(name: string, owner: string): Claim | undefined {
-    const before = this.#claims.get(name);
+  #acquire(name: string, owner: string): AcquiredLeadership | undefined {
+    const before = this.#leaderships.get(name);
     if (before?.owner !== undefined) return undefined;
     const state: { epoch: number; owner: string | undefined } = { epoch: (before?.epoch ?? 0) + 1, owner };
-    this.#claims.set(name, state);
+    this.#leaderships.set(name, state);
     const lost = deferred<string>();
     return {
       name,

@@ -170,7 +170,7 @@ async function startSpread(
     return {
       owner,
       nodes,
-      broker: withReleasedNames(countedAtOwners(nodes)),
+      broker: withReleasedNames(countedAtLeaders(nodes)),
       events: gateway.events,
       config: owner.config,
       get phase() {
@@ -213,7 +213,7 @@ export function partitionsOf(node: RunningBroker): readonly number[] {
 }
 
 /** The first node's broker; what only a channel's owner can say at once is asked of that. */
-export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
+export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
   const { broker } = nodes[0] as RunningBroker;
   const at = (site: RoutingTarget): Broker =>
     nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
@@ -226,14 +226,14 @@ export function countedAtOwners(nodes: readonly Pick<RunningBroker, 'broker' | '
     copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
     trimConsumed: (log, time) => at({ log }).trimConsumed(log, time),
     resourceAlarms: () => at('home').resourceAlarms(),
-    ...(isBalanced && { live: overlaid(broker.live, { figures: () => liveFigures(nodes) }) }),
+    ...(isBalanced && { live: overlaid(broker.live, { stats: () => liveStats(nodes) }) }),
   };
   return overlaid(broker, local);
 }
 
 /** Of all nodes. Subscribers are not a number while some node has not heard of all. */
-function liveFigures(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveStats {
-  const all = nodes.map(({ broker }) => broker.live.figures());
+function liveStats(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveStats {
+  const all = nodes.map(({ broker }) => broker.live.stats());
   const sum = (key: keyof LiveStats): number => all.reduce((total, one) => total + one[key], 0);
   const isKnown = all.every((one) => one.subscribers + one.subscribersElsewhere === sum('subscribers'));
   const subscribers = isKnown ? sum('subscribers') : NaN;

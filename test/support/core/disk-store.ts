@@ -52,14 +52,14 @@ export class OpenStore {
   }
 
   /** Appends and waits until it is committed or lost; resolves with its position, or undefined when it was lost. */
-  readonly put = async (text: string, forced = true): Promise<Position | undefined> => {
+  readonly put = async (text: string, synced = true): Promise<Position | undefined> => {
     const losses = this.lost.length;
-    const position = this.journal.append(entryOf(text), forced);
+    const position = this.journal.append(entryOf(text), synced);
     for (let turn = 0; this.committedBelow <= position - ENTRY_HEADER_BYTES; turn++) {
       if (this.lost.length > losses) return undefined;
       if (turn > 5000) throw new Error('nothing became of the entry');
       await new Promise((resolve) => setTimeout(resolve, 0));
-      if (!forced) this.clock.advance(3);
+      if (!synced) this.clock.advance(3);
     }
     return position;
   };

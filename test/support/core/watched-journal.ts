@@ -44,8 +44,8 @@ export class WatchedJournal implements Journal {
     this.memory.start(listener);
   }
 
-  append(entry: Uint8Array, forced: boolean): Position {
-    return this.#gone ? this.memory.position : this.memory.append(entry, forced);
+  append(entry: Uint8Array, synced: boolean): Position {
+    return this.#gone ? this.memory.position : this.memory.append(entry, synced);
   }
 
   peek(position: Position, length: number): Uint8Array | undefined {
@@ -76,8 +76,8 @@ export class WatchedJournal implements Journal {
     return this.memory.broken;
   }
 
-  get shortage(): string | undefined {
-    return this.memory.shortage;
+  get resourceAlarm(): string | undefined {
+    return this.memory.resourceAlarm;
   }
 
   space(): ReturnType<Journal['space']> {

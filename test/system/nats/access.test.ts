@@ -190,8 +190,8 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers with access 
     const clusters = [];
     for (let i = 0; i < 8; i++) clusters.push(await joinCluster({ ...parts, id: `n${i}` }));
     // The two servers are not clustered, so a leadership shows which one a node is using.
-    await clusters[0]?.coordinator.claim('p');
-    for (const { coordinator } of clusters) expect(await coordinator.owner('p')).toEqual({ id: 'n0' });
+    await clusters[0]?.coordinator.acquire('p');
+    for (const { coordinator } of clusters) expect(await coordinator.leaderOf('p')).toEqual({ id: 'n0' });
     await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 

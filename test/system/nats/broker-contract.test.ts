@@ -15,7 +15,7 @@ async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerH
   const checkpoints = await streamOf(names.checkpoints, names.allCheckpoints);
   const options = { ...JOURNAL, names, stream, checkpoints, monotonicMs: () => performance.now() };
   // A later epoch fences the previous broker.
-  return lasting({ open: (claim) => openJetStreamJournal({ ...options, claim }) });
+  return lasting({ open: (leaderEpoch) => openJetStreamJournal({ ...options, leaderEpoch }) });
 }
 
 describe.skipIf(natsMissing !== undefined)('on a NATS server', () => {

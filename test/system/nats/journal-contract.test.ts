@@ -70,7 +70,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
       openNatsStream({ nc, clock: new SystemClock(), name, subject, replicas: 1 });
     const log = await open(names.stream, names.all);
     const checkpoints = await open(names.checkpoints, names.allCheckpoints);
-    let claim = 0;
+    let leaderEpoch = 0;
     let isFull = false;
     const failing: FencedStream = {
       payloadBytesMax: log.payloadBytesMax,
@@ -93,7 +93,7 @@ describe.skipIf(natsMissing !== undefined)('NATS', () => {
           stream: failing,
           checkpoints,
           names,
-          claim: ++claim,
+          leaderEpoch: ++leaderEpoch,
           extentBytes: 4096,
           clock: new SystemClock(),
           monotonicMs: () => performance.now(),

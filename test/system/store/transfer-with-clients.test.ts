@@ -91,13 +91,15 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
       await polymq('store', 'export', path('back'), ...cluster);
     });
     it('has the channels at both owners, each where its connector wants it', () => {
-      const ownerOf = (site: RoutingTarget): number =>
+      const ledPartitionOf = (site: RoutingTarget): number =>
         nodes.findIndex((node) => node.placement?.owns(site) === true);
       const ownersOf = (prefix: string): ReadonlySet<number> =>
-        new Set(place.broker.queues(prefix).map((queue) => ownerOf({ queue })));
+        new Set(place.broker.queues(prefix).map((queue) => ledPartitionOf({ queue })));
       expect(ownersOf('')).toEqual(new Set([1, 2]));
-      expect(ownersOf('amqp.')).toEqual(new Set([ownerOf('home')]));
-      expect(ownersOf('gcp.sub.')).toEqual(new Set(place.broker.logs('gcp.').map((log) => ownerOf({ log }))));
+      expect(ownersOf('amqp.')).toEqual(new Set([ledPartitionOf('home')]));
+      expect(ownersOf('gcp.sub.')).toEqual(
+        new Set(place.broker.logs('gcp.').map((log) => ledPartitionOf({ log }))),
+      );
     });
     it.each(contents)('serves what $name had', (one) => one.takeSome(portsOf(place)));
   });

@@ -8,7 +8,7 @@ import { joinCluster } from '../../../src/app/cluster/join.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.js';
 import { configFrom } from '../../../src/app/read-config.js';
-import { claimOf } from '../../../src/cluster/partitions/claims.js';
+import { leadershipNameOf } from '../../../src/cluster/partitions/leadership-name.js';
 import { catalogOf } from '../../../src/cluster/transfer/outbox-messages.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { Broker } from '../../../src/core/broker-api.js';
@@ -191,7 +191,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
       openJetStreamJournal({
         ...parts,
         ...(await cluster.openStreams(partition)),
-        claim: (await cluster.coordinator.claim(claimOf(partition)))?.epoch ?? 0,
+        leaderEpoch: (await cluster.coordinator.acquire(leadershipNameOf(partition)))?.epoch ?? 0,
         monotonicMs: () => performance.now(),
       });
     const home = await open(CONTROLLER);
@@ -204,7 +204,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
       tokens: await receive(broker, PLAIN, 1),
       settlement: { kind: 'move', channel: FIFO },
     });
-    await vi.waitFor(() => expect(broker.figures().letters).toBe(1));
+    await vi.waitFor(() => expect(broker.stats().outboxMessages).toBe(1));
     await broker.close();
     await cluster.close();
   }

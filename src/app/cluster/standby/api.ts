@@ -65,7 +65,7 @@ export class StandbyApi {
       app.get(path, async (_, reply) => {
         const phase = this.#options.phase();
         const reasons = phase === 'standby' ? [] : [`this node is ${phase}`];
-        if (!(await this.#options.hasOwner().catch(() => false)))
+        if (!(await this.#options.hasLeader().catch(() => false)))
           reasons.push('no node serves at the moment');
         return sendReadiness(reply, phase, reasons);
       });

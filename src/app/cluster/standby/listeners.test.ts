@@ -18,10 +18,10 @@ import { STANDBY_LIMITS, type Admit } from './options.js';
 class Standby {
   readonly clock = new ManualClock();
   readonly ownConnectors = deferred<Admit>();
-  owner: string | undefined;
+  leader: string | undefined;
   phase: FollowerPhase = 'standby';
   readonly #listeners: StandbyListeners;
-  readonly #owner: ForwardedConnections;
+  readonly #leader: ForwardedConnections;
   #ports: ReadonlyMap<string, number> = new Map();
   /** Keeps the clock moving while a test waits for real sockets. */
   readonly #moving = setInterval(() => this.clock.advance(50), 5);
@@ -29,13 +29,19 @@ class Standby {
   constructor() {
     const net = new Map<string, MemoryBus>();
     const connections = (id: string): ForwardedConnections => {
-      const owner = (): Promise<{ id: string } | undefined> =>
-        Promise.resolve(this.owner === undefined ? undefined : { id: this.owner });
-      const coordinator = { self: { id }, owner } as unknown as Coordinator;
+      const leaderOf = (): Promise<{ id: string } | undefined> =>
+        Promise.resolve(this.leader === undefined ? undefined : { id: this.leader });
+      const coordinator = { self: { id }, leaderOf } as unknown as Coordinator;
       const bus = new MemoryBus({ id }, net);
-      return new ForwardedConnections({ coordinator, bus, claim: 'all', clock: this.clock, log: silentLog });
+      return new ForwardedConnections({
+        coordinator,
+        bus,
+        leadershipName: 'all',
+        clock: this.clock,
+        log: silentLog,
+      });
     };
-    this.#owner = connections('other');
+    this.#leader = connections('other');
     this.#listeners = new StandbyListeners({
       config: configFrom({
         host: '127.0.0.1',
@@ -56,7 +62,7 @@ class Standby {
         node: 'self',
         members: [{ id: 'self', host: 'h', role: 'standby', epoch: 0, lag: 3 }],
       }),
-      hasOwner: () => Promise.resolve(this.owner !== undefined),
+      hasLeader: () => Promise.resolve(this.leader !== undefined),
       phase: () => this.phase,
       version: '1.2.3',
       clock: this.clock,
@@ -71,8 +77,8 @@ class Standby {
 
   /** Makes the other node the leader, which handles each connection with `serve`. */
   serve(serve: (socket: ForwardedSocket, listener: string) => void): void {
-    this.owner = 'other';
-    this.#owner.serve(
+    this.leader = 'other';
+    this.#leader.serve(
       (head, stream) =>
         new Promise((resolve) => {
           const socket = new ForwardedSocket(stream, head);
@@ -190,7 +196,7 @@ describe('a standby', () => {
     socket.write('early');
     await standby.unbind();
     await expect(standby.dial('aws')).rejects.toThrow('ECONNREFUSED');
-    standby.owner = 'self';
+    standby.leader = 'self';
     standby.ownConnectors.resolve((listener, own) => {
       own.write(`${listener} `);
       own.pipe(own);
@@ -207,7 +213,7 @@ describe('a standby', () => {
 describe('while this node is the leader and cannot serve yet', () => {
   it('clients wait no longer than they would for another leader', async () => {
     await start();
-    standby.owner = 'self';
+    standby.leader = 'self';
     expect((await fetch(standby.url('aws'), { method: 'POST', body: 'Action=ListQueues' })).status).toBe(503);
     const socket = await standby.dial('amqp');
     expect(await rest(socket)).toBe('');
@@ -277,14 +283,14 @@ describe('the API of a standby', () => {
     async (path) => {
       await start();
       expect((await fetch(standby.url('api', path))).status).toBe(503);
-      standby.owner = 'other';
+      standby.leader = 'other';
       expect((await fetch(standby.url('api', path))).status).toBe(200);
     },
   );
 
   it.each(['loading', 'draining'] as const)('is not ready while it is %s', async (phase) => {
     await start();
-    standby.owner = 'other';
+    standby.leader = 'other';
     standby.phase = phase;
     for (const path of ['/ready', '/ready/consumers']) {
       const answer = await fetch(standby.url('api', path));

@@ -27,7 +27,7 @@ export interface StandbyOptions {
   readonly onlyControllerPorts?: boolean;
   readonly status: () => ClusterStatus;
   /** Whether the controller partition has a leader now. */
-  readonly hasOwner: () => Promise<boolean>;
+  readonly hasLeader: () => Promise<boolean>;
   readonly phase: () => FollowerPhase;
   readonly version: string;
   readonly clock: Clock;

@@ -88,7 +88,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       writer: this.out.writer,
       onTuned: (frameMax, heartbeatSeconds) => this.#onTuned(frameMax, heartbeatSeconds),
       onLoginEnded: (failure) => {
-        if (failure !== undefined) this.onFault(failure);
+        if (failure !== undefined) this.onError(failure);
         this.out.flushSoon();
       },
     });
@@ -231,7 +231,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     } catch (caught) {
       // After a framing error, the start of the next frame cannot be found.
       this.#discardsInput = true;
-      this.onFault(caught, undefined);
+      this.onError(caught, undefined);
     }
     if (this.#session === undefined) {
       this.out.flushSoon();
@@ -242,7 +242,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   /** Closes the connection for an error that no channel handled. */
-  onFault(caught: unknown, culprit?: MethodName): void {
+  onError(caught: unknown, culprit?: MethodName): void {
     if (this.#phase === 'closing') return;
     const error = replyErrorOf(caught);
     if (error.code === 541) this.onFailure(caught);
@@ -275,7 +275,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     try {
       this.#takeMethod(channel, method);
     } catch (caught) {
-      this.onFault(caught, method.name);
+      this.onError(caught, method.name);
     }
   }
 
@@ -297,7 +297,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     try {
       this.#runningChannels().onPublish(channel, publish, properties, body);
     } catch (caught) {
-      this.onFault(caught, 'basic.publish');
+      this.onError(caught, 'basic.publish');
     }
   }
 
@@ -306,7 +306,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     try {
       this.#runningChannels().onOversize(channel, publish, size);
     } catch (caught) {
-      this.onFault(caught, 'basic.publish');
+      this.onError(caught, 'basic.publish');
     }
   }
 

@@ -28,7 +28,7 @@ class Recorder implements CommandSink {
     );
   }
 
-  onFault(caught: unknown): void {
+  onError(caught: unknown): void {
     throw caught;
   }
 

@@ -23,7 +23,7 @@ export interface CommandSink {
   /** A body larger than the limit ended; nothing of it was kept. */
   onOversize(channel: number, publish: PublishMethod, size: number): void;
   /** A frame that is malformed or out of order, as a ReplyError. At most once. */
-  onFault(caught: unknown): void;
+  onError(caught: unknown): void;
 }
 
 /** What the reader needs from its connection to decide which content to keep. */
@@ -114,7 +114,7 @@ export class CommandReader implements FrameSink {
   #fail(caught: unknown): void {
     if (this.#failed) return;
     this.stop();
-    this.#sink.onFault(caught);
+    this.#sink.onError(caught);
   }
 
   /** Frees all partly received content. From now on only methods of the connection itself are passed on. */

@@ -23,8 +23,8 @@ export const DELETED_TOPIC = '_deleted-topic_';
  * The separators between a subscription's channel and an ordering key. Subscription ids may not
  * contain them.
  */
-export const KEY_MARK = '.k.';
-export const HASHED_KEY_MARK = '.h.';
+export const KEY_SEPARATOR = '.k.';
+export const HASHED_KEY_SEPARATOR = '.h.';
 
 /**
  * Topic ids may not begin with this, because `gcp.sub.` is the prefix of the subscriptions' queues.
@@ -93,7 +93,7 @@ export function checkNewTopicId(name: string, id: string): void {
 /** Checks an id that is about to be created; throws `invalid-argument`. */
 export function checkNewSubscriptionId(name: string, id: string): void {
   checkId(name, 'subscriptions', id);
-  if (id.includes(KEY_MARK) || id.includes(HASHED_KEY_MARK)) {
+  if (id.includes(KEY_SEPARATOR) || id.includes(HASHED_KEY_SEPARATOR)) {
     throw invalidArgument(
       `Invalid resource name given (name=${name}): a subscription id cannot contain ".k." or ".h.".`,
     );
@@ -134,14 +134,14 @@ export function subscriptionChannel(id: string): ChannelName {
 
 /** The suffix that is appended to a subscription's channel for an ordering key. */
 export function orderingKeySuffix(key: string): string {
-  const suffix = KEY_MARK + percentEncode(key);
+  const suffix = KEY_SEPARATOR + percentEncode(key);
   if (suffix.length <= KEY_SUFFIX_BYTES_MAX) return suffix;
-  return HASHED_KEY_MARK + createHash('sha256').update(key, 'utf8').digest('hex');
+  return HASHED_KEY_SEPARATOR + createHash('sha256').update(key, 'utf8').digest('hex');
 }
 
 /** The ordering key that a channel of the subscription stands for, or ''. A hashed key cannot be recovered. */
 export function orderingKeyOfChannel(subscriptionId: string, channel: string): string {
-  const prefix = `gcp.${SUBSCRIPTION_PREFIX}${subscriptionId}${KEY_MARK}`;
+  const prefix = `gcp.${SUBSCRIPTION_PREFIX}${subscriptionId}${KEY_SEPARATOR}`;
   if (!channel.startsWith(prefix)) return '';
   const key = channel.slice(prefix.length);
   // A group whose name was taken has `%` appended. A sender may also have left the key unencoded.

@@ -11,7 +11,7 @@ import {
 import { badAckDeadline, invalidArgument } from '../errors.js';
 import { compileFilter } from '../messages/filter.js';
 import { checkLabels } from '../requests/labels.js';
-import { HASHED_KEY_MARK, KEY_MARK } from '../names/resource-names.js';
+import { HASHED_KEY_SEPARATOR, KEY_SEPARATOR } from '../names/resource-names.js';
 import {
   DeadLetterPolicySchema,
   ExpirationPolicySchema,
@@ -150,7 +150,7 @@ export function queueSettings(id: string, subscription: Subscription): Partial<Q
   return {
     retentionMs: retentionMs(subscription),
     expiredLeaseTo: 'origin',
-    subChannelMarks: enableMessageOrdering ? [KEY_MARK, HASHED_KEY_MARK] : [],
+    subChannelMarks: enableMessageOrdering ? [KEY_SEPARATOR, HASHED_KEY_SEPARATOR] : [],
     backoff: retryPolicy === undefined ? undefined : backoffOf(retryPolicy),
     deadLetter: hasDeadLetterTopic
       ? {

@@ -132,7 +132,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
   /** The inflated message, or undefined when `later` will get it or the call will fail. Throws GrpcError. */
   protected inflate(compressed: Buffer, later: (bytes: Buffer) => void): Buffer | undefined {
     const bytesMax = this.route.requestBytesMax;
-    const faultOf = (caught: unknown): unknown => {
+    const errorOf = (caught: unknown): unknown => {
       if (!(caught instanceof InflateError)) return caught;
       if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax, this.route.sizeSetting);
       if (caught.reason === 'over-budget') return new GrpcError(OVER_BUDGET.code, OVER_BUDGET.details);
@@ -147,10 +147,10 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
       if (!(bytes instanceof Promise)) return bytes;
       bytes
         .then((inflated) => (this.isEnded ? undefined : later(inflated)))
-        .catch((caught: unknown) => this.failWith(faultOf(caught)));
+        .catch((caught: unknown) => this.failWith(errorOf(caught)));
       return undefined;
     } catch (caught) {
-      throw faultOf(caught);
+      throw errorOf(caught);
     }
   }
 

@@ -321,8 +321,8 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #priority(streamId: number, payload: Buffer): void {
     this.#countControl();
-    if (payload.length !== 5) this.#faultOf(streamId, ErrorCode.frameSizeError);
-    else if (uint31(payload, 0) === streamId) this.#faultOf(streamId, ErrorCode.protocolError);
+    if (payload.length !== 5) this.#streamError(streamId, ErrorCode.frameSizeError);
+    else if (uint31(payload, 0) === streamId) this.#streamError(streamId, ErrorCode.protocolError);
   }
 
   #settings(flags: number, streamId: number, payload: Buffer): void {
@@ -387,7 +387,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     stream.reset(code);
   }
 
-  #faultOf(streamId: number, code: number): void {
+  #streamError(streamId: number, code: number): void {
     const stream = this.#streams.get(streamId);
     if (stream !== undefined) this.#problem(stream, code);
     else this.#refuse(streamId, code);

@@ -15,10 +15,10 @@ export function readShape<S extends v.GenericSchema>(shape: S, value: unknown): 
   const read = v.safeParse(shape, value, { abortPipeEarly: true, message: textOf });
   if (read.success) return { value: read.output };
   const [first, ...others] = read.issues;
-  return { problems: [faultOf(first), ...others.map(faultOf)] };
+  return { problems: [problemOf(first), ...others.map(problemOf)] };
 }
 
-function faultOf(issue: v.BaseIssue<unknown>): ShapeProblem {
+function problemOf(issue: v.BaseIssue<unknown>): ShapeProblem {
   const path = (issue.path ?? []).map(({ key }) => key as string | number);
   // A name that is too much is a problem of the structure that it is in.
   return { path: isUnknownName(issue) ? path.slice(0, -1) : path, text: issue.message };

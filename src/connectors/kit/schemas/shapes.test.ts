@@ -12,7 +12,7 @@ import {
   whole,
 } from './shapes.js';
 
-function faultsOf(shape: v.GenericSchema, value: unknown): readonly string[] {
+function problemsOf(shape: v.GenericSchema, value: unknown): readonly string[] {
   const read = readShape(shape, value);
   return 'problems' in read ? read.problems.map(({ path, text }) => `${path.join('.')}: ${text}`) : [];
 }
@@ -59,12 +59,12 @@ describe('shapes', () => {
     [httpUrl, 'ftp://host', ': must be an http or https URL'],
     [httpUrl, 'http:host', ': must be an http or https URL'],
     [httpUrl, 'http://a b/', ': must be an http or https URL'],
-  ])('refuse by place, and say what they want: %#', (shape, value, fault) => {
-    expect(faultsOf(shape, value)).toEqual([fault]);
+  ])('refuse by place, and say what they want: %#', (shape, value, problem) => {
+    expect(problemsOf(shape, value)).toEqual([problem]);
   });
 
   it('name every fault, and all names that are too many in one', () => {
-    expect(faultsOf(v.array(queue), [{ nam: 'a', typ: 'b' }, { name: 5 }])).toEqual([
+    expect(problemsOf(v.array(queue), [{ nam: 'a', typ: 'b' }, { name: 5 }])).toEqual([
       '0.name: is missing',
       '0: "nam", "typ" are not among name, kind, limits',
       '1.name: must be text, not a number',
@@ -86,9 +86,9 @@ describe('shapes', () => {
       user: v.pipe(v.string(), v.regex(/^a/)),
       key: v.pipe(v.string(), v.minLength(9)),
     });
-    const faults = faultsOf(shape, { user: 'hunter2', key: 'hunter2' });
-    expect(faults).toHaveLength(2);
-    expect(faults.join()).not.toContain('hunter2');
-    expect(faultsOf(v.number(), 'hunter2').join()).not.toContain('hunter2');
+    const problems = problemsOf(shape, { user: 'hunter2', key: 'hunter2' });
+    expect(problems).toHaveLength(2);
+    expect(problems.join()).not.toContain('hunter2');
+    expect(problemsOf(v.number(), 'hunter2').join()).not.toContain('hunter2');
   });
 });

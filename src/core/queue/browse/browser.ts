@@ -9,7 +9,7 @@ import type {
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { DamagedBytes } from '../../ports/journal.js';
-import { notOwner } from '../../ports/leadership.js';
+import { notLeader } from '../../ports/leadership.js';
 import type { Mover } from '../dead-letter/mover.js';
 import { MessageOut } from '../dispatch/delivery.js';
 import { reportLeaving } from '../reports/departures.js';
@@ -78,7 +78,7 @@ export class Browser {
     const { channel, orders } = request;
     const search = new SlotSearch(this.#core.queues, this.#parts.channels.forConsumer(channel, false));
     const found = await search.byRefs(orders);
-    if (!this.#core.leadership.held) throw notOwner();
+    if (!this.#core.leadership.held) throw notLeader();
     refuseWhenFarBehind(this.#core);
     const outcomes = orders.map((): TakeOutcome => ({ status: 'gone' }));
     const taking = found.map(async (one) => {

@@ -155,8 +155,8 @@ export class Mover {
       outboxPort === undefined
         ? this.#channels.find(target)?.groupedQueue.settings
         : outboxPort.settingsOf(target);
-    const marks = settings?.subChannelMarks ?? [];
-    if (!marks.some((mark) => suffix.startsWith(mark))) return target;
+    const separators = settings?.subChannelMarks ?? [];
+    if (!separators.some((separator) => suffix.startsWith(separator))) return target;
     let place = target + suffix;
     while (this.#channels.find(place as ChannelName)?.isGroup === false) place += TAKEN_SUFFIX;
     return place as ChannelName;

@@ -156,7 +156,7 @@ describe('bodies that have to be read', () => {
     await broker.change([{ do: 'delete-queue', channel: queue }]);
     await receiving;
     await turn();
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
   it('are tried again later when they cannot be read, and nobody else waits for that', async () => {
@@ -248,6 +248,6 @@ describe('settling', () => {
     faults.holdCommits = false;
     void broker.send([message('3')]);
     expect(await settling).toEqual({ refused: [] });
-    expect(broker.figures().messages).toBeLessThanOrEqual(1);
+    expect(broker.stats().messages).toBeLessThanOrEqual(1);
   });
 });

@@ -92,7 +92,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got).toHaveLength(1);
     expect(broker.queueStats(channel)).toMatchObject({ sent: 1, delivered: 1, inFlight: 1, ready: 0 });
     await settle({ kind: 'ack' });
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
   it.each([
@@ -258,7 +258,7 @@ describe('messages dispatched before they are durable', () => {
     expect((await settle({ kind: 'ack' })).refused).toEqual([]);
     await commit();
     await sent;
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
     void send('b');
     await restart();
     expect(await receive()).toEqual([]);
@@ -469,7 +469,7 @@ describe('messages dispatched before they are durable', () => {
     await commit();
     await Promise.all([second, deleted]);
     expect((await nacked).refused).toEqual([0]);
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
   it('are none of a queue that needs no disk', async () => {
@@ -488,6 +488,6 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['a']);
     await commit();
     await sent;
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 });

@@ -46,7 +46,7 @@ async function withOneTaken(leaseMs = 0): Promise<Rig & { readonly taken: Delive
   return { ...rig, taken: taken as Delivery };
 }
 
-function figures(broker: OpenBroker): readonly number[] {
+function stats(broker: OpenBroker): readonly number[] {
   const [from, to] = [broker.queueStats(IN), broker.queueStats(OUT)];
   return [from?.ready ?? -1, from?.inFlight ?? -1, to?.ready ?? -1];
 }
@@ -60,15 +60,15 @@ describe('acknowledging in the entry of a send', () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
     const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken, taken] });
-    expect(figures(broker)).toEqual(STAYED);
+    expect(stats(broker)).toEqual(STAYED);
     expect(broker.holds(taken)).toBe(true);
     journal.faults.holdCommits = false;
     journal.commit();
     await sent;
-    expect(figures(broker)).toEqual(WENT_OVER);
+    expect(stats(broker)).toEqual(WENT_OVER);
     expect(broker.queueStats(IN)?.acknowledged).toBe(1);
     const again = await opened(journal.image());
-    expect(figures(again.broker)).toEqual(WENT_OVER);
+    expect(stats(again.broker)).toEqual(WENT_OVER);
   });
 
   it('leaves them alone when the batch is refused', async () => {
@@ -76,19 +76,19 @@ describe('acknowledging in the entry of a send', () => {
     const options: SendOptions = { allOrNothing: true, acks: [taken] };
     const outcomes = await broker.send([message(OUT), message(FULL)], options);
     expect(outcomes.map((outcome) => outcome.ok)).toEqual([false, false]);
-    expect(figures(broker)).toEqual(STAYED);
+    expect(stats(broker)).toEqual(STAYED);
     // The holder is gone after the restart: the message is back.
-    expect(figures((await opened(journal.image())).broker)).toEqual([1, 0, 0]);
+    expect(stats((await opened(journal.image())).broker)).toEqual([1, 0, 0]);
   });
 
   it('leaves them alone when the entry is lost', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.failNextGroup = new BrokerError('unavailable', 'disk');
     await expect(broker.send([message(OUT)], { allOrNothing: true, acks: [taken] })).rejects.toThrow('disk');
-    expect(figures(broker)).toEqual(STAYED);
+    expect(stats(broker)).toEqual(STAYED);
     expect(broker.holds(taken)).toBe(true);
     await broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
-    expect(figures(broker)).toEqual(WENT_OVER);
+    expect(stats(broker)).toEqual(WENT_OVER);
   });
 
   it('holds over a checkpoint that is taken while the entry is on its way', async () => {
@@ -99,8 +99,8 @@ describe('acknowledging in the entry of a send', () => {
     journal.faults.holdCommits = false;
     journal.commit();
     await Promise.all([sent, checkpoint]);
-    expect(broker.figures().checkpoints).toBe(1);
-    expect(figures((await opened(journal.image())).broker)).toEqual(WENT_OVER);
+    expect(broker.stats().checkpoints).toBe(1);
+    expect(stats((await opened(journal.image())).broker)).toEqual(WENT_OVER);
   });
 
   it('passes over what owns nothing, and works where nothing is journaled', async () => {
@@ -113,9 +113,9 @@ describe('acknowledging in the entry of a send', () => {
         { ...taken, sequence: 99 },
       ],
     });
-    expect(figures(broker)).toEqual(STAYED);
+    expect(stats(broker)).toEqual(STAYED);
     await broker.send([message(memory)], { acks: [taken] });
-    expect(figures(broker)).toEqual([0, 0, 0]);
+    expect(stats(broker)).toEqual([0, 0, 0]);
     expect(broker.queueStats(memory)?.ready).toBe(2);
   });
 
@@ -142,9 +142,9 @@ describe('acknowledging in the entry of a send', () => {
         }
         await Promise.all(others);
         const expected = isLost ? [1, 0, 0] : WENT_OVER;
-        expect(figures(broker)).toEqual(expected);
+        expect(stats(broker)).toEqual(expected);
         await journal.flush();
-        expect(figures((await opened(journal.image())).broker)).toEqual(expected);
+        expect(stats((await opened(journal.image())).broker)).toEqual(expected);
       }
     },
   );

@@ -40,14 +40,14 @@ export class Admission {
   }
 
   /** The reason for the current resource alarm, or undefined when there is none. */
-  shortage(): string | undefined {
-    return this.#core.journal.shortage ?? this.#ownShortage();
+  resourceAlarm(): string | undefined {
+    return this.#core.journal.resourceAlarm ?? this.#ownResourceAlarm();
   }
 
   /** The kinds of all current resource alarms. */
   resourceAlarms(): ResourceAlarm[] {
     const short: ResourceAlarm[] = [];
-    if (this.#core.journal.shortage !== undefined || isBehind(this.#core)) short.push('disk');
+    if (this.#core.journal.resourceAlarm !== undefined || isBehind(this.#core)) short.push('disk');
     if (this.#lacksMemory()) short.push('memory');
     return short;
   }
@@ -57,7 +57,7 @@ export class Admission {
     return this.memoryBytes + (peerPartitions?.memoryBytes() ?? 0) > limits.memoryBytesMax;
   }
 
-  #ownShortage(): string | undefined {
+  #ownResourceAlarm(): string | undefined {
     if (this.#lacksMemory()) return 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
     return isBehind(this.#core) ? BEHIND : undefined;
   }
@@ -65,8 +65,8 @@ export class Admission {
   /** Throws if the registry or channels may not change now. Unlike sends, changes pass a nearly full disk. */
   checkChange(adds: boolean): void {
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
-    const shortage = adds ? this.#ownShortage() : isBehind(this.#core) ? BEHIND : undefined;
-    if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
+    const resourceAlarm = adds ? this.#ownResourceAlarm() : isBehind(this.#core) ? BEHIND : undefined;
+    if (resourceAlarm !== undefined) throw new BrokerError('unavailable', resourceAlarm);
   }
 
   /** Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. */
@@ -76,8 +76,8 @@ export class Admission {
     if (messages.length > limits.batchMax) {
       throw new BrokerError('limit', `A batch may contain at most ${String(limits.batchMax)} messages`);
     }
-    const shortage = this.shortage();
-    if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
+    const resourceAlarm = this.resourceAlarm();
+    if (resourceAlarm !== undefined) throw new BrokerError('unavailable', resourceAlarm);
     let bytes = 0;
     let sharedBytes = 0;
     let previous: OutgoingMessage | undefined;

@@ -35,7 +35,7 @@ export class Enqueuer {
   readonly #enqueued = blankEnqueueRecord();
   // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
   #records = 0;
-  #forced = false;
+  #synced = false;
   /** Set when the log service is connected. */
   appendAlong: AppendAlong | undefined;
 
@@ -62,7 +62,7 @@ export class Enqueuer {
     // The remove records must follow the deferred records of their deliveries.
     if (acks !== undefined) this.#core.pipeline.flushDeferred();
     this.#records = 0;
-    this.#forced = false;
+    this.#synced = false;
     // Events go first: they may be rejected, and at this point there is nothing to undo.
     if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ENQUEUE_RECORD_BYTES);
     this.#write(messages, outcomes, bytes, now);
@@ -70,7 +70,7 @@ export class Enqueuer {
     acks?.begin();
     // Copied to locals, because a consumer that gets an early delivery may call `send` again.
     const written = this.#records > 0;
-    const forced = this.#forced;
+    const synced = this.#synced;
     const operation = new SendOperation(this, outcomes, along);
     const { faults } = this.#core;
     if (faults !== undefined) operation.onEnqueued = faults.sent.bind(faults, messages);
@@ -84,10 +84,10 @@ export class Enqueuer {
       else operation.report = report;
     }
     if (early.length > 0) {
-      this.#appendEarly(operation, early, forced);
+      this.#appendEarly(operation, early, synced);
     } else if (written) {
       const { pipeline } = this.#core;
-      const position = pipeline.append(pipeline.main, forced, operation);
+      const position = pipeline.append(pipeline.main, synced, operation);
       events?.place(position);
       for (const outcome of outcomes) if (outcome instanceof Acceptance) this.#place(outcome, position);
     }
@@ -117,17 +117,17 @@ export class Enqueuer {
   }
 
   /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
-  #appendEarly(operation: SendOperation, early: readonly Acceptance[], forced: boolean): void {
+  #appendEarly(operation: SendOperation, early: readonly Acceptance[], synced: boolean): void {
     const { pipeline, queues } = this.#core;
     const all = operation.outcomes.filter((outcome) => outcome instanceof Acceptance);
     const slots = all.filter((one) => !early.includes(one)).map(({ slot }) => slot);
     const patient =
-      forced && mayBePatient(all, early)
+      synced && mayBePatient(all, early)
         ? new PatientSend(operation, all, () => this.#force(operation, slots, () => patient?.commit()))
         : undefined;
     let base = -1;
     pipeline.appendKept(pipeline.main, {
-      forced: forced && patient === undefined,
+      synced: synced && patient === undefined,
       size: operation.size,
       slots,
       placed: (position) => {
@@ -149,7 +149,7 @@ export class Enqueuer {
       acceptance.early = this.#dispatcher.handEarly(acceptance.queue, acceptance.slot);
       if (acceptance.early === undefined) slots.push(acceptance.slot);
     }
-    patient?.handedOut();
+    patient?.dispatched();
   }
 
   /** Appends an empty entry to sync everything before it. `slots` are enqueued when it commits. */
@@ -185,13 +185,13 @@ export class Enqueuer {
     main.begin(bytes + events.bytes);
     events.write();
     this.#records++;
-    this.#forced = true;
+    this.#synced = true;
   }
 
   #writeAcks(acks: AcksAlong): void {
     const { main } = this.#core.pipeline;
     if (this.#records++ === 0) main.begin(ENQUEUE_RECORD_BYTES);
-    this.#forced = true;
+    this.#synced = true;
     acks.write(main);
   }
 
@@ -279,13 +279,13 @@ export class Enqueuer {
           continue;
         }
       }
-      const letter = outboxPort?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
-      if (letter === undefined) fillEnqueueRecord(this.#enqueued, queue, message, now);
-      const enqueued = letter ?? this.#enqueued;
+      const outboxMessage = outboxPort?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
+      if (outboxMessage === undefined) fillEnqueueRecord(this.#enqueued, queue, message, now);
+      const enqueued = outboxMessage ?? this.#enqueued;
       if (queue.groupedQueue.settings.durable) {
         if (this.#records++ === 0) main.begin(bytes + messages.length * ENQUEUE_RECORD_BYTES);
         // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
-        if (message.transient !== true || letter !== undefined) this.#forced = true;
+        if (message.transient !== true || outboxMessage !== undefined) this.#synced = true;
         if (original !== undefined && sharesContent(message, stored)) {
           outcome.original = original;
           outcome.slot = this.#writer.refer(queue, enqueued, original.slot);
@@ -298,7 +298,7 @@ export class Enqueuer {
         outcome.slot = this.#writer.keep(queue, enqueued, message);
       }
       setExtras(this.#core, outcome.slot, enqueued);
-      if (letter === undefined) this.#accept(outcome, message);
+      if (outboxMessage === undefined) this.#accept(outcome, message);
     }
   }
 

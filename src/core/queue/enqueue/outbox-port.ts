@@ -43,7 +43,10 @@ export interface Posted extends Acceptance {
 export interface PartedEvents {
   readonly here: readonly OutgoingMessage[];
   /** Writes the remote events to outboxes in the main entry, and merges their results into `results`. */
-  write(letters: { readonly slots: number[]; readonly queues: Queue[] }, results: AppendResult[]): void;
+  write(
+    outboxMessages: { readonly slots: number[]; readonly queues: Queue[] },
+    results: AppendResult[],
+  ): void;
 }
 
 /**

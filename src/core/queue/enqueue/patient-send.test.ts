@@ -87,7 +87,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(answered).toEqual(['a']);
     expect(await write()).toBe(0);
     expect(broker.queueStats(orders)).toMatchObject({ sent: 1, acknowledged: 1, inFlight: 0 });
-    expect(broker.figures()).toMatchObject({ messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
     await open(journal.crash());
     expect(await left()).toEqual([]);
   });

@@ -28,7 +28,7 @@ export class PatientSend implements EarlySender {
   readonly #messages: readonly Acceptance[];
   readonly #force: () => void;
   #unacknowledged: number;
-  #forced = false;
+  #synced = false;
   #committed = false;
 
   /** `force` must arrange for `commit` to be called once everything written so far is durable. */
@@ -40,7 +40,7 @@ export class PatientSend implements EarlySender {
   }
 
   /** Call after the early dispatch has been attempted for every message. */
-  handedOut(): void {
+  dispatched(): void {
     for (const { early } of this.#messages) {
       if (early === undefined) this.awaited();
       else early.tell(this);
@@ -53,8 +53,8 @@ export class PatientSend implements EarlySender {
   }
 
   awaited(): void {
-    if (this.#forced) return;
-    this.#forced = true;
+    if (this.#synced) return;
+    this.#synced = true;
     this.#force();
   }
 

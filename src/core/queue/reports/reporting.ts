@@ -31,8 +31,8 @@ export function placeNamed(core: CoreContext, name: ChannelName): EventPlace | u
   const { peerPartitions, queues, events } = core;
   const real = peerPartitions?.resolve(name) ?? name;
   const local = queues.byName.get(real)?.groupedQueue ?? queues.directory.groupedQueueOf(real);
-  const marks = peerPartitions?.queueAt(real)?.settings.subChannelMarks ?? [];
-  const at = marks.map((mark) => real.indexOf(mark)).find((index) => index > 0);
+  const separators = peerPartitions?.queueAt(real)?.settings.subChannelMarks ?? [];
+  const at = separators.map((separator) => real.indexOf(separator)).find((index) => index > 0);
   const base = local?.base.name ?? (real.slice(0, at) as ChannelName);
   return events.placeNamed(base);
 }

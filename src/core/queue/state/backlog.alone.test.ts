@@ -89,12 +89,12 @@ describe('a disk that hangs', () => {
         Array.from({ length: each }, () => ({ channel: QUEUE, body: BODY }));
       const { calls, error } = await untilRefused(() => broker.send(messages()));
       expect(error).toMatchObject({ kind: 'unavailable', message: 'the store cannot keep up with writes' });
-      expect(broker.figures().shortage).toBe('the store cannot keep up with writes');
+      expect(broker.stats().resourceAlarm).toBe('the store cannot keep up with writes');
       expect(heapNow() - before).toBeLessThan(32 * MiB);
       wake(world);
       const outcomes = (await Promise.allSettled(calls)).filter((call) => call.status === 'fulfilled');
       expect(broker.queueStats(QUEUE)?.ready).toBe(outcomes.length * each);
-      expect(broker.figures().shortage).toBeUndefined();
+      expect(broker.stats().resourceAlarm).toBeUndefined();
       await send(broker);
     },
   );
@@ -126,7 +126,7 @@ describe('a disk that hangs', () => {
       expect(refused.error.kind).toBe('unavailable');
       wake(world);
       await Promise.allSettled(refused.calls);
-      expect(world.broker.figures().shortage).toBeUndefined();
+      expect(world.broker.stats().resourceAlarm).toBeUndefined();
       await send(world.broker);
     }
   });
@@ -229,10 +229,10 @@ describe('what stays in memory', () => {
       message: 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)',
     });
     clock.advance(30_000);
-    expect(broker.figures().memoryBytes).toBeGreaterThan(60_000);
+    expect(broker.stats().memoryBytes).toBeGreaterThan(60_000);
     clock.advance(31_000);
-    expect(broker.figures().memoryBytes).toBeLessThan(4000);
-    expect(broker.figures().shortage).toBeUndefined();
+    expect(broker.stats().memoryBytes).toBeLessThan(4000);
+    expect(broker.stats().resourceAlarm).toBeUndefined();
     await send(broker, { dedupId: 'id0' });
   });
 

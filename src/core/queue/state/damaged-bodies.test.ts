@@ -58,16 +58,16 @@ describe('a message whose stored bytes have changed', () => {
     const [keptIn = ''] = store.paths('damaged-');
     expect(reportsOf(store)).toMatchObject([{ queue: QUEUE, id: 'id-1', keptIn }]);
     expect(store.bytesOf(keptIn).includes('pay=900')).toBe(true);
-    expect(broker.figures()).toMatchObject({ damagedMessages: 1, messages: 0, liveBytes: 0 });
+    expect(broker.stats()).toMatchObject({ damagedMessages: 1, messages: 0, liveBytes: 0 });
     await broker.close();
-    expect((await store.start()).figures().messages).toBe(0);
+    expect((await store.start()).stats().messages).toBe(0);
   });
 
   it('does not hold up its ordered group', async () => {
     const store = await damagedStore(queueWith({ subChannelMarks: ['.g.'] }, 'q.g.a' as ChannelName));
     const broker = await store.start();
     const bodies: string[] = [];
-    while (bodies.length < INTACT.length && broker.figures().messages > 0)
+    while (bodies.length < INTACT.length && broker.stats().messages > 0)
       bodies.push(...(await drain(broker, QUEUE, 1)));
     expect(bodies).toEqual(INTACT);
   });
@@ -104,7 +104,7 @@ describe('a message whose stored bytes have changed', () => {
     await broker.change([{ do: 'create-queue', channel: DEAD, settings: { durable } }]);
     await store.pass(2000);
     expect((await drain(broker, DEAD)).sort()).toEqual(INTACT);
-    expect(broker.figures()).toMatchObject({ damagedMessages: 1, messages: 0 });
+    expect(broker.stats()).toMatchObject({ damagedMessages: 1, messages: 0 });
   });
 
   it('is skipped by the readers of its log, and counted once', async () => {
@@ -165,7 +165,7 @@ describe('a message whose stored bytes have changed', () => {
     const broker = await store.start();
     await broker.change([{ do: 'create-queue', channel: DEAD, settings: {} }]);
     await store.pass(25_000);
-    expect(broker.figures().damagedMessages).toBe(1);
+    expect(broker.stats().damagedMessages).toBe(1);
     expect(store.paths('segment-')).not.toContain(damagedSegment);
     await broker.close();
     expect(await read(await store.start())).toEqual(INTACT);

@@ -26,12 +26,12 @@ export class Directory {
   /** The counts of deleted queues, so that the broker's totals never fall. */
   readonly deletedQueueEvents = { sent: 0, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 };
   /** The group separators in use, each with the number of queues that use it. */
-  readonly marks = new Map<string, number>();
+  readonly separators = new Map<string, number>();
   readonly names: ChannelNames = {
-    marks: () => this.marks.keys(),
-    hasMark: (name, mark) => {
+    separators: () => this.separators.keys(),
+    hasSeparator: (name, separator) => {
       const queue = this.byName.get(name);
-      return queue?.isGroup === false && queue.groupedQueue.settings.subChannelMarks.includes(mark);
+      return queue?.isGroup === false && queue.groupedQueue.settings.subChannelMarks.includes(separator);
     },
   };
   /** Groups with a second separator in their name, by the queue that would have a better claim to it. */
@@ -70,7 +70,7 @@ export class Directory {
     );
     this.#adopt(groupedQueue.base);
     this.groupedQueues++;
-    this.#countMarks(settings.subChannelMarks, 1);
+    this.#countSeparators(settings.subChannelMarks, 1);
     this.#claimNames(name);
     return groupedQueue.base;
   }
@@ -95,17 +95,17 @@ export class Directory {
   }
 
   setSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
-    this.#countMarks(groupedQueue.settings.subChannelMarks, -1);
+    this.#countSeparators(groupedQueue.settings.subChannelMarks, -1);
     groupedQueue.settings = settings;
-    this.#countMarks(settings.subChannelMarks, 1);
+    this.#countSeparators(settings.subChannelMarks, 1);
     this.#claimNames(groupedQueue.base.name);
   }
 
-  #countMarks(marks: readonly string[], by: number): void {
-    for (const mark of marks) {
-      const count = (this.marks.get(mark) ?? 0) + by;
-      if (count > 0) this.marks.set(mark, count);
-      else this.marks.delete(mark);
+  #countSeparators(separators: readonly string[], by: number): void {
+    for (const separator of separators) {
+      const count = (this.separators.get(separator) ?? 0) + by;
+      if (count > 0) this.separators.set(separator, count);
+      else this.separators.delete(separator);
     }
   }
 
@@ -125,7 +125,7 @@ export class Directory {
   #claimants({ name, groupedQueue }: Queue): readonly string[] {
     const { length } = groupedQueue.base.name;
     return groupedQueue.settings.subChannelMarks
-      .map((mark) => name.slice(0, Math.max(name.lastIndexOf(mark), 0)))
+      .map((separator) => name.slice(0, Math.max(name.lastIndexOf(separator), 0)))
       .filter((queue) => queue.length > length);
   }
 
@@ -137,9 +137,9 @@ export class Directory {
     for (const member of [...(this.#contested.get(queue) ?? [])]) {
       if (this.#groupedQueueByName(member.name) === member.groupedQueue) continue;
       const { base, settings } = member.groupedQueue;
-      const mark =
+      const separator =
         settings.subChannelMarks.find((one) => member.name.startsWith(one, base.name.length)) ?? '';
-      const groupAt = base.name.length + mark.length;
+      const groupAt = base.name.length + separator.length;
       let name = member.name.slice(0, groupAt) + member.name.slice(groupAt).replaceAll('.', '%2E');
       while (this.byName.has(name)) name += TAKEN_SUFFIX;
       this.#dropName(member);
@@ -163,7 +163,7 @@ export class Directory {
     if (!groupedQueue.base.deleted && !isInternal(groupedQueue.base.name))
       for (const event of COUNTED_EVENTS) this.deletedQueueEvents[event] += groupedQueue[event];
     for (const member of groupedQueue.members) this.forget(member);
-    this.#countMarks(groupedQueue.settings.subChannelMarks, -1);
+    this.#countSeparators(groupedQueue.settings.subChannelMarks, -1);
     this.#retire(groupedQueue);
   }
 

@@ -1,14 +1,14 @@
 import type { CoreContext } from '../../core-context.js';
 import type { Position } from '../../ports/journal.js';
-import { notOwner } from '../../ports/leadership.js';
+import { notLeader } from '../../ports/leadership.js';
 
-/** `Journal.read`, but failures after leadership is lost become `notOwner`: the data may be discarded. */
+/** `Journal.read`, but failures after leadership is lost become `notLeader`: the data may be discarded. */
 export function readStored(
   { journal, leadership }: Pick<CoreContext, 'journal' | 'leadership'>,
   position: Position,
   length: number,
 ): Promise<Uint8Array> {
   return journal.read(position, length).catch((caught: unknown) => {
-    throw leadership.held ? caught : notOwner();
+    throw leadership.held ? caught : notLeader();
   });
 }

@@ -30,7 +30,7 @@ class Server {
   publish(bytes: number, expected: Expected = {}): Promise<unknown> {
     return this.stream
       .publish('s', new Uint8Array(bytes), expected)
-      .catch((error: unknown) => (error as PublishError).fault);
+      .catch((error: unknown) => (error as PublishError).failure);
   }
 }
 

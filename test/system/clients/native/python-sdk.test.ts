@@ -25,7 +25,7 @@ describe.skipIf(python === undefined)('the Python SDK', () => {
         },
       );
       createInterface(child.stdout as Readable).on('line', (line) => {
-        if (line === 'subscribers?') child.stdin?.write(`${server.broker.live.figures().subscribers}\n`);
+        if (line === 'subscribers?') child.stdin?.write(`${server.broker.live.stats().subscribers}\n`);
         if (line === 'ready?')
           child.stdin?.write(`${server.broker.queueStats(channelName('jobs'))?.ready ?? 0}\n`);
       });

@@ -1,4 +1,4 @@
 /** The name under which the coordinator records a partition's leader. */
-export function claimOf(partition: number): string {
+export function leadershipNameOf(partition: number): string {
   return `partition-${partition}`;
 }

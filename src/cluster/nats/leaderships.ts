@@ -2,20 +2,20 @@ import type { KvEntry } from '@nats-io/kv';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Claim } from '../contract.js';
+import type { AcquiredLeadership } from '../contract.js';
 import {
-  claimKey,
-  claimNameOf,
-  claimRecordOf,
+  leadershipKey,
+  nameInLeadershipKey,
+  leadershipRecordOf,
   isConflict,
   writeAt,
-  type ClaimRecord,
+  type LeadershipRecord,
   type LeaseBucket,
 } from './bucket.js';
 import type { Members } from './members.js';
 import type { OwnLease } from './own-lease.js';
 
-export interface ClaimsParts {
+export interface LeadershipsParts {
   readonly self: string;
   readonly kv: LeaseBucket;
   readonly lease: OwnLease;
@@ -24,12 +24,12 @@ export interface ClaimsParts {
 }
 
 /** A leadership record with its revision in the bucket. */
-interface Stored extends ClaimRecord {
+interface Stored extends LeadershipRecord {
   readonly revision: number;
 }
 
 interface Held {
-  readonly claim: Claim;
+  readonly leadership: AcquiredLeadership;
   readonly revision: number;
   readonly lose: (reason: string) => void;
 }
@@ -38,21 +38,21 @@ interface Held {
  * Acquires and releases leaderships in the bucket. Every write is a compare-and-set, so only one of two competing nodes
  * wins.
  */
-export class Claims {
-  /** See `Coordinator.watchClaims`. */
+export class Leaderships {
+  /** See `Coordinator.watchLeaderships`. */
   readonly watchers = new Set<() => void>();
-  readonly #parts: ClaimsParts;
+  readonly #parts: LeadershipsParts;
   readonly #held = new Map<string, Held>();
   readonly #acquiring = new Set<string>();
   /** The leaderships that the bucket attributes to this node. */
   readonly #listed = new Map<string, Stored>();
 
-  constructor(parts: ClaimsParts) {
+  constructor(parts: LeadershipsParts) {
     this.#parts = parts;
   }
 
-  /** See `Coordinator.claim`. */
-  async take(name: string): Promise<Claim | undefined> {
+  /** See `Coordinator.acquire`. */
+  async take(name: string): Promise<AcquiredLeadership | undefined> {
     if (this.#held.has(name) || this.#acquiring.has(name)) return undefined;
     this.#acquiring.add(name);
     try {
@@ -65,7 +65,7 @@ export class Claims {
     }
   }
 
-  /** See `Coordinator.owner`. */
+  /** See `Coordinator.leaderOf`. */
   async leaderOf(name: string): Promise<string | undefined> {
     const { self, members } = this.#parts;
     const { owner, term, revision } = await this.#read(name);
@@ -75,8 +75,8 @@ export class Claims {
 
   /** Handles a watch update for a leadership's key. */
   onUpdate(entry: KvEntry): void {
-    const name = claimNameOf(entry.key);
-    const stored = { ...claimRecordOf(entry), revision: entry.revision };
+    const name = nameInLeadershipKey(entry.key);
+    const stored = { ...leadershipRecordOf(entry), revision: entry.revision };
     if (stored.owner === this.#parts.self) this.#listed.set(name, stored);
     else this.#listed.delete(name);
     // Another node may take over a leadership that this node holds, because NATS 2.9 can accept a renewal together with
@@ -84,7 +84,7 @@ export class Claims {
     const held = this.#held.get(name);
     // This node recognizes its own record by content, because the replica that reports it may number revisions
     // differently (docs/adr/0024).
-    const isOwn = stored.owner === this.#parts.self && stored.epoch === held?.claim.epoch;
+    const isOwn = stored.owner === this.#parts.self && stored.epoch === held?.leadership.epoch;
     if (held !== undefined && !isOwn && stored.revision > held.revision)
       held.lose(
         `leadership now belongs to ${stored.owner === undefined ? 'no node' : `node ${stored.owner}`}`,
@@ -120,7 +120,7 @@ export class Claims {
   }
 
   async releaseAll(): Promise<void> {
-    await Promise.all([...this.#held.values()].map(({ claim }) => claim.release()));
+    await Promise.all([...this.#held.values()].map(({ leadership }) => leadership.release()));
   }
 
   #isOrphaned(name: string, { owner, term }: Stored): boolean {
@@ -128,7 +128,7 @@ export class Claims {
     return owner === self && term === lease.term && !this.#held.has(name) && !this.#acquiring.has(name);
   }
 
-  async #take(name: string): Promise<Claim | undefined> {
+  async #take(name: string): Promise<AcquiredLeadership | undefined> {
     const { self, kv, lease, members } = this.#parts;
     const { owner, revision, ...before } = await this.#read(name);
     if (!lease.held)
@@ -139,7 +139,7 @@ export class Claims {
     const record = { owner: self, term: lease.term, epoch: before.epoch + 1 };
     const isFree = owner === undefined || owner === self;
     if (!isFree && !(await members.end({ id: owner, term: before.term, revision }))) return undefined;
-    const stored = { ...record, revision: await writeAt(kv, { key: claimKey(name), revision }, record) };
+    const stored = { ...record, revision: await writeAt(kv, { key: leadershipKey(name), revision }, record) };
     // NATS 2.9 may accept two simultaneous writes. Read the key again, so that the earlier writer withdraws before it
     // fences the journal.
     const isLast = (await this.#read(name)).revision <= stored.revision;
@@ -147,12 +147,12 @@ export class Claims {
   }
 
   async #read(name: string): Promise<Stored> {
-    const entry = await this.#parts.kv.get(claimKey(name));
+    const entry = await this.#parts.kv.get(leadershipKey(name));
     this.#parts.members.noteContact();
-    return { ...claimRecordOf(entry), revision: entry?.revision ?? 0 };
+    return { ...leadershipRecordOf(entry), revision: entry?.revision ?? 0 };
   }
 
-  #hold(name: string, stored: Stored): Claim {
+  #hold(name: string, stored: Stored): AcquiredLeadership {
     const { lease, log } = this.#parts;
     const lost = deferred<string>();
     const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
@@ -160,17 +160,17 @@ export class Claims {
       // This node's own release also arrives as a watch update, and must not be reported as a loss.
       lost.resolve(state.isOver ? 'released' : reason);
       state.isOver = true;
-      if (this.#held.get(name)?.claim === claim) this.#held.delete(name);
+      if (this.#held.get(name)?.leadership === leadership) this.#held.delete(name);
     };
     const release = async (): Promise<void> => {
       if (state.isOver) return;
       state.isOver = true;
       await this.#free(name, stored).catch((error: unknown) =>
-        log.warn('Failed to release leadership immediately', { claim: name, error: String(error) }),
+        log.warn('Failed to release leadership immediately', { leadership: name, error: String(error) }),
       );
       lose('released');
     };
-    const claim: Claim = {
+    const leadership: AcquiredLeadership = {
       name,
       epoch: stored.epoch,
       get held() {
@@ -185,12 +185,12 @@ export class Claims {
       lost: lost.promise,
       release: () => (state.releasing ??= release()),
     };
-    this.#held.set(name, { claim, revision: stored.revision, lose });
-    return claim;
+    this.#held.set(name, { leadership, revision: stored.revision, lose });
+    return leadership;
   }
 
   async #free(name: string, { epoch, revision }: Stored): Promise<void> {
-    await writeAt(this.#parts.kv, { key: claimKey(name), revision }, { term: 0, epoch });
+    await writeAt(this.#parts.kv, { key: leadershipKey(name), revision }, { term: 0, epoch });
     if (this.#listed.get(name)?.revision === revision) this.#listed.delete(name);
   }
 }

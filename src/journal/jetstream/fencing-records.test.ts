@@ -5,16 +5,21 @@ import { SimulatedConnection, SimulatedStream } from '../../../test/support/simu
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';
-import { markMessage, renewFencingRecord, writeFencingRecord, type FencingOptions } from './marks.js';
+import {
+  encodeFencingRecord,
+  renewFencingRecord,
+  writeFencingRecord,
+  type FencingOptions,
+} from './fencing-records.js';
 import { journalNames } from './names.js';
 import type { Expected, StoredMessage } from './stream.js';
 
 const EXTENT_BYTES = 4096;
 const names = journalNames('x', 0);
 
-const fencingRecord = (claim: number, before: number) => ({
-  subject: names.mark,
-  payload: markMessage({ extentBytes: EXTENT_BYTES, claim, before }),
+const fencingRecord = (leaderEpoch: number, before: number) => ({
+  subject: names.fencingRecord,
+  payload: encodeFencingRecord({ extentBytes: EXTENT_BYTES, leaderEpoch, before }),
 });
 
 function entries() {
@@ -39,11 +44,12 @@ function ledByWrongOne(stored: readonly Message[], wrong: Message) {
     return publish(subject, payload, one);
   };
   const options: FencingOptions = { stream: connection, names, clock, log: silentLog };
-  const begin = (claim: number) => finish(clock, writeFencingRecord(options, claim, { isOver: false }));
+  const begin = (leaderEpoch: number) =>
+    finish(clock, writeFencingRecord(options, leaderEpoch, { isOver: false }));
   const renew = (before: number, storedSeq = before) =>
     finish(
       clock,
-      renewFencingRecord(options, { extentBytes: EXTENT_BYTES, claim: 1, prev: 0, before, storedSeq }),
+      renewFencingRecord(options, { extentBytes: EXTENT_BYTES, leaderEpoch: 1, prev: 0, before, storedSeq }),
     );
   return { begin, renew, expected };
 }
@@ -51,7 +57,7 @@ function ledByWrongOne(stored: readonly Message[], wrong: Message) {
 describe("a new leader's fencing record, when the stream's leader has diverged", () => {
   it("ignores a fencing record that only the stream's leader has, even one with a newer epoch", async () => {
     const { payload } = await ledByWrongOne([fencingRecord(1, 0), entries()], fencingRecord(9, 1)).begin(2);
-    expect(readGroup(payload)).toMatchObject({ epoch: 0, claim: 2 });
+    expect(readGroup(payload)).toMatchObject({ epoch: 0, leaderEpoch: 2 });
   });
 
   it('does not expect an empty subject, which the other replicas would reject', async () => {
@@ -68,8 +74,11 @@ describe("a leader's further fencing record, when the stream's leader has diverg
   });
 
   it("is not confirmed by a copy that only the stream's leader has", async () => {
-    const own = markMessage({ extentBytes: EXTENT_BYTES, claim: 1, before: 1, prev: 0 });
-    const { renew } = ledByWrongOne([fencingRecord(1, 0), entries()], { subject: names.mark, payload: own });
+    const own = encodeFencingRecord({ extentBytes: EXTENT_BYTES, leaderEpoch: 1, before: 1, prev: 0 });
+    const { renew } = ledByWrongOne([fencingRecord(1, 0), entries()], {
+      subject: names.fencingRecord,
+      payload: own,
+    });
     expect(await renew(1)).toEqual({ seq: 2, isOwn: false });
   });
 

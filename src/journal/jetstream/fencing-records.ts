@@ -26,15 +26,22 @@ export interface FencingOptions {
  * Encodes a fencing record. `before` is the sequence of the previous one, or 0 if there is none. Without `prev`, the
  * record does not fix the end of the log.
  */
-export function markMessage(record: {
+export function encodeFencingRecord(record: {
   extentBytes: number;
-  claim: number;
+  leaderEpoch: number;
   before: number;
   prev?: Position;
 }): Buffer {
   const message = Buffer.alloc(GROUP_HEADER_BYTES);
-  const { extentBytes, claim, before, prev = ANYWHERE } = record;
-  stampGroup(message, { kind: GroupKind.fencingRecord, extentBytes, epoch: before, start: 0, prev, claim });
+  const { extentBytes, leaderEpoch, before, prev = ANYWHERE } = record;
+  stampGroup(message, {
+    kind: GroupKind.fencingRecord,
+    extentBytes,
+    epoch: before,
+    start: 0,
+    prev,
+    leaderEpoch,
+  });
   return message;
 }
 
@@ -44,7 +51,7 @@ export function markMessage(record: {
  */
 export async function writeFencingRecord(
   options: FencingOptions,
-  claim: number,
+  leaderEpoch: number,
   lifecycle: { readonly isOver: boolean },
 ): Promise<FencingRecord & { readonly extentBytes: number }> {
   const { stream, names, clock } = options;
@@ -52,14 +59,19 @@ export async function writeFencingRecord(
     try {
       const { expected, before, header } = await lastFencingRecord(options);
       if (lifecycle.isOver) throw closedWhileFollowing();
-      if ((header?.claim ?? 0) > claim) throw new NewerLeaderError('the journal');
+      if ((header?.leaderEpoch ?? 0) > leaderEpoch) throw new NewerLeaderError('the journal');
       const extentBytes = header?.extentBytes ?? options.extentBytes ?? DEFAULT_EXTENT_BYTES;
-      const payload = markMessage({ extentBytes, claim, before });
-      return { claim, epoch: await stream.publish(names.mark, payload, expected), payload, extentBytes };
+      const payload = encodeFencingRecord({ extentBytes, leaderEpoch, before });
+      return {
+        leaderEpoch,
+        epoch: await stream.publish(names.fencingRecord, payload, expected),
+        payload,
+        extentBytes,
+      };
     } catch (error) {
       if (error instanceof NewerLeaderError || (error instanceof BrokerError && error.kind === 'draining'))
         throw error;
-      if (tries >= TRIES || (error instanceof PublishError && error.fault === 'full'))
+      if (tries >= TRIES || (error instanceof PublishError && error.failure === 'full'))
         throw new BrokerError(
           'unavailable',
           'Cannot take over the journal: failed to write the fencing record to NATS',
@@ -85,14 +97,14 @@ interface LastFencingRecord {
  */
 async function lastFencingRecord(options: FencingOptions): Promise<LastFencingRecord> {
   const { stream, names } = options;
-  const last = await stream.last(names.mark);
+  const last = await stream.last(names.fencingRecord);
   if (last !== undefined) {
     const { subject, payload } = await byVote(options, last);
-    const before = subject === names.mark ? last.seq : 0;
+    const before = subject === names.fencingRecord ? last.seq : 0;
     return { expected: { lastSubjectSeq: last.seq }, before, header: readGroup(payload) };
   }
   const any = stream.mayDiffer === true ? await stream.next(1) : undefined;
-  if (any === undefined || any.subject === names.mark)
+  if (any === undefined || any.subject === names.fencingRecord)
     return { expected: { lastSubjectSeq: 0 }, before: 0, header: undefined };
   // Each replica checks "no message on this subject" by itself, so the others would reject a record that the stream's
   // leader acknowledges.
@@ -101,7 +113,7 @@ async function lastFencingRecord(options: FencingOptions): Promise<LastFencingRe
 
 export interface RenewedFencingRecord {
   readonly extentBytes: number;
-  readonly claim: number;
+  readonly leaderEpoch: number;
   /** The position at which the log ends. */
   readonly prev: Position;
   /** The sequence of this writer's previous fencing record. */
@@ -121,7 +133,7 @@ export async function renewFencingRecord(
   options: FencingOptions,
   record: RenewedFencingRecord,
 ): Promise<Renewal> {
-  const message = markMessage(record);
+  const message = encodeFencingRecord(record);
   try {
     const seq = await storeOrFind(options, message, record.before);
     if (seq === undefined) return 'unseen';
@@ -133,7 +145,8 @@ export async function renewFencingRecord(
       const { subject, payload } = await byVote(options, shown);
       // An identical record is an earlier attempt of this writer whose answer was lost.
       const isOwn = Buffer.compare(payload, message) === 0;
-      if (shown.seq >= seq || (subject === options.names.mark && !isOwn)) return { seq: shown.seq, isOwn };
+      if (shown.seq >= seq || (subject === options.names.fencingRecord && !isOwn))
+        return { seq: shown.seq, isOwn };
       at = shown.seq + 1;
     }
     return 'unseen';
@@ -152,11 +165,11 @@ async function storeOrFind(
   before: number,
 ): Promise<number | undefined> {
   try {
-    return await stream.publish(names.mark, message, { lastSubjectSeq: before });
+    return await stream.publish(names.fencingRecord, message, { lastSubjectSeq: before });
   } catch (error) {
-    if (!(error instanceof PublishError) || error.fault !== 'conflict') throw error;
+    if (!(error instanceof PublishError) || error.failure !== 'conflict') throw error;
   }
-  const found = await stream.last(names.mark);
+  const found = await stream.last(names.fencingRecord);
   return found !== undefined && found.seq > before ? found.seq : undefined;
 }
 
