@@ -1,11 +1,17 @@
-// A part of `npm run test:setup`: installs the vendors' SDKs for Go, Java and Python, and compiles the Go programs that use them.
+// A part of `npm run test:setup`: installs the vendors' SDKs for Go, Java and Python and Kafka's jars, and compiles the Go programs that use them.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, rmSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { BUILD_ENVIRONMENT } from '../test/support/deploy/testing-examples.js';
-import { javaWithAwsSdk, program, pythonWithSdk } from '../test/support/harness/foreign.js';
-import { GO_PROGRAMS, JAVA_SDK, PYTHON_SDKS, type PythonSdk } from '../test/support/harness/sdks.js';
+import { javaWithAwsSdk, javaWithKafka, program, pythonWithSdk } from '../test/support/harness/foreign.js';
+import {
+  GO_PROGRAMS,
+  JAVA_SDK,
+  KAFKA_JARS,
+  PYTHON_SDKS,
+  type PythonSdk,
+} from '../test/support/harness/sdks.js';
 
 const STEP_MS_MAX = 900_000;
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
@@ -30,9 +36,7 @@ function installPython(): boolean {
   return Object.values(PYTHON_SDKS).map(installPythonSdk).every(Boolean);
 }
 
-function installJava(): boolean {
-  if (javaWithAwsSdk() !== undefined) return true;
-  const { project, repository, jars, installed } = JAVA_SDK;
+function installJars({ project, repository, jars, installed }: typeof JAVA_SDK): boolean {
   rmSync(jars, { recursive: true, force: true });
   const options = [
     '--batch-mode',
@@ -43,6 +47,13 @@ function installJava(): boolean {
   if (!run(program('mvn', ''), [...options, COPY_DEPENDENCIES], project)) return false;
   copyFileSync(join(project, 'pom.xml'), installed);
   return true;
+}
+
+function installJava(): boolean {
+  return [
+    javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
+    javaWithKafka() !== undefined || installJars(KAFKA_JARS),
+  ].every(Boolean);
 }
 
 function installGo(): boolean {

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { MAVEN_REPOSITORY, TESTING_EXAMPLES } from '../deploy/testing-examples.js';
-import { GO_PROGRAMS, JAVA_SDK, PYTHON_SDKS, type PythonSdk } from './sdks.js';
+import { GO_PROGRAMS, JAVA_SDK, KAFKA_JARS, PYTHON_SDKS, type PythonSdk } from './sdks.js';
 
 /** Where `npm run test:setup` puts the programs that do not come from Debian. */
 export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');
@@ -99,6 +99,13 @@ export function javaWithAwsSdk(): string | undefined {
   return isCopyOf(JAVA_SDK.installed, join(JAVA_SDK.project, 'pom.xml')) ? program('java', '') : undefined;
 }
 
+/** Java, if the pinned release of Apache Kafka has been downloaded. */
+export function javaWithKafka(): string | undefined {
+  return isCopyOf(KAFKA_JARS.installed, join(KAFKA_JARS.project, 'pom.xml'))
+    ? program('java', '')
+    : undefined;
+}
+
 /** Maven, if the libraries of examples/testing/junit have been downloaded. JUnit's launcher is the last of them. */
 export function mavenWithJunit(): string | undefined {
   const launcher = join(MAVEN_REPOSITORY, 'org/junit/platform/junit-platform-launcher');
@@ -163,6 +170,7 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },
     { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
     { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
+    { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
     { name: 'Pub/Sub client for Python', found: pythonWithSdk(PYTHON_SDKS.pubsub), debianPackages: [] },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },

@@ -32,6 +32,14 @@ export const JAVA_SDK = {
   installed: join(INSTALLED, 'java/pom.xml'),
 } as const;
 
+/** Apache Kafka's broker, tools, Streams and clients. */
+export const KAFKA_JARS = {
+  project: join(ROOT, 'test/system/clients/kafka/java'),
+  repository: JAVA_SDK.repository,
+  jars: join(INSTALLED, 'kafka'),
+  installed: join(INSTALLED, 'kafka/pom.xml'),
+} as const;
+
 export const GO_PROGRAMS = {
   aws: join(ROOT, 'test/interop/aws/programs/go'),
   pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),

@@ -1,0 +1,24 @@
+import { ErrorCode } from './gen/error-codes.js';
+
+export { ErrorCode };
+
+/** A failure that the client is told about in a response's error code. */
+export class KafkaError extends Error {
+  override readonly name: string = 'KafkaError';
+  readonly code: number;
+
+  constructor(code: number, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Bytes that are not the message they claim to be. Kafka answers such a request by closing the connection. */
+export class MalformedRequest extends Error {
+  override readonly name = 'MalformedRequest';
+}
+
+/** Kafka's name for an error code, such as `OFFSET_OUT_OF_RANGE`. */
+export function errorName(code: number): string {
+  return Object.entries(ErrorCode).find(([, value]) => value === code)?.[0] ?? `error ${code}`;
+}
