@@ -15,6 +15,7 @@ import {
 import { topicResource } from './access/requirements.js';
 import type { AwsConfig } from './config.js';
 import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.js';
+import { AWS_DECODERS } from './messages/body-decoders.js';
 import { SQS_FORMAT } from './messages/message-format.js';
 import {
   FIFO_SUFFIX,
@@ -101,6 +102,7 @@ export function awsResources(
       { kind: 'sns-topic', description: SNS_TOPIC, ...topics },
       { kind: 'sns-subscription', description: SNS_SUBSCRIPTION, ...subscriptions },
     ],
+    decoders: AWS_DECODERS,
     find(channel) {
       if (channel.startsWith(SQS_PREFIX)) return queues.get(channel.slice(SQS_PREFIX.length));
       if (!channel.startsWith(SNS_PREFIX)) return undefined;

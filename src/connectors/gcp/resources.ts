@@ -20,6 +20,7 @@ import {
   type TopicRecord,
 } from './registry/records.js';
 import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.js';
+import { schemaDecoder } from './schemas/body-decoder.js';
 
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {
@@ -54,6 +55,7 @@ export function gcpResources(registry: RegistryView, projects: Projects): Connec
         ...subscriptions,
       },
     ],
+    decoders: [schemaDecoder(registry)],
     find(channel) {
       const [, isSubscription, id] = /^gcp\.(sub\.)?(.+)$/.exec(channel) ?? [];
       return id === undefined ? undefined : (isSubscription === undefined ? topics : subscriptions).get(id);

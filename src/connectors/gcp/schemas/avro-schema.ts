@@ -1,11 +1,13 @@
 import type { Schema } from 'avsc';
 import { isObject } from '../../../base/json.js';
 import { StepBudget } from '../../../base/step-budget.js';
+import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { avro } from '../../kit/on-demand.js';
 import { checkAvroBinary } from './avro-binary.js';
 import { avroDefaultProblem, avroJsonProblem } from './avro-json.js';
 import { avroNodes, type AvroNode } from './avro-node.js';
 import { resolutionProblem } from './avro-resolution.js';
+import { writeAvroJson } from './avro-to-json.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { type MessageData } from './message-data.js';
@@ -58,6 +60,10 @@ class AvroSchema implements CompiledSchema {
     }
     const problem = avroJsonProblem(this.#root, data.json().value, data.budget);
     if (problem !== undefined) throw new SchemaError(problem);
+  }
+
+  writeJson(data: Buffer, json: JsonWriter): void {
+    writeAvroJson(this.#root, data, json);
   }
 
   checkFollows(before: CompiledSchema): void {

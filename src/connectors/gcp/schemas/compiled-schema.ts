@@ -1,3 +1,4 @@
+import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { SCHEMA_LIMITS } from './limits.js';
 import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
@@ -25,6 +26,8 @@ export interface CompiledSchema {
    * same type.
    */
   checkFollows(before: CompiledSchema): void;
+  /** Writes data in the binary encoding as JSON for people to read. Throws `SchemaError`. */
+  writeJson(data: Buffer, json: JsonWriter): void;
 }
 
 /** Compiles a revision's text or descriptor set. Throws `SchemaError`. */

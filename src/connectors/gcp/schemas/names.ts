@@ -4,6 +4,13 @@ import { parseResourceName, type ResourceName } from '../names/resource-names.js
 /** What a topic's schema settings say when the schema is gone. */
 export const DELETED_SCHEMA = '_deleted-schema_';
 
+/** The attributes that tell subscribers which schema a message was validated against. */
+export const SCHEMA_ATTRIBUTES = {
+  name: 'googclient_schemaname',
+  encoding: 'googclient_schemaencoding',
+  revision: 'googclient_schemarevisionid',
+} as const;
+
 export interface SchemaName extends ResourceName {
   /** Empty if the name has no revision. */
   readonly revisionId: string;

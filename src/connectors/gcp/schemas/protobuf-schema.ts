@@ -16,6 +16,7 @@ import {
   file_google_protobuf_timestamp,
   file_google_protobuf_wrappers,
 } from '@bufbuild/protobuf/wkt';
+import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { protobufjs } from '../../kit/on-demand.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { rootMessageOf } from './descriptor-set.js';
@@ -24,6 +25,7 @@ import type { MessageData } from './message-data.js';
 import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
 import { chargeProtobufJson } from './protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
+import { writeProtobufJson } from './protobuf-to-json.js';
 import type { CompiledRecord } from './records.js';
 import { problemOf, SchemaError } from './schema-error.js';
 
@@ -99,6 +101,10 @@ class ProtobufSchema implements CompiledSchema {
     } catch (error) {
       throw new SchemaError(problemOf(error));
     }
+  }
+
+  writeJson(data: Buffer, json: JsonWriter): void {
+    writeProtobufJson(this.#message, data, json);
   }
 
   checkFollows(before: CompiledSchema): void {

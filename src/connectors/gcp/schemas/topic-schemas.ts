@@ -11,14 +11,9 @@ import { dataEncoding } from './compiled-schema.js';
 import { dataProblem, invalidData } from './problems.js';
 import { MessageData, validationBudget } from './message-data.js';
 import type { Projects } from '../names/projects.js';
-import { DELETED_SCHEMA, parseSchemaName } from './names.js';
+import { DELETED_SCHEMA, parseSchemaName, SCHEMA_ATTRIBUTES } from './names.js';
 import type { RevisionRecord, SchemaInfo } from './records.js';
 import type { SchemaStore } from './schema-store.js';
-
-/** The attributes that tell subscribers which schema a message was validated against. */
-const NAME_ATTRIBUTE = 'googclient_schemaname';
-const ENCODING_ATTRIBUTE = 'googclient_schemaencoding';
-const REVISION_ATTRIBUTE = 'googclient_schemarevisionid';
 
 /** Checks a topic's schema settings before the topic is stored. */
 export function checkTopicSchema(schemas: SchemaStore, projects: Projects): ResourceCheck<Topic> {
@@ -138,9 +133,9 @@ function schemaAttributes(parts: {
   readonly revision: RevisionRecord;
 }): readonly AttributeView[] {
   return [
-    attributeView(NAME_ATTRIBUTE, parts.name),
-    attributeView(ENCODING_ATTRIBUTE, parts.encoding),
-    attributeView(REVISION_ATTRIBUTE, parts.revision.id),
+    attributeView(SCHEMA_ATTRIBUTES.name, parts.name),
+    attributeView(SCHEMA_ATTRIBUTES.encoding, parts.encoding),
+    attributeView(SCHEMA_ATTRIBUTES.revision, parts.revision.id),
   ];
 }
 

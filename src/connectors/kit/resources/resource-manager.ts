@@ -3,6 +3,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
+import type { BodyDecoder } from '../decoding/body-decoder.js';
 import { readPage } from './listing.js';
 import type {
   Actor,
@@ -64,6 +65,11 @@ export class ResourceManager {
   /** In alphabetical order. */
   get kinds(): readonly string[] {
     return this.#connectors.flatMap(({ collections }) => collections.map(({ kind }) => kind)).sort();
+  }
+
+  /** Those of all connectors. */
+  get decoders(): readonly BodyDecoder[] {
+    return this.#connectors.flatMap(({ decoders = [] }) => decoders);
   }
 
   collection(kind: string): ResourceCollection {

@@ -3,6 +3,7 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
+import type { BodyDecoder } from '../decoding/body-decoder.js';
 import type { MessageFormat } from './message-format.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
 import { readPage } from './listing.js';
@@ -17,6 +18,8 @@ export interface ConnectorResources {
   readonly collections: readonly ResourceCollection[];
   /** The resource that a channel name stands for. Aliases are not followed. */
   find(channel: ChannelName): Resource | undefined;
+  /** Decode the protocol's envelopes and schemas for display, search and waits. They need no running connector. */
+  readonly decoders?: readonly BodyDecoder[];
   /** Converts what the protocol's operations throw. Absent: they throw BrokerError. */
   readonly brokerErrorOf?: ((caught: unknown) => BrokerError) | undefined;
 }

@@ -1,0 +1,33 @@
+import { jsonLimitProblem } from '../../../base/json-limits.js';
+import { isObject, tryParseObject } from '../../../base/json.js';
+import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
+import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.js';
+import { fromBase64 } from '../wire/text.js';
+
+/** No envelope has this many values. Other JSON that does would take long to parse. */
+const ENVELOPE_LIMITS = { valuesMax: 20_000, containersMax: 10_000 };
+const TOPIC_FIELD = Buffer.from('"TopicArn"');
+
+/** The message inside an SNS notification, with the attributes that it was published with. */
+const decodeEnvelope: BodyDecoder = ({ body, attributes }) => {
+  if (!body.includes(TOPIC_FIELD)) return undefined;
+  const text = body.toString();
+  const envelope = jsonLimitProblem(text, ENVELOPE_LIMITS) === undefined ? tryParseObject(text) : undefined;
+  const { Type: type, Message: message, MessageAttributes: published } = envelope ?? {};
+  if (type !== 'Notification' || typeof message !== 'string') return undefined;
+  const all = new Map(attributes);
+  for (const [name, one] of Object.entries(isObject(published) ? published : {}))
+    if (isObject(one) && typeof one['Value'] === 'string') all.set(name, one['Value']);
+  return { encoding: 'SNS envelope', body: Buffer.from(message), attributes: all };
+};
+
+/** The binary body of another protocol, which SQS clients get in base64. */
+const decodeForeignBody: BodyDecoder = ({ body, attributes }) => {
+  if (attributes.get(ENCODING_ATTRIBUTE.name) !== ENCODING_ATTRIBUTE.value) return undefined;
+  const bytes = fromBase64(body.toString('latin1'));
+  if (bytes === undefined) return undefined;
+  const others = new Map([...attributes].filter(([name]) => name !== ENCODING_ATTRIBUTE.name));
+  return { encoding: 'base64', body: Buffer.from(bytes), attributes: others };
+};
+
+export const AWS_DECODERS: readonly BodyDecoder[] = [decodeForeignBody, decodeEnvelope];

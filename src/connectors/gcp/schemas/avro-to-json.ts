@@ -1,0 +1,105 @@
+import { shortestFloat, type JsonWriter } from '../../kit/decoding/json-writer.js';
+import { unsignedOf, valueEnd, WIRE } from '../../kit/decoding/protobuf-fields.js';
+import type { AvroNode } from './avro-node.js';
+import { SchemaError } from './schema-error.js';
+
+/** Writes binary Avro data as plain JSON: a union is its value, and bytes are in base64. Throws `SchemaError`. */
+export function writeAvroJson(type: AvroNode, data: Buffer, json: JsonWriter): void {
+  new Reader(data, json).all(type);
+}
+
+class Reader {
+  readonly #data: Buffer;
+  readonly #json: JsonWriter;
+  readonly #symbols = new Map<AvroNode, readonly string[]>();
+  #at = 0;
+
+  constructor(data: Buffer, json: JsonWriter) {
+    this.#data = data;
+    this.#json = json;
+  }
+
+  all(type: AvroNode): void {
+    this.#write(type);
+    if (this.#at < this.#data.length) throw new SchemaError('the data continues after the end of the value');
+  }
+
+  #write(type: AvroNode): void {
+    const json = this.#json;
+    if (type.typeName === 'union') this.#write(this.#chosen(type.types));
+    else if (type.typeName === 'array') json.array(() => this.#blocks(type));
+    else if (type.typeName === 'map') json.object(() => this.#blocks(type));
+    else if (type.typeName === 'record') json.object(() => this.#fields(type));
+    else json.scalar(this.#scalar(type));
+  }
+
+  #fields({ fields }: AvroNode): void {
+    for (const [name, { type }] of fields) {
+      this.#json.key(name);
+      this.#write(type);
+    }
+  }
+
+  /** A count reserves nothing, so a false one ends at the end of the data or at the writer's limit. */
+  #blocks({ typeName, types }: AvroNode): void {
+    for (let count = this.#size(); count !== 0; count = this.#size()) {
+      // A negative count is followed by the block's size.
+      if (count < 0) this.#long();
+      for (let left = Math.abs(count); left > 0; left--) {
+        if (typeName === 'map') this.#json.key(this.#take(this.#size()).toString());
+        this.#write(types[0] as AvroNode);
+      }
+    }
+  }
+
+  #scalar(type: AvroNode): Parameters<JsonWriter['scalar']>[0] {
+    switch (type.typeName) {
+      case 'null':
+        return null;
+      case 'boolean':
+        return this.#take(1)[0] !== 0;
+      case 'float':
+        return shortestFloat(this.#take(4).readFloatLE());
+      case 'double':
+        return this.#take(8).readDoubleLE();
+      case 'fixed':
+        return this.#take(type.size).toString('base64');
+      case 'bytes':
+        return this.#take(this.#size()).toString('base64');
+      case 'string':
+        return this.#take(this.#size()).toString();
+      case 'enum': {
+        const symbols = this.#symbols.get(type) ?? [...type.symbols];
+        this.#symbols.set(type, symbols);
+        return this.#chosen(symbols);
+      }
+      default:
+        return this.#long();
+    }
+  }
+
+  #chosen<T>(choices: readonly T[]): T {
+    const chosen = choices[this.#size()];
+    if (chosen === undefined)
+      throw new SchemaError(
+        'the data selects a union branch or an enum symbol that the schema does not have',
+      );
+    return chosen;
+  }
+
+  #take(length: number): Buffer {
+    if (length < 0 || length > this.#data.length - this.#at) throw new SchemaError('the data is truncated');
+    return this.#data.subarray(this.#at, (this.#at += length));
+  }
+
+  #size(): number {
+    return Number(this.#long());
+  }
+
+  /** Avro's long is protobuf's zigzag varint. */
+  #long(): bigint {
+    const bytes = this.#take(valueEnd(this.#data, this.#at, WIRE.varint) - this.#at);
+    const zigzag = unsignedOf({ wireType: WIRE.varint, bytes });
+    return (zigzag >> 1n) ^ -(zigzag & 1n);
+  }
+}

@@ -1,0 +1,93 @@
+import type { DecodedStep } from './body-decoder.js';
+
+/** Most values that are read from one body. They take about 20 ms. */
+const VALUES_MAX = 50_000;
+/** Levels of objects and arrays. */
+const DEPTH_MAX = 64;
+
+/** Ends the writing at a limit. The message completes "it has …". */
+class LimitReached extends Error {}
+
+/** Writes the JSON of a decoded body piece by piece, so that a limit stops the work and leaves the beginning. */
+export class JsonWriter {
+  readonly #bytesMax: number;
+  #text = '';
+  #bytes = 0;
+  #values = 0;
+  #depth = 0;
+  #needsComma = false;
+
+  private constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Runs `write` until it ends or reaches a limit. Its own errors are passed on. */
+  static step(encoding: string, bytesMax: number, write: (json: JsonWriter) => void): DecodedStep {
+    const json = new JsonWriter(bytesMax);
+    let cutReason: string | undefined;
+    try {
+      write(json);
+    } catch (error) {
+      if (!(error instanceof LimitReached)) throw error;
+      cutReason = `The decoded body is cut, because it has ${error.message}.`;
+    }
+    return { encoding, body: Buffer.from(json.#text).subarray(0, bytesMax), isFinal: true, cutReason };
+  }
+
+  /** Counts work that writes nothing. */
+  count(values = 1): void {
+    if ((this.#values += values) > VALUES_MAX) throw new LimitReached(`more than ${VALUES_MAX} values`);
+  }
+
+  /** Writes a bigint with all its digits, and a number that JSON does not have as text. */
+  scalar(value: string | number | bigint | boolean | null): void {
+    if (typeof value === 'string') this.literal(JSON.stringify(value.slice(0, this.#bytesMax)));
+    else if (typeof value === 'number' && !Number.isFinite(value)) this.literal(`"${value}"`);
+    else this.literal(String(value));
+  }
+
+  /** Writes a value that is JSON already. */
+  literal(json: string): void {
+    this.count();
+    this.#append(json, true);
+  }
+
+  key(name: string): void {
+    this.#append(`${JSON.stringify(name.slice(0, this.#bytesMax))}:`, false);
+  }
+
+  object(writeMembers: () => void): void {
+    this.#container('{', '}', writeMembers);
+  }
+
+  array(writeItems: () => void): void {
+    this.#container('[', ']', writeItems);
+  }
+
+  #container(open: string, close: string, writeContent: () => void): void {
+    this.count();
+    if (++this.#depth > DEPTH_MAX) throw new LimitReached(`more than ${DEPTH_MAX} levels`);
+    this.#append(open, false);
+    writeContent();
+    this.#needsComma = false;
+    this.#append(close, true);
+    this.#depth--;
+  }
+
+  #append(piece: string, endsValue: boolean): void {
+    const text = this.#needsComma ? `,${piece}` : piece;
+    this.#text += text;
+    this.#needsComma = endsValue;
+    if ((this.#bytes += Buffer.byteLength(text)) > this.#bytesMax)
+      throw new LimitReached(`more than ${this.#bytesMax} bytes`);
+  }
+}
+
+/** The shortest decimal number that is the same 32-bit float: 19.9 instead of 19.899999618530273. */
+export function shortestFloat(value: number): number {
+  for (let digits = 6; digits < 9; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Math.fround(short) === value) return short;
+  }
+  return value;
+}
