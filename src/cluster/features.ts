@@ -12,6 +12,7 @@ const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
   'browse',
   'take',
+  'inspect',
   // Services of the admin API (`Peers`).
   'ops.backup',
   'ops.connections',

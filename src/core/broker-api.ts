@@ -33,6 +33,7 @@ import type {
   SubscribeRequest,
 } from './log-types.js';
 import type { Change, RegistryView } from './registry/types.js';
+import type { Inspection, InspectRequest } from './waiting-types.js';
 
 /** A second name for a channel. */
 export interface Alias {
@@ -67,6 +68,8 @@ export interface Broker {
   peek(channel: ChannelName, max: number, options?: PeekOptions): Promise<readonly PeekedMessage[]>;
   /** A page of messages from anywhere in a queue, without changing them. */
   browse(request: BrowseRequest): Promise<BrowsePage>;
+  /** Why messages are still in a queue, and who takes from it. It changes nothing. */
+  inspect(request: InspectRequest): Promise<Inspection>;
   /**
    * Moves or deletes chosen ready and delayed messages, each atomically, and resolves when that is durable. A moved message has no
    * deliveries and is no longer a dead letter. Outcomes are in the order of the request.

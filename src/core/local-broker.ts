@@ -45,6 +45,8 @@ import { OwnedRegistry } from './registry/owned-registry.js';
 import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
 import type { Faults } from './faults/faults.js';
 import type { Snapshot } from './recovery/snapshot.js';
+import type { Inspection, InspectRequest } from './waiting-types.js';
+import { inspect } from './queue/inspect/inspector.js';
 
 /**
  * The broker over one partition that this process owns. Every method that changes something, or whose answer somebody acts upon, asks
@@ -113,6 +115,15 @@ export class LocalBroker implements OpenBroker {
   browse(request: BrowseRequest): Promise<BrowsePage> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return this.#queues.browser.browse(request);
+  }
+
+  async inspect(request: InspectRequest): Promise<Inspection> {
+    if (!this.#core.leadership.held) throw notLeader();
+    return inspect(
+      this.#core,
+      this.#queues.channels.forConsumer(request.channel, false).groupedQueue,
+      request,
+    );
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

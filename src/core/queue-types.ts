@@ -1,6 +1,7 @@
 import type { ChannelName } from './channel-name.js';
 import type { BrokerError } from './errors.js';
 import type { OutgoingMessage, Provenance, StoredMessage } from './message.js';
+import type { ConsumerConnection } from './ports/observer.js';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';
@@ -175,6 +176,7 @@ export type DispatchMode = { readonly kind: 'auto' } | { readonly kind: 'lease';
 /** Who takes deliveries, as message events name it. */
 export interface Receiver {
   readonly consumer?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
   /**
    * A lease is not yet a delivery, because the broker itself takes the message to push, transform or move it. The core reports neither
    * the lease nor its uncounted release.
@@ -205,7 +207,17 @@ export interface ReceiveRequest extends Receiver {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Describes a consumer to operators. A consumer that cancels and consumes again passes the same object. */
+export interface ConsumerProfile {
+  /** The most unacknowledged messages that it accepts; 0 or `Infinity` = no limit. */
+  readonly prefetch: number;
+  /** Why it takes no messages at the moment, and until when. A consumer that cancels during a pause counts as paused until this ends. */
+  readonly pause?: () => { readonly reason: string; readonly until?: number } | undefined;
+}
+
 export interface ConsumeRequest extends Receiver {
+  /** Absent: its prefetch is `credit`. */
+  readonly profile?: ConsumerProfile | undefined;
   readonly channel: ChannelName;
   readonly dispatchMode: DispatchMode;
   /** Initial credit in messages. `grant` adds more. */

@@ -21,6 +21,7 @@ import { append, LOGS, LOGS_OR_CREATE, QUEUES_OR_CREATE, QUEUES, send, settle } 
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
+import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
 
 /** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
 const CONSUME_RETRY_MS = 100;
@@ -163,6 +164,10 @@ export class ClusterBroker implements Broker {
 
   browse(request: BrowseRequest): Promise<BrowsePage> {
     return this.#at(QUEUES, request.channel, (partition) => partition.browse(request));
+  }
+
+  inspect(request: InspectRequest): Promise<Inspection> {
+    return this.#at(QUEUES, request.channel, (partition) => partition.inspect(request));
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

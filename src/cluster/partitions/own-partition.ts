@@ -19,6 +19,7 @@ import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
 import { NotHere, type ChannelStats, type Partition } from './partition.js';
 import type { Opened } from './replica.js';
+import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
 
 export interface OwnPartitionParts {
   readonly access: CatalogAccess;
@@ -168,6 +169,10 @@ export class OwnPartition implements Partition, Opened {
 
   browse(request: BrowseRequest): Promise<BrowsePage> {
     return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.browse(request));
+  }
+
+  inspect(request: InspectRequest): Promise<Inspection> {
+    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.inspect(request));
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

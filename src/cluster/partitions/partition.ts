@@ -17,6 +17,7 @@ type Operations =
   | 'settle'
   | 'peek'
   | 'browse'
+  | 'inspect'
   | 'take'
   | 'purge'
   | 'append'

@@ -33,6 +33,7 @@ export const Ask = {
   // Calls that were added later. Send them only to a node that announces them (see ../features.ts).
   browse: 18,
   take: 19,
+  inspect: 20,
 } as const;
 
 /** Whether a message of this kind is answered. */

@@ -24,6 +24,7 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../../core/queue-types.js';
+import { announces, upgradeAdvice, type NodeFeature } from '../features.js';
 import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
 import { readAppended, readEvents, readOutcomes, readPeeked, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
@@ -35,6 +36,7 @@ import { writeProvenance } from './provenance-codec.js';
 import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js';
 import { writeSendOptions, writeSettle } from './request-codec.js';
 import { readValue, writeValue, type NamesOut } from './values.js';
+import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
@@ -89,6 +91,14 @@ class RemotePartition implements Partition {
 
   browse(request: BrowseRequest): Promise<BrowsePage> {
     return askBrowse(this.#attachment, request);
+  }
+
+  inspect(request: InspectRequest): Promise<Inspection> {
+    const { member } = this.#attachment;
+    // A node closes the whole link when it gets a call kind that it does not know.
+    if (!announces(member, 'inspect' satisfies NodeFeature))
+      return Promise.reject(new BrokerError('precondition', upgradeAdvice(member)));
+    return this.#ask(Ask.inspect, request, (r) => readValue(r) as Inspection);
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

@@ -74,6 +74,8 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       single: request.single === true,
       perSubChannelMax: request.perSubChannelMax ?? Infinity,
       consumer: request.consumer,
+      connection: request.connection,
+      profile: { prefetch: request.profile?.prefetch ?? request.credit },
       isIntermediary: request.isIntermediary,
     };
     attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));

@@ -13,6 +13,7 @@ import { PARTITION_LIMITS } from './limits.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
 import type { NamesIn, NamesOut } from './values.js';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
+import type { ConsumerConnection } from '../../core/ports/observer.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -84,8 +85,9 @@ export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveReq
   writeNumber(w, request.perSubChannelMax);
   writeNumber(w, request.inFlightMax);
   // Last, so that a node that does not know these fields ignores them.
-  const { consumer, isIntermediary } = request;
-  if (consumer !== undefined || isIntermediary === true) writeValue(w, [consumer, isIntermediary]);
+  const { consumer, isIntermediary, connection } = request;
+  if (connection !== undefined) writeValue(w, [consumer, isIntermediary, connection]);
+  else if (consumer !== undefined || isIntermediary === true) writeValue(w, [consumer, isIntermediary]);
 }
 
 export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveRequest> {
@@ -102,7 +104,12 @@ export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveReque
   const inFlightMax = readOptionalNumber(r);
   if (perSubChannelMax !== undefined) request.perSubChannelMax = perSubChannelMax;
   if (inFlightMax !== undefined) request.inFlightMax = inFlightMax;
-  if (!r.done) [request.consumer, request.isIntermediary] = readValue(r) as [string?, boolean?];
+  if (!r.done)
+    [request.consumer, request.isIntermediary, request.connection] = readValue(r) as [
+      string?,
+      boolean?,
+      ConsumerConnection?,
+    ];
   return request;
 }
 

@@ -14,6 +14,8 @@ import { writeError } from './values.js';
 /** The part of a `ConsumeRequest` that is sent to the partition's leader. */
 export interface RemoteConsumeRequest extends Receiver {
   readonly channel: ChannelName;
+  /** Absent from a node of an earlier release. */
+  readonly profile?: { readonly prefetch: number };
   readonly leaseMs: number;
   readonly credit: number;
   readonly creditBytes: number;

@@ -20,6 +20,7 @@ import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
 import { readProvenance } from './provenance-codec.js';
+import type { InspectRequest } from '../../core/waiting-types.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 
@@ -140,6 +141,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         this.#answer(id, answerBrowseCall(partition, call), (w, write, names) => write(w, names));
         return;
       }
+      case Ask.inspect:
+        this.#answer(id, partition.inspect(readValue(r) as InspectRequest), writeValue);
+        return;
       case Ask.purge: {
         const [channel, scope] = readValue(r) as [ChannelName, PurgeScope];
         this.#answer(id, partition.purge(channel, scope), writeValue);

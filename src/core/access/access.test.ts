@@ -92,6 +92,7 @@ describe('a client behind a policy', () => {
     peek: ({ broker }) => broker.peek(name('jobs'), 1),
     browse: ({ broker }) =>
       broker.browse({ channel: name('jobs'), select: { refs: [] }, max: 1, maxBytes: 1 }),
+    inspect: ({ broker }) => broker.inspect({ channel: name('jobs') }),
     take: ({ broker }) => broker.take({ channel: name('jobs'), orders: [], reason: '', client: '' }),
     purge: ({ broker }) => broker.purge(name('jobs'), { ready: true, delayed: true, inFlight: true }),
     subscribe: ({ broker }) => broker.subscribe({ channel: name('jobs'), start: { from: 'new' } }),

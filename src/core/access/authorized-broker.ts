@@ -36,6 +36,7 @@ import { AuthorizedLive } from './authorized-live.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
 import { AccessDenied, RESOURCE_KINDS } from './resource.js';
+import type { Inspection, InspectRequest } from '../waiting-types.js';
 
 /**
  * The broker as one client may use it. It implements every method of `Broker`, so a new one does not compile before it is
@@ -152,6 +153,11 @@ export class AuthorizedBroker implements Broker {
   async browse(request: BrowseRequest): Promise<BrowsePage> {
     this.#require('queue', 'read', request.channel);
     return this.#broker.browse(request);
+  }
+
+  async inspect(request: InspectRequest): Promise<Inspection> {
+    this.#require('queue', 'read', request.channel);
+    return this.#broker.inspect(request);
   }
 
   async take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

@@ -49,6 +49,12 @@ export class ArrivalFaults {
     if (!keepsOrder && core.queues.table.state(slot) === State.ready) this.#reorder(queue, slot);
   }
 
+  /** Whether a fault, and not its sender or a release, has set the end of a message's delay. */
+  isHolding(slot: number): boolean {
+    const until = this.#ownDelayEnd(slot);
+    return until !== undefined && this.#parts.marks.find(slot)?.heldUntil === until;
+  }
+
   #delay(queue: Queue, slot: number, keepsOrder: boolean): void {
     const { core, marks, reports } = this.#parts;
     const now = core.clock.now();
@@ -102,6 +108,7 @@ export class ArrivalFaults {
     // As with a sender's delay, the TTL begins when the message becomes available.
     if (extras.expiresAt > 0)
       extras.expiresAt += Math.max(until - (this.#ownDelayEnd(slot) ?? core.clock.now()), 0);
+    if (until > (this.#ownDelayEnd(slot) ?? 0)) marks.of(slot).heldUntil = until;
     store.pick(queue, slot);
     store.putDelayed(queue, slot, until);
     return { slot, mark: marks.of(slot), until };

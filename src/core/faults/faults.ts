@@ -119,6 +119,17 @@ export class Faults {
       },
       dispatch: (...parts) => this.#duplicates.dispatch(...parts),
       settleDuplicate: (token, settlement) => this.#duplicates.settle(token, settlement),
+      isHolding: (slot) => this.#arrivals.isHolding(slot),
+      refusalOfReceives: ({ base }) => this.#refusalOfReceives(base.name),
     };
+  }
+
+  #refusalOfReceives(queue: ChannelName): string | undefined {
+    const refusing = this.#rules.all.find((rule) => {
+      const { kind, operation = 'receive', probability = 1 } = rule.input;
+      const refuses = (kind === 'error' || kind === 'disconnect') && operation === 'receive';
+      return refuses && probability === 1 && !rule.isSpent && this.#scope.covers(rule, queue);
+    });
+    return refusing?.describe('receives fail');
   }
 }

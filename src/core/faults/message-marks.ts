@@ -15,6 +15,8 @@ export interface Publication {
 export interface Mark {
   publication?: Publication | undefined;
   isDuplicated?: boolean;
+  /** Unix ms until which a fault holds the message back. */
+  heldUntil?: number;
 }
 
 /** The marks of queued messages, and the choice of the fault that applies to one. */

@@ -20,6 +20,16 @@ export const MESSAGE_EVENT_KINDS = [
 
 export type MessageEventKind = (typeof MESSAGE_EVENT_KINDS)[number];
 
+/** The connection of a consumer, by which a person can find its process. It is built once for each connection. */
+export interface ConsumerConnection {
+  /** As in the admin API's list of connections. */
+  readonly id: string;
+  readonly address: string;
+  /** What the client calls the connection. */
+  readonly name?: string | undefined;
+  readonly library?: string | undefined;
+}
+
 /** Something that happened to a message. Events are diagnostics: they are not stored, and losing one never affects a message. */
 export interface MessageEvent {
   readonly event: MessageEventKind;
@@ -49,6 +59,8 @@ export interface MessageEvent {
   readonly client?: string | undefined;
   /** The consumer, or the endpoint of a push. An endpoint has no credentials in it. */
   readonly consumer?: string | undefined;
+  /** The consumer's connection. Only administrators may see it. */
+  readonly connection?: ConsumerConnection | undefined;
   /** The number of this delivery, from 1. On `dead-lettered`, the number of deliveries made. */
   readonly attempt?: number | undefined;
   /** The HTTP status that an endpoint answered with. */
@@ -122,6 +134,7 @@ export function newEvent(
     reason: undefined,
     client: undefined,
     consumer: undefined,
+    connection: undefined,
     attempt: undefined,
     status: undefined,
     delayMs: undefined,
@@ -146,7 +159,12 @@ export interface ProtocolView {
   /** The protocol's names for a lease and for the limit on deliveries, as they stand in reasons. */
   readonly leaseTerm: string;
   readonly deliveryLimitTerm: string;
+  /** Likewise for an ordered message group, and for a consumer's limit on unacknowledged messages. */
+  readonly groupTerm: string;
+  readonly prefetchTerm: string;
 }
+
+export type ProtocolTerms = Pick<ProtocolView, 'leaseTerm' | 'groupTerm' | 'prefetchTerm'>;
 
 /** The view of channels that no connector describes. */
 export const PLAIN_VIEW: ProtocolView = {
@@ -156,6 +174,8 @@ export const PLAIN_VIEW: ProtocolView = {
   hasTopics: false,
   leaseTerm: 'lease',
   deliveryLimitTerm: 'the maximum receive count',
+  groupTerm: 'message group',
+  prefetchTerm: 'prefetch limit',
 };
 
 /** A queue or log as events name it. */

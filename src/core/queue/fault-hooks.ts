@@ -14,6 +14,8 @@ import type { GroupedQueue, Queue } from './state/grouped-queue.js';
 export interface GrantContent {
   readonly bodies: readonly Uint8Array[];
   readonly request: Receiver & { readonly dispatchMode: DispatchMode };
+  /** Marks the leases. See `Receivers`. */
+  readonly holder: number;
 }
 
 /** Turns picked messages into deliveries. */
@@ -37,4 +39,8 @@ export interface FaultHooks {
   ): Delivery[];
   /** Gets a token that holds no lease. Returns true if it belongs to an injected duplicate, whose settlement succeeds. */
   settleDuplicate(token: LeaseToken, settlement: Settlement): boolean;
+  /** Whether a fault is why a delayed message is delayed. */
+  isHolding(slot: number): boolean;
+  /** Describes a fault that refuses every receive from the queue, if there is one. */
+  refusalOfReceives(groupedQueue: GroupedQueue): string | undefined;
 }

@@ -10,3 +10,9 @@ export function requireAdministrator(client: Client): void {
   for (const kind of RESOURCE_KINDS)
     for (const access of ACCESSES) client.require(kind, access, ADMINISTRATION);
 }
+
+export function isAdministrator(client: Client): boolean {
+  return RESOURCE_KINDS.every((kind) =>
+    ACCESSES.every((access) => client.may({ kind, access, channel: ADMINISTRATION })),
+  );
+}

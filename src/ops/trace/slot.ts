@@ -36,6 +36,8 @@ const EVENT_BYTES = 256;
 const ATTRIBUTE_BYTES = 80;
 /** What a property counts as, without its value. All messages share the names. */
 const PROPERTY_BYTES = 32;
+/** What an event counts for its connection, which it usually shares with many others. */
+const CONNECTION_BYTES = 32;
 /** Longer reasons, client ids and consumer names are cut. */
 const TEXT_LENGTH_MAX = 1000;
 
@@ -69,6 +71,7 @@ export function newSlot(): Slot {
     reason: undefined,
     client: undefined,
     consumer: undefined,
+    connection: undefined,
     attempt: undefined,
     status: undefined,
     delayMs: undefined,
@@ -103,6 +106,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.reason = shortened(event.reason);
   slot.client = shortened(event.client);
   slot.consumer = shortened(event.consumer);
+  slot.connection = event.connection;
   slot.attempt = event.attempt;
   slot.status = event.status;
   slot.delayMs = event.delayMs;
@@ -114,7 +118,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.publishedAt = slot.contentAt = NO_EVENT;
   const texts = slot.messageId.length + lengthOf(slot.parentId) + lengthOf(slot.reason);
   const names = lengthOf(slot.client) + lengthOf(slot.consumer) + lengthOf(slot.traceContext);
-  slot.bytes = EVENT_BYTES + texts + names;
+  slot.bytes = EVENT_BYTES + texts + names + (slot.connection === undefined ? 0 : CONNECTION_BYTES);
 }
 
 /** A copy of the event, without what only the store and its readers need. */

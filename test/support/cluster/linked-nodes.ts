@@ -110,6 +110,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
     settle: (request) => broker.settle(request),
     peek: (channel, max) => broker.peek(channel, max),
     browse: (request) => broker.browse(request),
+    inspect: (request) => broker.inspect(request),
     take: (request) => broker.take(request),
     purge: (channel, scope) => broker.purge(channel, scope),
     append: (events, options) => broker.append(events, options),

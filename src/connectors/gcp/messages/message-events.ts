@@ -22,6 +22,8 @@ export const GCP_VIEW: ProtocolView = {
   hasTopics: true,
   leaseTerm: 'ack deadline',
   deliveryLimitTerm: 'maxDeliveryAttempts',
+  groupTerm: 'ordering key',
+  prefetchTerm: 'flow control limit',
 };
 
 /** How message events report a message that a subscription's transform dropped or failed on. */

@@ -6,6 +6,8 @@ import type { ConsumeRequest } from '../../queue-types.js';
 export interface ConsumerState {
   readonly only: ChannelName | undefined;
   readonly request: ConsumeRequest;
+  /** Marks its leases. See `Receivers`. */
+  readonly holder: number;
   readonly priority: number;
   credit: number;
   creditBytes: number;

@@ -10,6 +10,7 @@ import type { Leases } from './leases.js';
 import type { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest } from '../../queue-types.js';
 import type { UnreadableBodies } from './unreadable-bodies.js';
+import { Receivers } from './receivers.js';
 
 interface Parts {
   readonly bodies: Bodies;
@@ -51,6 +52,7 @@ export class Consumers {
     const consumer: ConsumerState = {
       only,
       request,
+      holder: (groupedQueue.receivers ??= new Receivers()).joined(request),
       priority: request.priority ?? 0,
       credit: request.credit,
       creditBytes: request.creditBytes ?? Infinity,
@@ -89,6 +91,7 @@ export class Consumers {
   drop(groupedQueue: GroupedQueue, consumer: ConsumerState): void {
     if (!consumer.cancelled) {
       this.#count--;
+      groupedQueue.receivers?.left(consumer.request, consumer.holder, this.#core.clock.now());
       if (consumer.request.early !== true) groupedQueue.lateConsumers--;
     }
     if (!leave(groupedQueue, consumer) || groupedQueue.ready === 0) return;
@@ -206,6 +209,7 @@ export class Consumers {
     const deliveries = this.#leases.grant(groupedQueue, batch.slots, {
       bodies: batch.bodies,
       request: consumer.request,
+      holder: consumer.holder,
     });
     if (consumer.creditBytes !== Infinity) {
       // Picking charged stored lengths. Correct that to body sizes, which consumers count and grant.

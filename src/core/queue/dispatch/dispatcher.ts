@@ -14,6 +14,7 @@ import { State } from '../state/message-table.js';
 import type { PickLimits } from './picker.js';
 import { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../queue-types.js';
+import { Receivers } from './receivers.js';
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
@@ -136,6 +137,7 @@ export class Dispatcher {
     const { groupedQueue, only } = place;
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
+    const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const slots = this.#picker.pick(groupedQueue, limitsOf(groupedQueue, request, only));
     if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
@@ -146,12 +148,12 @@ export class Dispatcher {
     }
     const bodies = slots.length > 0 ? this.#bodies.peekAll(slots) : undefined;
     if (bodies !== undefined) {
-      const leased = this.#leases.grant(groupedQueue, slots, { bodies, request });
+      const leased = this.#leases.grant(groupedQueue, slots, { bodies, request, holder });
       this.#core.scheduler.poke();
       return Promise.resolve(leased);
     }
     return new Promise((resolve, reject) => {
-      const waiter = this.#waits.create(groupedQueue, { only, request, resolve, reject });
+      const waiter = this.#waits.create(groupedQueue, { only, request, holder, resolve, reject });
       if (slots.length > 0) {
         this.#complete(groupedQueue, waiter, slots);
         this.#core.scheduler.poke();
@@ -223,10 +225,10 @@ export class Dispatcher {
   }
 
   #complete(groupedQueue: GroupedQueue, waiter: Waiter, slots: number[]): void {
-    const { request } = waiter;
+    const { request, holder } = waiter;
     const bodies = this.#bodies.peekAll(slots);
     if (bodies !== undefined) {
-      this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies, request }));
+      this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies, request, holder }));
       return;
     }
     groupedQueue.reading += slots.length;
@@ -237,7 +239,10 @@ export class Dispatcher {
           this.#picker.putBack(slots);
           this.#waits.answer(waiter, []);
         } else {
-          this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies: read, request }));
+          this.#waits.answer(
+            waiter,
+            this.#leases.grant(groupedQueue, slots, { bodies: read, request, holder }),
+          );
         }
         this.serveDirty();
       },

@@ -56,6 +56,7 @@ export class Leases {
       }
       source.payload = content.bodies[i] as Uint8Array;
       store.lease(queue, slot, now, leaseEndsAt);
+      if (!auto) table.setHolder(slot, content.holder);
       const delivery = new MessageOut(queue, slot, table, source);
       out.push(delivery);
       if (reported !== undefined) reportDelivered(this.#core, delivery, slot, reported);

@@ -10,6 +10,8 @@ import type { Delivery, ReceiveRequest } from '../../queue-types.js';
 export interface Waiter {
   readonly only: ChannelName | undefined;
   readonly request: ReceiveRequest;
+  /** Marks its leases. See `Receivers`. */
+  readonly holder: number;
   readonly resolve: (deliveries: readonly Delivery[]) => void;
   readonly reject: (error: BrokerError) => void;
   /** Handle in the timeouts; -1 = none. */
@@ -38,10 +40,14 @@ export class Waits {
   }
 
   /** Creates a waiter and listens to its abort signal. `add` puts it on the list. */
-  create(groupedQueue: GroupedQueue, parts: Pick<Waiter, 'only' | 'request' | 'resolve' | 'reject'>): Waiter {
+  create(
+    groupedQueue: GroupedQueue,
+    parts: Pick<Waiter, 'only' | 'request' | 'holder' | 'resolve' | 'reject'>,
+  ): Waiter {
     const waiter: Waiter = {
       only: parts.only,
       request: parts.request,
+      holder: parts.holder,
       resolve: parts.resolve,
       reject: parts.reject,
       timeout: -1,

@@ -19,11 +19,13 @@ export function reportDelivered(
   if (tracked === undefined || tracked.id === '') tracked = messages.track(slot, view.idOf(delivery.message));
   tracked.delivery = delivery.attempt;
   tracked.consumer = receiver.consumer;
+  tracked.connection = receiver.connection;
   tracked.deliveredAt = at;
   tracked.isIntermediary = receiver.isIntermediary === true;
   if (tracked.isIntermediary) return;
   const event = newEvent('delivered', at, resource, tracked.id);
   event.consumer = receiver.consumer;
+  event.connection = receiver.connection;
   event.attempt = delivery.receiveCount;
   event.queueSlot = slot;
   event.content = () => view.contentOf(delivery.message);
@@ -31,6 +33,7 @@ export function reportDelivered(
   if (delivery.leaseEndsAt !== undefined) return;
   const acked = newEvent('acked', at, resource, tracked.id);
   acked.consumer = receiver.consumer;
+  acked.connection = receiver.connection;
   acked.attempt = delivery.receiveCount;
   acked.heldMs = 0;
   acked.queueSlot = slot;
@@ -71,6 +74,7 @@ export function reportLeasesEnded(
     event.queueSlot = slot;
     if (lease !== undefined) {
       event.consumer = lease.consumer;
+      event.connection = lease.connection;
       event.heldMs = at - lease.deliveredAt;
     }
     if (report !== undefined) {

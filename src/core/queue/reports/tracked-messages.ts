@@ -1,5 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
+import type { ConsumerConnection } from '../../ports/observer.js';
 
 /** Most waiting messages whose ids are kept. Others are identified again when they are delivered. */
 const WAITING_MAX = 100_000;
@@ -10,9 +11,10 @@ const TRACKED_MAX = 400_000;
 export class Tracked {
   /** Empty while a copy is on its way and its id is not known. */
   id: string;
-  /** The number of the delivery that the next three fields describe; 0 = none. */
+  /** The number of the delivery that the next four fields describe; 0 = none. */
   delivery = 0;
   consumer: string | undefined;
+  connection: ConsumerConnection | undefined;
   deliveredAt = 0;
   isIntermediary = false;
   /** Set while the message is on its way from another queue or a topic. */
@@ -37,6 +39,13 @@ export class TrackedMessages {
   at(slot: number): Tracked | undefined {
     const known = this.#bySlot.get(slot);
     return typeof known === 'string' ? this.track(slot, known) : known;
+  }
+
+  /** Undefined if the id is not known. Unlike `at`, it creates no entry. */
+  idAt(slot: number): string | undefined {
+    const known = this.#bySlot.get(slot);
+    const id = typeof known === 'string' ? known : known?.id;
+    return id === '' ? undefined : id;
   }
 
   /** Starts a new entry. It is not kept if there is no room. */

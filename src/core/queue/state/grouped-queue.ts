@@ -4,6 +4,7 @@ import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { ConsumerState } from '../dispatch/consumer-rotation.js';
 import type { OrderedBatch } from '../dispatch/ordered-batches.js';
+import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
 import { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
@@ -157,6 +158,8 @@ export class GroupedQueue {
   /** Messages picked for receives whose bodies are being read. They will be in flight soon. */
   reading = 0;
   readonly consumers: ConsumerState[] = [];
+  /** Undefined until the first receive or consumer. */
+  receivers: Receivers | undefined;
   /** Number of consumers that do not accept early dispatch. */
   lateConsumers = 0;
   /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */

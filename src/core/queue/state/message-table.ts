@@ -48,6 +48,8 @@ export class Chunk {
   readonly priority: Uint8Array;
   /** The body's part of `length`, which byte limits count. Last, because older checkpoints lack it. */
   readonly bodyBytes: Uint32Array;
+  /** Who got each message last (see `Receivers`). It is made at the first lease, and is not part of a checkpoint. */
+  holders: Uint32Array | undefined;
 
   /** `bytes` must start at an offset that is a multiple of eight. */
   constructor(bytes: Uint8Array = new Uint8Array(CHUNK_SLOTS * SLOT_BYTES)) {
@@ -238,6 +240,15 @@ export class MessageTable {
 
   next(slot: number): number {
     return this.chunk(slot).next[slot & MASK] as number;
+  }
+
+  /** For a message in flight, the number of its receiver within its queue; 0 = not known. */
+  holder(slot: number): number {
+    return this.chunk(slot).holders?.[slot & MASK] ?? 0;
+  }
+
+  setHolder(slot: number, holder: number): void {
+    (this.chunk(slot).holders ??= new Uint32Array(CHUNK_SLOTS))[slot & MASK] = holder;
   }
 
   setState(slot: number, state: number): void {

@@ -7,3 +7,4 @@ export * from './protocols.js';
 export * from './resources.js';
 export * from './testing.js';
 export * from './traces.js';
+export * from './waiting.js';

@@ -119,6 +119,12 @@ export type ConnectionList = {
   /** Nodes whose connections are missing. */ readonly unreachableNodes: number;
   /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
 };
+/** A consumer's connection. Only administrators see it. */ export type ConsumerConnection = {
+  /** Its id in the list of connections. It may have closed since. */ readonly id: string;
+  /** The client's address and port. */ readonly address: string;
+  /** The name that the client gave the connection. */ readonly name?: string;
+  /** The client library, from its user agent or the connection's properties. */ readonly library?: string;
+};
 /** A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields. */ export type Definition = Readonly<Record<string, unknown>>;
 export type DeletedCaptures = {
   readonly deleted: number;
@@ -437,6 +443,16 @@ export type Readiness = {
     readonly port: number;
   }>;
 };
+export type Receiver = {
+  /** A poller is a client that has polled in the last 30 seconds or holds messages. */ readonly kind: "consumer" | "poller";
+  readonly channel: string;
+  /** As in traces. Empty if it is not known. */ readonly name: string;
+  readonly connection?: ConsumerConnection;
+  /** The most unacknowledged messages that a consumer accepts. 0 means no limit. */ readonly prefetch?: number;
+  readonly unacknowledged: number;
+  /** Unix time in milliseconds. */ readonly lastPollAt?: number;
+  /** Why it takes no messages at the moment. */ readonly paused?: string;
+};
 /** The numbers of messages that were removed. */ export type RemovedMessages = {
   readonly ready: number;
   readonly delayed: number;
@@ -661,6 +677,16 @@ export type UnexpectedMessage = {
   readonly message: string;
   readonly found: FoundMessage;
 };
+export type WaitReason = {
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
+  /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
+  /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
+  /** The consumer that the sentence names. */ readonly consumer?: string;
+  readonly connection?: ConsumerConnection;
+  /** When the wait ends by itself. Unix time in milliseconds. */ readonly until?: number;
+  /** The ready messages before it, in its queue or group. */ readonly ahead?: number;
+  /** It will probably stay until somebody acts. */ readonly isStuck: boolean;
+};
 export type WaitTimeout = {
   readonly error: "timeout";
   readonly message: string;
@@ -671,4 +697,16 @@ export type WaitTimeout = {
     readonly differences: ReadonlyArray<string>;
     readonly events: ReadonlyArray<MessageEvent>;
   }>;
+};
+/** A message that is still in a queue, and why. */ export type Waiting = {
+  /** The queue or subscription. */ readonly resource: string;
+  readonly messageId: string;
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
+  /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
+  /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
+  /** The consumer that the sentence names. */ readonly consumer?: string;
+  readonly connection?: ConsumerConnection;
+  /** When the wait ends by itself. Unix time in milliseconds. */ readonly until?: number;
+  /** The ready messages before it, in its queue or group. */ readonly ahead?: number;
+  /** It will probably stay until somebody acts. */ readonly isStuck: boolean;
 };

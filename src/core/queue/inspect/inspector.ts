@@ -1,0 +1,154 @@
+import type { CoreContext } from '../../core-context.js';
+import type { ProtocolView } from '../../ports/observer.js';
+import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../waiting-types.js';
+import { messageIn } from '../reports/reporting.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import { EXAMINED_MAX, QueueLeases } from './queue-leases.js';
+import { queueWaitOf } from './queue-wait.js';
+
+/** Most messages that one inspection decodes for their ids, which is needed only for those that tracing has not seen. */
+const DECODED_MAX = 10_000;
+
+/** Says why messages are still in a queue. It reads the live state in one tick and changes nothing. See `Broker.inspect`. */
+export function inspect(core: CoreContext, queue: GroupedQueue, request: InspectRequest): Inspection {
+  return new Inspector(core, queue).answer(request);
+}
+
+class Inspector {
+  readonly #core: CoreContext;
+  readonly #queue: GroupedQueue;
+  readonly #view: ProtocolView;
+  readonly #leases: QueueLeases;
+  readonly #queueWaits = new Map<Queue, Wait>();
+  /** For each ordered group, its first message that is in flight or waits for its redelivery. */
+  #blockers: Map<Queue, number> | undefined;
+  #decoded = 0;
+
+  constructor(core: CoreContext, queue: GroupedQueue) {
+    this.#core = core;
+    this.#queue = queue;
+    this.#view = core.events.viewOf(queue.base.name);
+    this.#leases = new QueueLeases(core, queue);
+  }
+
+  answer({ ids = [], ready = [], withReceivers = false }: InspectRequest): Inspection {
+    const now = this.#core.clock.now();
+    const { leaseTerm, groupTerm, prefetchTerm } = this.#view;
+    const blocked = ready.slice(0, INSPECTED_MAX).flatMap(({ channel, sequence }) => {
+      const group = this.#core.queues.byName.get(channel);
+      const wait = group?.groupedQueue === this.#queue ? this.#blockOf(group, sequence) : undefined;
+      return wait === undefined ? [] : [{ ...wait, sequence }];
+    });
+    return {
+      now,
+      resource: this.#view.resourceOf(this.#queue.base.name),
+      terms: { leaseTerm, groupTerm, prefetchTerm },
+      ...this.#search(new Set(ids.slice(0, INSPECTED_MAX))),
+      blocked,
+      receivers: withReceivers ? this.#leases.receivers(now) : [],
+    };
+  }
+
+  #search(wanted: Set<string>): Pick<Inspection, 'waits' | 'isComplete'> {
+    const waits: (Wait & { id: string })[] = [];
+    let identified = 0;
+    /** Returns whether the search goes on. */
+    const visit = (slot: number, ahead: number): boolean => {
+      const id = this.#idIn(slot);
+      if (id === undefined) return true;
+      identified++;
+      if (wanted.delete(id)) waits.push({ ...this.#waitOf(slot, ahead), id });
+      return wanted.size > 0;
+    };
+    const { ready, inFlight, delayed } = this.#queue;
+    if (wanted.size > 0 && this.#leases.slots.every((slot) => visit(slot, 0)))
+      if (this.#delayed().every((slot) => visit(slot, 0))) this.#visitReady(visit);
+    return { waits, isComplete: wanted.size === 0 || identified === ready + inFlight.size + delayed.count };
+  }
+
+  /** Visits the ready messages of each group in the order of their delivery. */
+  #visitReady(visit: (slot: number, ahead: number) => boolean): void {
+    const { table } = this.#core.queues;
+    let left = EXAMINED_MAX;
+    for (const member of this.#queue.members) {
+      let ahead = 0;
+      for (const list of [...member.lists].reverse())
+        for (let slot = list.head; slot >= 0; slot = table.next(slot))
+          if (left-- <= 0 || !visit(slot, ahead++)) return;
+    }
+  }
+
+  #delayed(): readonly number[] {
+    const { table } = this.#core.queues;
+    const slots: number[] = [];
+    for (
+      let slot = this.#queue.delayed.head;
+      slot >= 0 && slots.length < EXAMINED_MAX;
+      slot = table.next(slot)
+    )
+      slots.push(slot);
+    return slots;
+  }
+
+  #idIn(slot: number): string | undefined {
+    const id = this.#core.queues.tracked.idAt(slot);
+    if (id !== undefined || this.#decoded++ >= DECODED_MAX) return id;
+    const message = messageIn(this.#core, slot);
+    return message && this.#view.idOf(message);
+  }
+
+  #waitOf(slot: number, ahead: number): Wait {
+    const { queues } = this.#core;
+    const member = queues.queueOf(slot);
+    const sequence = queues.table.sequence(slot);
+    const state = queues.table.state(slot);
+    if (state === State.ready)
+      return { ...(this.#blockOf(member, sequence) ?? this.#queueWaitOf(member)), ahead };
+    if (member.batch?.waitingAcks.has(sequence) === true)
+      return { code: 'ack-waits', blocker: this.#blockerOf(member) };
+    return this.#ownWaitOf(slot);
+  }
+
+  /** For a message that is in flight or delayed. */
+  #ownWaitOf(slot: number): Wait {
+    const { queues, faults } = this.#core;
+    if (queues.table.state(slot) === State.inFlight) return this.#leases.waitOf(slot);
+    const letter = queues.heldDeadLetters.of(this.#queue)?.bySlot.get(slot);
+    if (letter !== undefined)
+      return { code: 'dead-letter-held', since: letter.at, detail: letter.reportedWait };
+    const until = queues.deadlines.of(slot);
+    if (faults?.isHolding(slot) === true) return { code: 'fault', until };
+    return { code: queues.wasOut(slot) ? 'back-off' : 'delayed', until };
+  }
+
+  /** Undefined unless a ready message must wait for an earlier one of its ordered group. */
+  #blockOf(group: Queue, sequence: number): Wait | undefined {
+    if (!group.isOrdered || group.inFlight + group.held === 0) return undefined;
+    if (group.eligible && sequence < (group.leased?.[0] ?? Infinity)) return undefined;
+    return { code: 'group-blocked', blocker: this.#blockerOf(group) };
+  }
+
+  #blockerOf(group: Queue): Wait['blocker'] {
+    const slot = (this.#blockers ??= this.#findBlockers()).get(group);
+    return slot === undefined ? undefined : { ...this.#ownWaitOf(slot), id: this.#idIn(slot) };
+  }
+
+  #findBlockers(): Map<Queue, number> {
+    const { queues } = this.#core;
+    const { table } = queues;
+    const blockers = new Map<Queue, number>();
+    for (const slot of [...this.#leases.slots, ...this.#delayed().filter((one) => queues.wasOut(one))]) {
+      const group = queues.queueOf(slot);
+      const first = blockers.get(group);
+      if (first === undefined || table.sequence(slot) < table.sequence(first)) blockers.set(group, slot);
+    }
+    return blockers;
+  }
+
+  #queueWaitOf(member: Queue): Wait {
+    const wait = this.#queueWaits.get(member) ?? queueWaitOf(this.#core, member, this.#leases);
+    this.#queueWaits.set(member, wait);
+    return wait;
+  }
+}

@@ -1,0 +1,87 @@
+import type { ChannelName } from './channel-name.js';
+import type { ConsumerConnection, ProtocolTerms } from './ports/observer.js';
+
+/** What can keep a message in its queue. */
+export const WAIT_CODES = [
+  'in-flight',
+  'ack-waits',
+  'group-blocked',
+  'delayed',
+  'back-off',
+  'fault',
+  'dead-letter-held',
+  'no-consumer',
+  'not-polled',
+  'prefetch-limit',
+  'paused',
+  'in-flight-limit',
+  'seeking',
+  'store-behind',
+  'in-line',
+  'unknown',
+] as const;
+
+export type WaitCode = (typeof WAIT_CODES)[number];
+
+/** Most messages that one inspection explains. */
+export const INSPECTED_MAX = 10_000;
+
+export interface InspectRequest {
+  readonly channel: ChannelName;
+  /** The messages to explain, by the ids that the queue's clients see. */
+  readonly ids?: readonly string[] | undefined;
+  /** Ready messages from a peek or a browse. The answer says which of them their group holds back. */
+  readonly ready?: readonly { readonly channel: ChannelName; readonly sequence: number }[] | undefined;
+  readonly withReceivers?: boolean | undefined;
+}
+
+export interface NamedConsumer {
+  /** As in message events. */
+  readonly consumer?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
+}
+
+/** Why one message waits. Times are Unix ms. */
+export interface Wait extends NamedConsumer {
+  readonly code: WaitCode;
+  /** When the lease, the last poll or the dead letter's wait began. */
+  readonly since?: number | undefined;
+  /** When the wait ends by itself. */
+  readonly until?: number | undefined;
+  /** The cause of a pause, a fault or a dead letter's wait, as a sentence fragment. */
+  readonly detail?: string | undefined;
+  /** For `prefetch-limit` and `paused`, the number of consumers. For `in-flight-limit`, the messages in flight. */
+  readonly count?: number | undefined;
+  /** The consumer's prefetch, if it has been reached. */
+  readonly prefetch?: number | undefined;
+  /** The ready messages before this one, in its queue or ordered group. */
+  readonly ahead?: number | undefined;
+  /** The earlier message of its group that it waits for. The id is absent if that message is only on disk. */
+  readonly blocker?: (Wait & { readonly id?: string | undefined }) | undefined;
+}
+
+/** A consumer of a queue, or a client that polls it. */
+export interface InspectedReceiver extends NamedConsumer {
+  readonly kind: 'consumer' | 'poller';
+  /** The most unacknowledged messages that it accepts; 0 = no limit. Absent for a poller. */
+  readonly prefetch?: number | undefined;
+  readonly unacknowledged: number;
+  readonly lastPollAt?: number | undefined;
+  /** Why it takes no messages at the moment. */
+  readonly paused?: string | undefined;
+}
+
+/** The live state of a queue, as plain data. */
+export interface Inspection {
+  readonly now: number;
+  /** The resource under which the queue's events are reported. */
+  readonly resource: ChannelName | undefined;
+  readonly terms: ProtocolTerms;
+  /** The messages of `ids` that were found. */
+  readonly waits: readonly (Wait & { readonly id: string })[];
+  /** False if the queue has messages that the search did not identify, so that a missing id may still be there. */
+  readonly isComplete: boolean;
+  /** The messages of `ready` that are blocked. */
+  readonly blocked: readonly (Wait & { readonly sequence: number })[];
+  readonly receivers: readonly InspectedReceiver[];
+}

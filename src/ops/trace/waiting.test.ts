@@ -1,0 +1,213 @@
+import { describe, expect, it } from 'vitest';
+import { message, named, Partitions } from '../../../test/support/core/peer-brokers.js';
+import { OpenGate, PolicyGate, type Client } from '../../core/access/gatekeeper.js';
+import { AccessPolicy } from '../../core/access/policy.js';
+import { BrokerError } from '../../core/errors.js';
+import { PLAIN_VIEW, type MessageEvent } from '../../core/ports/observer.js';
+import type { ConsumeRequest, QueueSettings, ReceiveRequest } from '../../core/queue-types.js';
+import { waitingOf } from './waiting.js';
+
+const channel = named('q');
+const connection = { id: 'test-1', address: '192.0.2.7:4000', name: 'billing-1', library: 'client/1.0' };
+const GROUPS = { subChannelMarks: ['.g.'] };
+
+async function queue(
+  settings: Partial<QueueSettings> = {},
+  options: Parameters<typeof Partitions.open>[0] = {},
+) {
+  const p = await Partitions.open(options);
+  const events: MessageEvent[] = [];
+  const detach = p.events.attach((event) => events.push({ ...event }));
+  await p.queue('q', 1, settings);
+  const broker = p.at(1);
+  const administrator = new OpenGate(broker).clientOf('anybody');
+  const who = { channel, consumer: 'worker', connection };
+  return {
+    p,
+    broker,
+    events,
+    detach,
+    administrator,
+    send: (to: string, ...ids: string[]) => broker.send(ids.map((id) => message(to, id, { id }))),
+    receive: (more: Partial<ReceiveRequest> = {}) =>
+      broker.receive({
+        ...who,
+        max: 1,
+        waitMs: 0,
+        dispatchMode: { kind: 'lease', leaseMs: 90_000 },
+        ...more,
+      }),
+    consume: (more: Partial<ConsumeRequest> = {}) =>
+      broker.consume({
+        ...who,
+        credit: 1,
+        dispatchMode: { kind: 'lease', leaseMs: 0 },
+        onDeliveries: () => undefined,
+        onCancel: () => undefined,
+        ...more,
+      }),
+    why: async (id: string, client: Client = administrator) =>
+      (await waitingOf(events, client)).find(({ messageId }) => messageId === id),
+    receivers: async () => (await broker.inspect({ channel, withReceivers: true })).receivers,
+  };
+}
+
+describe('why a message waits', () => {
+  it('names the message that blocks its group, and who has held that for how long', async () => {
+    const q = await queue(GROUPS);
+    await q.send('q.g.a', 'first', 'second');
+    await q.send('q.g.b', 'other');
+    await q.receive();
+    q.p.clock.advance(40_000);
+    expect(await q.why('second')).toMatchObject({
+      resource: 'q',
+      code: 'group-blocked',
+      sentence: expect.stringContaining(
+        'its message group is blocked by message first, which worker (billing-1 at 192.0.2.7:4000) has held for 40 seconds',
+      ),
+      blockingMessageId: 'first',
+      consumer: 'worker',
+      connection,
+      until: q.p.clock.now() + 50_000,
+      isStuck: true,
+    });
+    expect(await q.why('first')).toMatchObject({ code: 'in-flight', isStuck: true });
+    expect(await q.why('other')).toMatchObject({ code: 'not-polled' });
+  });
+
+  it('tells a delay from a back-off, which also blocks the group', async () => {
+    const q = await queue(GROUPS);
+    await q.send('q.g.a', 'first', 'second');
+    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 60_000 } })]);
+    await q.broker.settle({
+      tokens: await q.receive(),
+      settlement: { kind: 'nack', to: 'origin', delayMs: 5000 },
+    });
+    const now = q.p.clock.now();
+    expect(await q.why('late')).toMatchObject({ code: 'delayed', until: now + 60_000, isStuck: false });
+    expect(await q.why('first')).toMatchObject({ code: 'back-off', until: now + 5000 });
+    expect(await q.why('second')).toMatchObject({
+      code: 'group-blocked',
+      blockingMessageId: 'first',
+      until: now + 5000,
+    });
+  });
+
+  it('follows a queue from no consumer to polls, their limit and their end', async () => {
+    const q = await queue();
+    await q.send('q', 'a', 'b', 'c');
+    expect(await q.why('c')).toMatchObject({ code: 'no-consumer', ahead: 2, isStuck: true });
+    await q.receive();
+    expect(await q.why('c')).toMatchObject({ code: 'in-line', ahead: 1, isStuck: false });
+    expect(await q.why('a')).toMatchObject({ code: 'in-flight', isStuck: false });
+    await q.receive({ inFlightMax: 1 });
+    expect(await q.why('c')).toMatchObject({ code: 'in-flight-limit' });
+    q.p.clock.advance(31_000);
+    expect(await q.why('c')).toMatchObject({ code: 'not-polled', consumer: 'worker', isStuck: true });
+  });
+
+  it('follows a consumer from its prefetch limit to a pause and its end', async () => {
+    const q = await queue();
+    let pause: { reason: string } | undefined;
+    const profile = { prefetch: 2, pause: () => pause };
+    await q.send('q', 'a', 'b', 'c');
+    const consumer = q.consume({ credit: 2, profile });
+    await q.p.pass();
+    expect((await q.why('c'))?.sentence).toContain('is at its prefetch limit of 2 unacknowledged messages');
+    pause = { reason: 'it rests' };
+    consumer.cancel();
+    expect(await q.why('c')).toMatchObject({ code: 'paused', sentence: expect.stringContaining('it rests') });
+    expect(await q.receivers()).toMatchObject([{ prefetch: 2, unacknowledged: 2, paused: 'it rests' }]);
+    pause = undefined;
+    const again = q.consume({ credit: 0, profile });
+    expect(await q.receivers()).toMatchObject([{ unacknowledged: 2, paused: undefined }]);
+    again.cancel();
+    expect(await q.why('c')).toMatchObject({ code: 'no-consumer', consumer: 'worker' });
+  });
+
+  it('says that a dead letter waits for its target', async () => {
+    const q = await queue({
+      deadLetter: { target: { route: 'to:x' }, reasons: ['rejected'], atLeastOnce: true },
+    });
+    q.broker.registerRouter('to', () => []);
+    await q.send('q', 'a');
+    await q.broker.settle({ tokens: await q.receive(), settlement: { kind: 'reject' } });
+    await q.p.pass(100);
+    expect(await q.why('a')).toMatchObject({ code: 'dead-letter-held', isStuck: true });
+  });
+
+  it('says that an acknowledgement waits for an earlier one, and nothing once both have left', async () => {
+    const q = await queue(GROUPS);
+    await q.send('q.g.a', 'first', 'second');
+    const [first, second] = await q.receive({ max: 2, groupBatches: true });
+    const ack = { settlement: { kind: 'ack' }, inOrder: 'wait' } as const;
+    await q.broker.settle({ tokens: [second!], ...ack });
+    expect(await q.why('second')).toMatchObject({ code: 'ack-waits', blockingMessageId: 'first' });
+    await q.broker.settle({ tokens: [first!], ...ack });
+    expect(await waitingOf(q.events, q.administrator)).toEqual([]);
+  });
+
+  it('finds a copy in a queue whose events are reported on its topic', async () => {
+    const q = await queue();
+    q.p.events.describe((name) => name.startsWith('topic.'), {
+      ...PLAIN_VIEW,
+      resourceOf: () => named('topic'),
+    });
+    await q.p.queue('topic.s.1', 1);
+    await q.send('topic.s.1', 'a');
+    expect(await q.why('a')).toMatchObject({ resource: 'topic', code: 'no-consumer' });
+  });
+
+  it('hides connections from all but administrators, and queues from those who may not read them', async () => {
+    const q = await queue(GROUPS);
+    await q.send('q.g.a', 'first', 'second');
+    await q.receive();
+    const rules = [{ clientId: 'reader', channel: 'q', kinds: ['queue'], accesses: ['read'] }] as const;
+    const gate = new PolicyGate(q.broker, new AccessPolicy(rules));
+    const seen = await waitingOf(q.events, gate.clientOf('reader'));
+    expect(seen.map(({ consumer }) => consumer)).toEqual(['worker', 'worker']);
+    expect(JSON.stringify(seen)).not.toMatch(/192\.0|billing|test-1|client\//);
+    expect(await waitingOf(q.events, gate.clientOf('stranger'))).toEqual([]);
+  });
+
+  it('admits it when a message cannot be identified, or its queue cannot answer', async () => {
+    const q = await queue({}, { peekBytesMax: 0 });
+    await q.send('q', 'a');
+    await q.p.restart(1);
+    expect(await q.why('a', new OpenGate(q.p.at(1)).clientOf(''))).toMatchObject({
+      code: 'unknown',
+      isStuck: false,
+    });
+    const broker = { inspect: () => Promise.reject(new BrokerError('precondition', 'Upgrade that node')) };
+    const client = { may: () => true, broker } as unknown as Client;
+    expect((await q.why('a', client))?.sentence).toContain('Upgrade that node');
+  });
+});
+
+describe("a queue's receivers", () => {
+  it('have their own counts without tracing', async () => {
+    const q = await queue();
+    q.detach();
+    await q.send('q', 'a', 'b', 'c', 'd', 'e', 'f');
+    const [one] = await q.receive({ max: 3 });
+    await q.receive({ connection: { ...connection, id: 'test-2' } });
+    q.consume({ credit: 5 });
+    await q.broker.settle({ tokens: [one!], settlement: { kind: 'ack' } });
+    await q.p.pass();
+    expect(await q.receivers()).toMatchObject([
+      { kind: 'consumer', prefetch: 5, unacknowledged: 2 },
+      { kind: 'poller', connection: { id: 'test-1' }, unacknowledged: 2 },
+      { kind: 'poller', connection: { id: 'test-2' }, unacknowledged: 1 },
+    ]);
+  });
+
+  it('are limited in number, and idle pollers drop out', async () => {
+    const q = await queue();
+    for (let i = 0; i < 150; i++) await q.receive({ connection: { ...connection, id: `test-${i}` } });
+    expect((await q.receivers()).map((one) => one.connection?.id)).toEqual(
+      Array.from({ length: 100 }, (_, i) => `test-${i + 50}`),
+    );
+    q.p.clock.advance(30_000);
+    expect(await q.receivers()).toEqual([]);
+  });
+});
