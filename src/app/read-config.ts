@@ -6,6 +6,7 @@ import type { ImportRequest } from './import/imports.js';
 import { valueAt } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { profileSources } from './profile.js';
+import { chooseProtocols, unusedDeclarations } from './protocol-choice.js';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.js';
 
 export interface ConfigInput {
@@ -16,6 +17,8 @@ export interface ConfigInput {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Enable every connector that no flag, variable or file disables. */
   readonly all: boolean;
+  /** The words of `--only`. They rank below the other flags, and above the environment and the file. */
+  readonly only?: readonly string[] | undefined;
   /** Files of other tools. */
   readonly imports?: ImportRequest;
 }
@@ -23,7 +26,11 @@ export interface ConfigInput {
 /** Loads the configuration. Precedence: flags, environment, file, imports, defaults. Rejects with ConfigError. */
 export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const file = input.file ?? input.environment['POLYMQ_CONFIG'];
-  const sources: Source[] = [flagSource(input.flags), environmentSource(input.environment)];
+  const choice = input.only && chooseProtocols(input.only, configOfSources([]));
+  if (choice !== undefined && choice.problems.length > 0)
+    throw new ConfigError(choice.problems.map((problem) => `--only: ${problem}`));
+  const flags = new Map([...(choice?.switches ?? []), ...input.flags]);
+  const sources: Source[] = [flagSource(flags), environmentSource(input.environment)];
   if (file !== undefined && file !== '') {
     const text = textOf(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
     const { yamlSource } = await import('../ops/config/yaml-source.js');
@@ -41,7 +48,13 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     ...profileSources(sources, input.environment),
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ]);
-  return checked({ ...loaded, warnings: [...(imports?.notes ?? []), ...loaded.warnings] });
+  const warnings = [
+    ...(imports?.notes ?? []),
+    ...loaded.warnings,
+    ...(choice?.notes ?? []).map((note) => `--only: ${note}`),
+    ...unusedDeclarations(loaded.config),
+  ];
+  return checked({ ...loaded, warnings });
 }
 
 /** Configuration given by a program: a nested object in which every field is optional. */

@@ -1,4 +1,5 @@
 import type { ConnectorDescriptor, ListenerDescription } from '../connectors/kit/descriptor.js';
+import { didYouMean, likelyName } from '../connectors/kit/files/suggest.js';
 
 /** What the catalog reads of a connector's descriptor. */
 export interface CatalogEntry extends Pick<
@@ -45,7 +46,8 @@ export class ProtocolCatalog {
 
   /** Says that `select` does not know the word. */
   problemWith(word: string): string {
-    return `There is no protocol '${word}'. The protocols are: ${this.names.join(', ')}.`;
+    const hint = didYouMean(likelyName(word, this.names));
+    return `There is no protocol '${word}'. The protocols are: ${this.names.join(', ')}${hint === '' ? '.' : hint}`;
   }
 }
 

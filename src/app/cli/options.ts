@@ -1,4 +1,4 @@
-import { Option, type Command } from 'commander';
+import { InvalidArgumentError, Option, type Command } from 'commander';
 import { didYouMean } from '../../connectors/kit/files/suggest.js';
 import { ConfigError, type Loaded } from '../../ops/config/load.js';
 import { textOfDefault, type Setting } from '../../ops/config/setting.js';
@@ -8,10 +8,15 @@ import { SETTINGS, type Config } from '../settings.js';
 import { addImportOptions, importRequestOf, repeated } from './import-options.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 
-/** Gives a command `--config`, `--all`, `--import` and one flag for every setting. */
+/** Gives a command `--config`, `--all`, `--only`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {
   command.option('--config <file>', 'YAML or JSON configuration file (environment: POLYMQ_CONFIG)');
   command.option('--all', 'enable every connector that is not explicitly disabled');
+  command.addOption(
+    new Option('--only <protocols>', 'serve only these protocols, separated by commas')
+      .argParser(protocolWords)
+      .conflicts('all'),
+  );
   command.option(
     '--import <file>',
     'create the resources in a file that `polymq import` can read; repeatable (environment: POLYMQ_IMPORT)',
@@ -20,6 +25,13 @@ export function addSettings(command: Command): Command {
   addImportOptions(command);
   for (const setting of SETTINGS) command.addOption(optionOf(setting, command.name() === 'dev'));
   return command;
+}
+
+/** The flag may be repeated. */
+function protocolWords(value: string, earlier: readonly string[] | undefined): readonly string[] {
+  const words = value.split(/[\s,]+/).filter((word) => word !== '');
+  if (words.length === 0) throw new InvalidArgumentError('Name at least one protocol.');
+  return [...(earlier ?? []), ...words];
 }
 
 function optionOf(setting: Setting, showsDevDefault = false): Option {
@@ -76,6 +88,7 @@ export async function configOf(command: Command, terminal: Terminal): Promise<Lo
       file: given['config'] as string | undefined,
       environment: terminal.environment,
       all: given['all'] === true,
+      only: given['only'] as readonly string[] | undefined,
       imports: importRequestOf(command, terminal.environment),
     });
   } catch (error) {

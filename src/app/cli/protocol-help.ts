@@ -3,10 +3,12 @@ import type { ProtocolDescription, SendOption } from '../../connectors/kit/prese
 import { DESCRIPTORS } from '../serving/connectors.js';
 
 const PROTOCOLS = DESCRIPTORS.flatMap(({ protocols }) => protocols);
+const PROTOCOL_NAMES = PROTOCOLS.map(({ name }) => name).join(', ');
 
 /** What the help adds to the description of an option, by its flags. */
 const ADDITIONS: Readonly<Record<string, string>> = {
-  '--protocol <protocols>': PROTOCOLS.map(({ name }) => name).join(', '),
+  '--protocol <protocols>': PROTOCOL_NAMES,
+  '--only <protocols>': PROTOCOL_NAMES,
   '--kind <kinds>': PROTOCOLS.flatMap(({ kinds }) => kinds.map(({ kind }) => kind)).join(', '),
   '--group <id>': termsFor('groupId'),
   '--dedup-id <id>': termsFor('deduplicationId'),

@@ -12,10 +12,11 @@ import { yamlSource } from '../../ops/config/yaml-source.js';
 import { warningsOf } from '../../ops/trace/warnings.js';
 import { clientSetup, listenerUrls } from '../dev/client-setup.js';
 import { started } from '../instance.js';
+import { chooseProtocols } from '../protocol-choice.js';
 import { configOfSources } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
 import { SingleNodeRoot } from '../single-node-root.js';
-import { DESCRIPTORS, protocolCatalog } from '../serving/connectors.js';
+import { DESCRIPTORS } from '../serving/connectors.js';
 import { explainListenFailure } from '../serving/listen-failure.js';
 
 /** Long enough to say goodbye to connected clients, which some of them need in order not to throw. */
@@ -103,13 +104,7 @@ function configOf(options: unknown): Config {
 
 /** Turns on the connectors of these protocols, and turns off the others. */
 function switchesFor(words: readonly string[]): Readonly<Record<string, boolean>> {
-  const catalog = protocolCatalog(configOfSources([]));
-  const chosen = words.map((word) => {
-    const selection = catalog.select(word);
-    if (selection === undefined) throw new TypeError(`startTestBroker: ${catalog.problemWith(word)}`);
-    return selection.connector;
-  });
-  return Object.fromEntries(
-    DESCRIPTORS.flatMap(({ name, switches }) => switches.map((key) => [key, chosen.includes(name)])),
-  );
+  const { switches, problems } = chooseProtocols(words, configOfSources([]));
+  if (problems.length > 0) throw new TypeError(`startTestBroker: ${problems.join(' ')}`);
+  return Object.fromEntries(switches);
 }

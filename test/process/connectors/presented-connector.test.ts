@@ -148,6 +148,15 @@ describe('the command line, with a connector that is added to the list', () => {
     const address = `127.0.0.1:${running.address('lines').port}`;
     expect(banner(running, {}, 'linux')).toContain(`export LINES_ADDRESS=${address}\n`);
   });
+
+  it.each([
+    [{ all: true }, true],
+    [{ all: false, only: ['lines'] }, true],
+    [{ all: false, only: ['sqs'], flags: new Map([['profile', 'dev']]) }, false],
+  ])('turns it on or off with the flags %j', async (input, isEnabled) => {
+    const { config } = await readConfig({ flags: new Map(), environment: {}, ...input });
+    expect(config.connectors).toHaveProperty('lines.enable', isEnabled);
+  });
 });
 
 // The test kit runs this function in a worker thread, which the replaced list of connectors would not reach.
