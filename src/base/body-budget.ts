@@ -122,7 +122,7 @@ export class BodyBudget {
   /** For `BodyClaim`. */
   wait(claim: BodyClaim): void {
     this.#waiting.set(claim.sender, claim);
-    // If all the others wait too, the oldest of them goes on.
+    // If all the other senders are waiting too, the oldest one is resumed.
     queueMicrotask(() => this.#wake());
   }
 

@@ -1,9 +1,9 @@
-/** Largest unsigned integer the varint and 64-bit forms carry: all of JavaScript's safe integers. */
+/** 2^32. Bitwise operators work on 32 bits, so larger integers are split arithmetically at this value. */
 const TWO_32 = 0x1_0000_0000;
 
 /** Writes little-endian values one after the other into a buffer that grows. */
 export class ByteWriter {
-  /** The bytes so far are `buffer[start..length)`; callers may read, not keep, it. */
+  /** The bytes written so far are `buffer[0..length)`. Growing replaces the buffer, so callers must not keep it. */
   buffer: Buffer;
   length: number;
 

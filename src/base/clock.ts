@@ -45,7 +45,8 @@ export class SystemClock implements Clock {
   }
 
   after(delayMs: number, run: () => void): Timer {
-    // Node clamps longer delays to 1 ms; callers re-arm, so an early wake is harmless and a short one is not.
+    // Node turns a delay above its maximum into 1 ms, so it is capped. The timer then fires early, and callers set it
+    // again.
     const handle = setTimeout(run, Math.min(Math.max(delayMs, 0), 0x7fffffff));
     handle.unref();
     return { cancel: () => clearTimeout(handle) };
@@ -58,7 +59,7 @@ interface ManualTimer {
   readonly run: () => void;
 }
 
-/** A clock that stands still until moved: time and timers of tests and of the simulation. */
+/** A clock that moves only when told to, for tests and the simulation. */
 export class ManualClock implements Clock {
   #now: number;
   #order = 0;

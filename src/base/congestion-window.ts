@@ -1,9 +1,9 @@
-/** An answer that takes longer has waited behind others. */
+/** A response that takes longer than this is taken as a sign of queueing on the link. */
 const CONGESTED_MS = 300;
 
 /**
- * How much may be under way on a link of unknown speed, so that whatever else shares it waits little: slow start and multiplicative
- * decrease (RFC 5681), by delay instead of loss.
+ * Limits how much is in flight on a link of unknown speed, so that other traffic on it is not delayed much. It uses
+ * slow start and multiplicative decrease (RFC 5681), triggered by delay instead of loss.
  */
 export class CongestionWindow {
   readonly #min: number;
@@ -20,9 +20,12 @@ export class CongestionWindow {
     return this.#size;
   }
 
-  /** `amount` was answered, or given up. `underWay` includes it; a window that is hardly used says nothing of a larger one. */
-  answered(tookMs: number, underWay: number, amount = 1): void {
+  /**
+   * Records that `amount` was answered or timed out. `inFlight` includes it. The window grows only while more than half
+   * of it is in use, because an idle window says nothing about the link's capacity.
+   */
+  answered(tookMs: number, inFlight: number, amount = 1): void {
     if (tookMs > CONGESTED_MS) this.#size = Math.max(this.#min, Math.ceil(this.#size / 2));
-    else if (underWay * 2 > this.#size) this.#size = Math.min(this.#size + amount, this.#max);
+    else if (inFlight * 2 > this.#size) this.#size = Math.min(this.#size + amount, this.#max);
   }
 }

@@ -1,14 +1,14 @@
-/** Numbers of handles a new heap has room for. */
+/** The initial capacity of a heap. */
 const FIRST_CAPACITY = 64;
 
 /**
- * Deadlines of many things, each known by a small whole number (its handle): an indexed binary heap in typed arrays.
- * Setting, moving and removing cost O(log n); a handle without a deadline costs four bytes.
+ * An indexed binary heap of deadlines, in typed arrays. Each item is identified by a small integer, its handle.
+ * Setting, moving and removing cost O(log n), and a handle without a deadline costs four bytes.
  */
 export class DeadlineHeap {
   #handles = new Int32Array(FIRST_CAPACITY);
   #deadlines = new Float64Array(FIRST_CAPACITY);
-  // Place in the heap + 1 of each handle; 0 = has no deadline.
+  // Each handle's index in the heap plus 1, or 0 if it has no deadline.
   #places = new Int32Array(FIRST_CAPACITY);
   #size = 0;
 
@@ -47,7 +47,7 @@ export class DeadlineHeap {
     this.#up(at);
   }
 
-  /** Forgets the deadline of `handle`; fine when it has none. */
+  /** Removes the deadline of `handle`, if it has one. */
   remove(handle: number): void {
     if (handle >= this.#places.length) return;
     const place = this.#places[handle] ?? 0;
@@ -72,7 +72,7 @@ export class DeadlineHeap {
     return handle;
   }
 
-  /** Visits all, in no order. */
+  /** Visits every deadline, in no particular order. */
   forEach(visit: (handle: number, deadline: number) => void): void {
     for (let i = 0; i < this.#size; i++) visit(this.#handles[i] as number, this.#deadlines[i] as number);
   }
@@ -135,7 +135,7 @@ export class DeadlineHeap {
   }
 
   #growPlaces(handle: number): void {
-    // By a quarter: handles are dense, and doubling would waste most at the depths where memory counts.
+    // Grows by a quarter, because doubling would waste the most memory exactly when queues are deep.
     const capacity = Math.max(handle + 1, Math.ceil(this.#places.length * 1.25));
     const places = new Int32Array(capacity);
     places.set(this.#places);

@@ -1,4 +1,4 @@
-/** A promise with what settles it. */
+/** A promise with its `resolve` and `reject` functions. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;
@@ -8,7 +8,8 @@ export interface Deferred<T> {
 let lastResolve: unknown;
 let lastReject: unknown;
 
-// One executor for all, read at once after it ran: a closure for each would be garbage on the hottest path there is.
+// All promises share this executor, and `deferred` reads its results immediately. That saves a closure for every
+// message.
 const capture = (resolve: unknown, reject: unknown): void => {
   lastResolve = resolve;
   lastReject = reject;

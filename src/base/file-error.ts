@@ -5,17 +5,17 @@ interface SystemFailure {
   readonly path?: string;
 }
 
-/** Why the system refused something with a file, for whoever named the file: without the call, and without the path once more. */
+/** The reason for a file system error, without the system call and the path that Node adds to its message. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { message, code, syscall } = error as SystemFailure;
   if (code === undefined) return message;
   const end = syscall === undefined ? -1 : message.indexOf(`, ${syscall}`);
-  const isSystems = end >= 0 && message.startsWith(`${code}: `);
-  return isSystems ? `${message.slice(code.length + 2, end)} (${code})` : `${message} (${code})`;
+  const hasNodeFormat = end >= 0 && message.startsWith(`${code}: `);
+  return hasNodeFormat ? `${message.slice(code.length + 2, end)} (${code})` : `${message} (${code})`;
 }
 
-/** The file that the system refused something with; undefined where that is not what happened. */
+/** The path in a file system error, or undefined for other errors. */
 export function pathOf(error: unknown): string | undefined {
   return error instanceof Error && 'syscall' in error ? (error as SystemFailure).path : undefined;
 }

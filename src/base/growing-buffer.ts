@@ -5,8 +5,8 @@ const FIRST_EXPECTED_BYTES_MAX = 256 * 1024;
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Bytes that come in pieces, kept in one buffer that grows: a peer that sends single bytes costs no more memory than
- * one that sends all at once. What was written is never moved in place, so views of it stay good.
+ * Collects chunks in one growing buffer, so a peer that sends single bytes uses no more memory than one that sends
+ * everything at once. Written bytes are never overwritten, so views of them stay valid.
  */
 export class GrowingBuffer {
   readonly #expectedBytes: number | undefined;

@@ -1,5 +1,5 @@
 const SHIFT = 6;
-/** Ids a page covers. */
+/** The number of ids in one page. */
 const PAGE_IDS = 1 << SHIFT;
 const MASK = PAGE_IDS - 1;
 
@@ -30,7 +30,7 @@ export class IdTable<T extends object> {
 
   set(id: number, item: T): void {
     const number = id >>> SHIFT;
-    // Filled to its end, never with holes: an array with holes is a hash table again.
+    // The page is filled completely, because V8 may turn an array with holes into a hash table.
     while (this.#pages.length <= number) this.#pages.push(undefined);
     const page = (this.#pages[number] ??= {
       used: 0,
@@ -51,7 +51,7 @@ export class IdTable<T extends object> {
     if (--page.used === 0) this.#pages[id >>> SHIFT] = undefined;
   }
 
-  /** All there are now, by rising ids. */
+  /** A snapshot of the values in ascending order of their ids. */
   values(): T[] {
     const out: T[] = [];
     for (const page of this.#pages) {

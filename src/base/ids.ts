@@ -9,46 +9,52 @@ export interface IdSource {
 }
 
 const UUID_BYTES = 16;
-/** UUIDs whose random bytes are drawn at once. */
-const UUIDS_DRAWN = 256;
-/** Those that become one string: few, for an id that is kept keeps all of it. */
-const UUIDS_WRITTEN = 8;
+/** The number of UUIDs whose random bytes are generated in one call. */
+const UUIDS_PER_FILL = 256;
+/**
+ * The number of UUIDs that are formatted into one string. It is small, because each id is a slice that keeps that
+ * string alive.
+ */
+const UUIDS_PER_STRING = 8;
 const UUID_CHARS = 36;
-/** Where the digits of each byte stand. */
-const PLACES = Uint8Array.of(0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34);
-/** By byte: its two digits, big-endian. */
+/** The offset of each byte's two hex digits in a UUID. */
+const DIGIT_OFFSETS = Uint8Array.of(0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34);
+/** The two hex digits of each byte value, as a big-endian 16-bit number. */
 const DIGITS = Uint16Array.from({ length: 256 }, (_, byte) =>
   Buffer.from(byte.toString(16).padStart(2, '0')).readUInt16BE(),
 );
 
 export class SystemIds implements IdSource {
-  readonly #drawn = Buffer.alloc(UUIDS_DRAWN * UUID_BYTES);
-  #at = this.#drawn.length;
-  readonly #written = Buffer.alloc(UUIDS_WRITTEN * UUID_CHARS, '-');
+  readonly #random = Buffer.alloc(UUIDS_PER_FILL * UUID_BYTES);
+  #at = this.#random.length;
+  readonly #written = Buffer.alloc(UUIDS_PER_STRING * UUID_CHARS, '-');
   readonly #view = new DataView(this.#written.buffer);
   #text = '';
   #textAt = 0;
 
-  /** A fraction of the cost of node:crypto's, and in one piece: that one is a chain of twenty strings, which whoever writes it joins. */
+  /**
+   * Cheaper than `randomUUID`, whose result is a chain of 20 concatenated strings that V8 must flatten when it is
+   * written.
+   */
   uuid(): string {
     if (this.#textAt === this.#text.length) this.#write();
     return this.#text.slice(this.#textAt, (this.#textAt += UUID_CHARS));
   }
 
   #write(): void {
-    const drawn = this.#drawn;
-    if (this.#at === drawn.length) {
-      randomFillSync(drawn);
+    const random = this.#random;
+    if (this.#at === random.length) {
+      randomFillSync(random);
       this.#at = 0;
     }
     const text = this.#written;
     const view = this.#view;
     for (let start = 0; start < text.length; start += UUID_CHARS, this.#at += UUID_BYTES) {
       const at = this.#at;
-      drawn[at + 6] = ((drawn[at + 6] as number) & 0x0f) | 0x40;
-      drawn[at + 8] = ((drawn[at + 8] as number) & 0x3f) | 0x80;
+      random[at + 6] = ((random[at + 6] as number) & 0x0f) | 0x40;
+      random[at + 8] = ((random[at + 8] as number) & 0x3f) | 0x80;
       for (let i = 0; i < UUID_BYTES; i++)
-        view.setUint16(start + (PLACES[i] as number), DIGITS[drawn[at + i] as number] as number);
+        view.setUint16(start + (DIGIT_OFFSETS[i] as number), DIGITS[random[at + i] as number] as number);
     }
     this.#text = text.toString('latin1');
     this.#textAt = 0;

@@ -1,11 +1,14 @@
-/** A value's place in a list. */
+/** A value's node in a list. */
 export interface Link<T> {
   readonly value: T;
   previous: Link<T> | undefined;
   next: Link<T> | undefined;
 }
 
-/** Values in the order they came, each of which may leave at any time. Unlike a Set it keeps nothing alive that has left (ADR-0020). */
+/**
+ * A list in insertion order from which any value can be removed. Unlike a Set, it never keeps a removed value alive
+ * (ADR-0020).
+ */
 export class LinkedList<T> {
   #first: Link<T> | undefined;
   #last: Link<T> | undefined;
@@ -28,7 +31,7 @@ export class LinkedList<T> {
     return link;
   }
 
-  /** `link` came from this list; nothing happens when it has left already. */
+  /** `link` must come from this list. Does nothing if it was already removed. */
   remove(link: Link<T>): void {
     const { previous, next } = link;
     if (previous !== undefined) previous.next = next;
@@ -40,7 +43,7 @@ export class LinkedList<T> {
     this.#size--;
   }
 
-  /** All there are now. */
+  /** A snapshot of the values. */
   values(): T[] {
     const values: T[] = [];
     for (let link = this.#first; link !== undefined; link = link.next) values.push(link.value);

@@ -1,7 +1,7 @@
 /** Structured fields of a log line: plain values, units last in the name. */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** The port every layer logs through; `ops` gives the implementation. Never called per message. */
+/** The logging interface of every layer, implemented in `ops`. It is never called once per message. */
 export interface Log {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
@@ -11,7 +11,7 @@ export interface Log {
   child(fields: LogFields): Log;
 }
 
-/** A log that says nothing: for tests and tools. */
+/** A log that discards everything, for tests and tools. */
 export const silentLog: Log = {
   debug: () => undefined,
   info: () => undefined,

@@ -1,8 +1,8 @@
 const BITS_MIN = 3;
-/** Up to so many bits a table keeps its size when it runs empty. */
+/** A table of up to 2^11 cells does not shrink when its keys are deleted. */
 const KEPT_BITS_MAX = 11;
 const FREE = -1;
-/** 2^32 divided by the golden ratio: keys that count up land far apart. */
+/** 2^32 divided by the golden ratio (Fibonacci hashing), which spreads consecutive keys far apart. */
 const SPREAD = 0x9e3779b1;
 const NONE: never[] = [];
 
@@ -12,7 +12,7 @@ const NONE: never[] = [];
  * (ADR-0020).
  */
 export class NumberMap<V> implements Iterable<[number, V]> {
-  // In parallel; made with the first key.
+  // Parallel arrays, allocated when the first key is added.
   #keys: number[] = NONE;
   #values: (V | undefined)[] = NONE;
   #bits = 0;
@@ -45,9 +45,9 @@ export class NumberMap<V> implements Iterable<[number, V]> {
     const mask = keys.length - 1;
     let hole = this.#find(key);
     if (keys[hole] === FREE) return;
-    // Keys that had to pass this cell move up, so that no search ends early.
+    // Keys that probed past the freed cell move back into it, so that no later search stops at the gap.
     for (let at = (hole + 1) & mask; keys[at] !== FREE; at = (at + 1) & mask) {
-      if (((at - this.#home(keys[at] as number)) & mask) < ((at - hole) & mask)) continue;
+      if (((at - this.#firstCell(keys[at] as number)) & mask) < ((at - hole) & mask)) continue;
       keys[hole] = keys[at] as number;
       values[hole] = values[at];
       hole = at;
@@ -62,12 +62,12 @@ export class NumberMap<V> implements Iterable<[number, V]> {
     this.#bits = this.#size = 0;
   }
 
-  /** All there are now, rising. */
+  /** A snapshot of the keys in ascending order. */
   keys(): number[] {
     return Array.from(Float64Array.from(this.#keys.filter((key) => key !== FREE)).sort());
   }
 
-  /** All there are now, by rising keys. */
+  /** A snapshot of the values in ascending order of their keys. */
   values(): V[] {
     return this.keys().map((key) => this.get(key) as V);
   }
@@ -80,7 +80,7 @@ export class NumberMap<V> implements Iterable<[number, V]> {
     return found;
   }
 
-  /** By rising keys. What is deleted on the way is left out, and so is what is added. */
+  /** Iterates in ascending key order. Keys that are added or deleted during the iteration are skipped. */
   *[Symbol.iterator](): Iterator<[number, V]> {
     for (const key of this.keys()) {
       const value = this.get(key);
@@ -88,14 +88,14 @@ export class NumberMap<V> implements Iterable<[number, V]> {
     }
   }
 
-  #home(key: number): number {
+  #firstCell(key: number): number {
     return Math.imul(key, SPREAD) >>> (32 - this.#bits);
   }
 
-  /** The key's cell, or the free one where it belongs. */
+  /** The index of the key's cell, or of the free cell where it would be inserted. */
   #find(key: number): number {
     const keys = this.#keys;
-    let at = this.#home(key);
+    let at = this.#firstCell(key);
     while (keys[at] !== key && keys[at] !== FREE) at = (at + 1) & (keys.length - 1);
     return at;
   }

@@ -1,20 +1,20 @@
 import type { Clock, Timer } from './clock.js';
 import { DeadlineHeap } from './deadline-heap.js';
 
-/** Something with deadlines of its own. */
+/** A set of deadlines that the scheduler serves. */
 export interface DeadlineSource {
   /** Unix ms. */
   readonly deadlines: DeadlineHeap;
-  /** While it says so they do not count; poke the scheduler when that ends. */
+  /** While this returns true, the deadlines are ignored. Call `Scheduler.poke` when the suspension ends. */
   isSuspended?(): boolean;
   /** Handles everything due at `now`. */
   run(now: number): void;
 }
 
-/** Deadlines closer together than this are handled in one go. */
+/** The shortest timer delay, so that deadlines close together are handled in one batch. */
 export const SCHEDULER_GRAIN_MS = 10;
 
-/** One timer of the clock for any number of deadlines: armed for the earliest, and for none when there is none. */
+/** Serves any number of deadlines with one timer, which is set for the earliest. Without deadlines, no timer is set. */
 export class Scheduler {
   readonly #clock: Clock;
   readonly #sources: DeadlineSource[] = [];
@@ -30,7 +30,7 @@ export class Scheduler {
     this.#sources.push(source);
   }
 
-  /** Call after deadlines were set: arms the timer when one of them is earlier. */
+  /** Call it after setting deadlines. It resets the timer if one of them is earlier. */
   poke(): void {
     let next = this.#armedFor;
     for (const source of this.#sources) {
@@ -67,7 +67,7 @@ export interface Timing {
   readonly timeouts: Timeouts;
 }
 
-/** `timing` itself or, if its clock can jump, one on real time. */
+/** Returns `timing` itself or, if its clock can jump, a new one that runs on real time. */
 export function realTiming(timing: Timing): Timing {
   const clock = timing.clock.real;
   if (clock === undefined) return timing;
@@ -76,13 +76,13 @@ export function realTiming(timing: Timing): Timing {
   return { clock, scheduler, timeouts };
 }
 
-/** Callbacks at deadlines, cancellable: for things that are few or short-lived. */
+/** Cancellable callbacks at deadlines. Each costs a closure, so use it for few or short-lived timeouts. */
 export class Timeouts implements DeadlineSource {
   readonly deadlines = new DeadlineHeap();
   readonly #callbacks: ((() => void) | undefined)[] = [];
   readonly #free: number[] = [];
 
-  /** Calls `run` at `deadline` (Unix ms). The number returned cancels it. */
+  /** Calls `run` at `deadline` (Unix ms). Returns the handle for `cancel`. */
   set(deadline: number, run: () => void): number {
     const handle = this.#free.pop() ?? this.#callbacks.length;
     this.#callbacks[handle] = run;
@@ -90,7 +90,7 @@ export class Timeouts implements DeadlineSource {
     return handle;
   }
 
-  /** Cancel exactly once, and not after it ran. */
+  /** Call it at most once for a handle, and not after the callback has run. */
   cancel(handle: number): void {
     this.deadlines.remove(handle);
     this.#callbacks[handle] = undefined;

@@ -1,4 +1,4 @@
-/** One turn of the event loop, so that whatever came meanwhile is served. It takes no time and needs no clock. */
+/** Waits for one tick of the event loop, so that pending I/O is handled. It needs no clock. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

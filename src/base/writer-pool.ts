@@ -2,7 +2,7 @@ import { ByteWriter } from './bytes.js';
 
 const SPARES_MAX = 4;
 
-/** A few writers that are used again, so that bytes on their way leave no garbage. */
+/** A small pool of reusable writers, so that encoding outgoing bytes creates no garbage. */
 export class WriterPool {
   readonly #firstBytes: number;
   readonly #keptBytesMax: number;
@@ -14,12 +14,12 @@ export class WriterPool {
     this.#keptBytesMax = keptBytesMax;
   }
 
-  /** An empty one. */
+  /** Returns an empty writer. */
   take(): ByteWriter {
     return this.#spares.pop() ?? new ByteWriter(this.#firstBytes);
   }
 
-  /** Nobody may read its bytes from now on. */
+  /** Returns a writer to the pool. Its bytes must not be read afterwards. */
   release(w: ByteWriter): void {
     w.length = 0;
     if (this.#spares.length < SPARES_MAX && w.buffer.length <= this.#keptBytesMax) this.#spares.push(w);

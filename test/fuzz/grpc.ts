@@ -22,7 +22,7 @@ function read(pieces: readonly Buffer[], compression: Compression): Outcome {
       return { messages, end: 'refused' };
     ok(reader.heldBytes <= MESSAGE_BYTES_MAX);
   }
-  return { messages, end: reader.isInside ? 'truncated' : 'complete' };
+  return { messages, end: reader.isMidMessage ? 'truncated' : 'complete' };
 }
 
 /** The oracle: a reader that has the whole body. */

@@ -4,7 +4,10 @@ import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../queu
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { AccessDenied } from './resource.js';
 
-/** What one client takes over time: it was allowed when it began, and ends with the refusal when it is so no longer. */
+/**
+ * One client's long polls, consumers and log subscriptions. Each ends with AccessDenied if the client's access is
+ * revoked.
+ */
 export class AllowedWaits {
   readonly #gate: PolicyGate;
   readonly #broker: Broker;
@@ -20,19 +23,19 @@ export class AllowedWaits {
   async receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const { channel, signal } = request;
     let refusal: AccessDenied | undefined;
-    const over = new AbortController();
+    const controller = new AbortController();
     const forget = this.#gate.track(this.#client, {
       requirement: { kind: 'queue', access: 'read', channel },
       end: (reason) => {
         refusal = reason;
-        over.abort();
+        controller.abort();
       },
     });
-    const abort = (): void => over.abort();
+    const abort = (): void => controller.abort();
     if (signal?.aborted === true) abort();
     else signal?.addEventListener('abort', abort, { once: true });
     try {
-      const deliveries = await this.#broker.receive({ ...request, signal: over.signal });
+      const deliveries = await this.#broker.receive({ ...request, signal: controller.signal });
       if (deliveries.length === 0 && refusal !== undefined) throw refusal;
       return deliveries;
     } finally {

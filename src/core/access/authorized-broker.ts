@@ -39,8 +39,8 @@ import { AccessDenied, RESOURCE_KINDS } from './resource.js';
 import type { Inspection, InspectRequest } from '../waiting-types.js';
 
 /**
- * The broker as one client may use it. It implements every method of `Broker`, so a new one does not compile before it is
- * decided here who may call it. Refusals are AccessDenied; nothing has happened then.
+ * The broker as one client may use it. It implements every method of `Broker`, so a new method does not compile until
+ * its access check is written here. A refused call throws AccessDenied and has no effect.
  */
 export class AuthorizedBroker implements Broker {
   readonly #gate: PolicyGate;
@@ -61,8 +61,8 @@ export class AuthorizedBroker implements Broker {
     this.#client.require(kind, access, channel);
   }
 
-  /** To know of it, any right to it will do. */
-  #requireSight(kind: ResourceKind, channel: ChannelName): void {
+  /** Read or write access is enough to see that a channel exists. */
+  #requireVisible(kind: ResourceKind, channel: ChannelName): void {
     if (!this.#client.sees(kind, channel)) this.#require(kind, 'read', channel);
   }
 
@@ -84,11 +84,11 @@ export class AuthorizedBroker implements Broker {
     if (refusals === undefined) return this.#broker.send(messages, options);
     const [first] = refusals.values();
     if (first !== undefined && options?.allOrNothing === true) throw first;
-    const allowed = messages.filter((_, place) => !refusals.has(place));
+    const allowed = messages.filter((_, index) => !refusals.has(index));
     const outcomes = allowed.length === 0 ? [] : await this.#broker.send(allowed, options);
     let next = 0;
-    return messages.map((_, place) => {
-      const error = refusals.get(place);
+    return messages.map((_, index) => {
+      const error = refusals.get(index);
       return error === undefined ? (outcomes[next++] as SendOutcome) : { ok: false, error };
     });
   }
@@ -97,22 +97,22 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.resourceAlarms();
   }
 
-  /** What is refused, by place; undefined when nothing is. */
+  /** The refusals by index in `messages`, or undefined if all messages are allowed. */
   #refusalsOf(messages: readonly OutgoingMessage[]): ReadonlyMap<number, AccessDenied> | undefined {
     let refusals: Map<number, AccessDenied> | undefined;
     let last: ChannelName | undefined;
-    for (let place = 0; place < messages.length; place++) {
-      const { channel, policy } = messages[place] as OutgoingMessage;
+    for (let index = 0; index < messages.length; index++) {
+      const { channel, policy } = messages[index] as OutgoingMessage;
       const overflow = policy?.maxReceiveQueue;
       if (channel === last && overflow === undefined) continue;
       try {
         this.#require('queue', 'write', channel);
         last = channel;
-        // Else a message could be sent where its sender may not write, by way of its own dead-letter rule.
+        // Otherwise a sender could use the message's own dead-letter policy to reach a queue that it may not write to.
         if (overflow !== undefined) this.#require('queue', 'write', overflow);
       } catch (caught) {
         if (!(caught instanceof AccessDenied)) throw caught;
-        (refusals ??= new Map<number, AccessDenied>()).set(place, caught);
+        (refusals ??= new Map<number, AccessDenied>()).set(index, caught);
       }
     }
     return refusals;
@@ -136,7 +136,7 @@ export class AuthorizedBroker implements Broker {
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
-    this.#requireSight('queue', channel);
+    this.#requireVisible('queue', channel);
     return this.#broker.remembers(channel, dedupId);
   }
 
@@ -173,7 +173,7 @@ export class AuthorizedBroker implements Broker {
   }
 
   pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
-    this.#requireSight('queue', channel);
+    this.#requireVisible('queue', channel);
     return this.#broker.pendingDeadLetters(channel);
   }
 
@@ -182,7 +182,7 @@ export class AuthorizedBroker implements Broker {
   }
 
   queueStats(channel: ChannelName, withActivity?: boolean): QueueStats | undefined {
-    this.#requireSight('queue', channel);
+    this.#requireVisible('queue', channel);
     return this.#broker.queueStats(channel, withActivity);
   }
 
@@ -225,7 +225,7 @@ export class AuthorizedBroker implements Broker {
   }
 
   logStats(channel: ChannelName): LogStats | undefined {
-    this.#requireSight('log', channel);
+    this.#requireVisible('log', channel);
     return this.#broker.logStats(channel);
   }
 
@@ -251,7 +251,7 @@ export class AuthorizedBroker implements Broker {
 
   // Registry and names ---------------------------------------------------------------------------------------
 
-  /** Connectors read their resources here and decide themselves what a client hears of them. */
+  /** Unfiltered: each connector decides which of its resources a client may see. */
   get registry(): RegistryView {
     return this.#broker.registry;
   }
@@ -284,12 +284,12 @@ export class AuthorizedBroker implements Broker {
         this.#require('log', 'write', change.channel);
         return;
       case 'set-alias':
-        this.#requireAll(change.alias);
-        this.#requireAll(change.channel);
+        this.#requireReadWrite(change.alias);
+        this.#requireReadWrite(change.channel);
         this.#requireNoDiversion(change.alias, change.channel);
         return;
       case 'remove-alias':
-        this.#requireAll(change.alias);
+        this.#requireReadWrite(change.alias);
         return;
     }
   }
@@ -309,8 +309,8 @@ export class AuthorizedBroker implements Broker {
       if (this.#client.may({ kind, access: 'read', channel })) this.#require(kind, 'read', alias);
   }
 
-  /** Who gives a channel another name must own it. */
-  #requireAll(channel: ChannelName): void {
+  /** Setting or removing an alias needs both read and write access. */
+  #requireReadWrite(channel: ChannelName): void {
     const kind = this.#broker.logStats(channel) === undefined ? 'queue' : 'log';
     this.#require(kind, 'read', channel);
     this.#require(kind, 'write', channel);
@@ -334,7 +334,7 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.aliases(name).filter(({ channel }) => sees(channel));
   }
 
-  // What connectors bring -------------------------------------------------------------------------------------
+  // Connector hooks -------------------------------------------------------------------------------------------
 
   registerTranslator(): never {
     throw notForClients();

@@ -17,7 +17,7 @@ import type {
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { AccessDenied, Requirement } from './resource.js';
 
-/** Live traffic as one client may take part in it. Refusals are AccessDenied. */
+/** Live traffic with one client's access checks. A refused call throws AccessDenied. */
 export class AuthorizedLive implements LiveTraffic {
   readonly #gate: PolicyGate;
   readonly #live: LiveTraffic;
@@ -34,7 +34,7 @@ export class AuthorizedLive implements LiveTraffic {
     return this.#live.publish(event);
   }
 
-  /** A pattern must be allowed as it is written, and of what it matches only what is allowed comes through. */
+  /** The client needs read access to the pattern's literal text. It then gets only events of channels that it may read. */
   subscribe(request: EventSubscribeRequest): LiveSubscription {
     const pattern = request.pattern as ChannelName;
     this.#client.require('events', 'read', pattern);
@@ -81,7 +81,7 @@ export class AuthorizedLive implements LiveTraffic {
     return this.#live.request(request);
   }
 
-  /** Who was given the place for an answer may answer. */
+  /** Not checked: only a responder that received the request knows the reply address. */
   reply(replyTo: string, reply: LiveReply): void {
     this.#live.reply(replyTo, reply);
   }

@@ -12,35 +12,41 @@ import {
   type ResourceKind,
 } from './resource.js';
 
-/** A client as the rules see it: what it may do, and the broker that lets it do no more. */
+/** A client's permissions, and a broker that enforces them. */
 export interface Client {
   readonly clientId: string;
   /** Every operation is checked. */
   readonly broker: Broker;
   may(requirement: Requirement): boolean;
-  /** Throws AccessDenied. For what no call of the broker stands for, such as publishing to a topic without a channel. */
+  /**
+   * Throws AccessDenied. Use it for actions that make no broker call, such as publishing to a topic that has no
+   * channel.
+   */
   require(kind: ResourceKind, access: Access, channel: ChannelName): void;
-  /** Whether it may do anything with it: then it may know of it. */
+  /** Whether the client may know that the channel exists, which needs read or write access. */
   sees(kind: ResourceKind, channel: ChannelName): boolean;
   /**
-   * Calls `end` once, when this is allowed no longer, for what a connector does over time on the client's behalf with a broker of its
-   * own; what `broker` began ends by itself. Gives the way to forget it.
+   * Calls `end` once if the access is revoked. Use it for long-running work that a connector does for the client
+   * through the unchecked broker. Work started through `broker` ends by itself. Returns a function that stops watching.
    */
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void;
 }
 
-/** What a connector asks of the rules for writing (`value`) or removing (undefined) one of its registry entries. */
+/**
+ * Returns the access that a client needs to write a connector's registry entry, or to remove it if `value` is
+ * undefined.
+ */
 export type RegistryRule = (key: string, value: unknown, current: unknown) => readonly Requirement[];
 
 /** Where connectors get the broker for one of their clients. */
 export interface Gatekeeper {
-  /** False: everybody may do everything, and nothing is looked at. */
+  /** False if authorization is off, so that every client may do everything. */
   readonly enabled: boolean;
-  /** The same object for the same id, for a while. */
+  /** Clients are cached, so recent calls with the same id may return the same object. */
   clientOf(clientId: string): Client;
   /**
-   * Says what the rules must allow to change entries of a registry kind, or of all kinds that begin so (`gcp.`). An entry of a kind that nobody described is a
-   * queue named `{kind}.{key}` to the rules.
+   * Registers the access rule for changing entries of a registry kind, or of all kinds with a prefix such as `gcp.`.
+   * Without a rule, a change needs write access to the queue `{kind}.{key}`.
    */
   describe(registryKind: string, rule: RegistryRule): void;
 }
@@ -52,16 +58,16 @@ export interface Refusals {
   count: number;
 }
 
-/** Something long-lived that was allowed when it began. */
+/** A long-running operation that must end if its access is revoked. */
 export interface Tracked {
   readonly requirement: Requirement;
   readonly end: (reason: AccessDenied) => void;
 }
 
-/** Clients kept; the oldest goes first, and comes back when it is asked for. */
+/** The size of the client cache. The oldest entry is evicted first. */
 const CLIENTS_MAX = 10_000;
 
-/** Lets everybody do everything. */
+/** Allows every client everything. */
 export class OpenGate implements Gatekeeper {
   readonly enabled = false;
   readonly #broker: Broker;
@@ -82,7 +88,7 @@ export class OpenGate implements Gatekeeper {
   }
 
   describe(): void {
-    // Nothing is asked.
+    // Without a policy, no rule is ever evaluated.
   }
 }
 
@@ -92,7 +98,7 @@ export class PolicyGate implements Gatekeeper {
   readonly broker: Broker;
   readonly #rules = new Map<string, RegistryRule>();
   readonly #clients = new Map<string, GatedClient>();
-  /** What runs on behalf of each client and has to end when its right does. */
+  /** The long-running operations that are checked again when the policy changes. */
   readonly #tracked = new Map<Tracked, GatedClient>();
   #policy: AccessPolicy;
   readonly #refusals: Refusals[] = RESOURCE_KINDS.flatMap((kind) =>
@@ -116,7 +122,7 @@ export class PolicyGate implements Gatekeeper {
     return this.#refusals;
   }
 
-  /** Counts a refusal, and gives it. */
+  /** Counts and reports a refusal, and returns the error to throw. */
   refused(clientId: string, requirement: Requirement): AccessDenied {
     const { kind, access } = requirement;
     const counted = this.#refusals.find((one) => one.kind === kind && one.access === access);
@@ -142,7 +148,7 @@ export class PolicyGate implements Gatekeeper {
     this.#rules.set(registryKind, rule);
   }
 
-  /** From now on this is the policy; what runs and is no longer allowed ends. */
+  /** Replaces the policy and ends the operations that it no longer allows. */
   replace(policy: AccessPolicy): void {
     this.#policy = policy;
     for (const [tracked, client] of [...this.#tracked]) {
@@ -152,13 +158,13 @@ export class PolicyGate implements Gatekeeper {
     }
   }
 
-  /** Ends `tracked` when the client loses the right; gives the way to forget it. */
+  /** Ends `tracked` if the client's access is revoked. Returns a function that stops tracking it. */
   track(client: GatedClient, tracked: Tracked): () => void {
     this.#tracked.set(tracked, client);
     return () => void this.#tracked.delete(tracked);
   }
 
-  /** What changing a registry entry asks for. */
+  /** The access that is needed to change a registry entry. */
   requirementsOf(kind: string, key: string, value: unknown): readonly Requirement[] {
     const rule = this.#rules.get(kind) ?? this.#rules.get(kind.slice(0, kind.indexOf('.') + 1));
     if (rule === undefined)
@@ -167,7 +173,7 @@ export class PolicyGate implements Gatekeeper {
   }
 }
 
-/** One client behind a policy. */
+/** A client whose access is checked against the gate's current policy. */
 export class GatedClient implements Client {
   readonly clientId: string;
   readonly broker: Broker;

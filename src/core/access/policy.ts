@@ -2,7 +2,7 @@ import { BoundedRegex } from '../../base/regex/bounded-regex.js';
 import type { Access, ResourceKind } from './resource.js';
 import { ACCESSES, RESOURCE_KINDS } from './resource.js';
 
-/** Allows every client that `clientId` matches these accesses to these kinds of every channel that `channel` matches. */
+/** Grants `accesses` on `kinds` to every client that matches `clientId`, for every channel that matches `channel`. */
 export interface AccessRule {
   /** Patterns, see `compilePattern`. */
   readonly clientId: string;
@@ -12,9 +12,9 @@ export interface AccessRule {
 }
 
 /** Number of channels whose grants are cached for one client. A full cache is cleared. */
-const REMEMBERED_CHANNELS_MAX = 10_000;
-/** Clients whose rules a policy remembers; the oldest goes first. */
-const REMEMBERED_CLIENTS_MAX = 10_000;
+const CACHED_CHANNELS_MAX = 10_000;
+/** Number of clients whose grants are cached. The oldest entry is evicted first. */
+const CACHED_CLIENTS_MAX = 10_000;
 
 interface CompiledRule {
   readonly client: BoundedRegex;
@@ -27,7 +27,7 @@ export function grantBit(kind: ResourceKind, access: Access): number {
   return 1 << (RESOURCE_KINDS.indexOf(kind) * ACCESSES.length + ACCESSES.indexOf(access));
 }
 
-/** What one client may do: a number of bits for each channel, worked out once. */
+/** One client's grants, as a cached bit mask for each channel. */
 export class ClientGrants {
   readonly #rules: readonly CompiledRule[];
   readonly #byChannel = new Map<string, number>();
@@ -37,24 +37,24 @@ export class ClientGrants {
   }
 
   of(channel: string): number {
-    return this.#byChannel.get(channel) ?? this.#workOut(channel);
+    return this.#byChannel.get(channel) ?? this.#compute(channel);
   }
 
-  #workOut(channel: string): number {
+  #compute(channel: string): number {
     let grants = 0;
     for (const rule of this.#rules) if (rule.channel.test(channel)) grants |= rule.grants;
-    if (this.#byChannel.size >= REMEMBERED_CHANNELS_MAX) this.#byChannel.clear();
+    if (this.#byChannel.size >= CACHED_CHANNELS_MAX) this.#byChannel.clear();
     this.#byChannel.set(channel, grants);
     return grants;
   }
 }
 
-/** Rules, compiled once. What no rule allows is refused. */
+/** A compiled set of rules. Anything that no rule allows is refused. */
 export class AccessPolicy {
   readonly #rules: readonly CompiledRule[];
   readonly #byClient = new Map<string, ClientGrants>();
 
-  /** Throws SyntaxError when a pattern is no regular expression. */
+  /** Throws SyntaxError if a pattern is not a valid regular expression. */
   constructor(rules: readonly AccessRule[]) {
     this.#rules = rules.map(({ clientId, channel, kinds, accesses }) => ({
       client: compilePattern(clientId),
@@ -72,7 +72,7 @@ export class AccessPolicy {
   grantsOf(clientId: string): ClientGrants {
     const known = this.#byClient.get(clientId);
     if (known !== undefined) return known;
-    if (this.#byClient.size >= REMEMBERED_CLIENTS_MAX) {
+    if (this.#byClient.size >= CACHED_CLIENTS_MAX) {
       const [oldest] = this.#byClient.keys();
       if (oldest !== undefined) this.#byClient.delete(oldest);
     }
@@ -83,9 +83,9 @@ export class AccessPolicy {
 }
 
 /**
- * A regular expression for a whole name. A `*` right behind a letter, a digit, `_` or `-` stands for any text, as the
- * documentation of this rule format has it: `client*` is every name that begins so. Clients choose the names, so
- * matching is bounded, and a name that exceeds the bound does not match. Throws SyntaxError.
+ * Compiles a regular expression that must match a whole name. A `*` directly after a letter, a digit, `_` or `-`
+ * matches any text, as KubeMQ documents it: `client*` matches every name that starts with `client`. Clients choose the
+ * names, so matching is bounded, and a name that exceeds the bound does not match. Throws SyntaxError.
  */
 export function compilePattern(pattern: string): BoundedRegex {
   return new BoundedRegex(`^(?:${pattern.replace(/(?<=[\p{L}\p{N}_-])\*/gu, '.*')})$`, 'su');

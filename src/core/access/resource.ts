@@ -1,7 +1,7 @@
 import type { ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 
-/** What rules are about. Connectors use these kinds for resources of their own, too, under a channel name that stands for them. */
+/** The kinds that rules apply to. A connector maps each of its own resources to one of these kinds and a channel name. */
 export const RESOURCE_KINDS = ['queue', 'log', 'events', 'commands', 'queries'] as const;
 export type ResourceKind = (typeof RESOURCE_KINDS)[number];
 
@@ -9,14 +9,14 @@ export type ResourceKind = (typeof RESOURCE_KINDS)[number];
 export const ACCESSES = ['read', 'write'] as const;
 export type Access = (typeof ACCESSES)[number];
 
-/** One thing that must be allowed. */
+/** An access that an operation needs. */
 export interface Requirement {
   readonly kind: ResourceKind;
   readonly access: Access;
   readonly channel: ChannelName;
 }
 
-/** No rule allows it. `message` names the client, for logs; each connector answers in its own protocol's words. */
+/** No rule allows the access. `message` names the client and is meant for logs; each connector words its own error. */
 export class AccessDenied extends BrokerError {
   readonly clientId: string;
   readonly requirement: Requirement;

@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveActivity, LiveKind } from './types.js';
 
-/** What one live channel did, counted as it happens. */
+/** The counters of one live channel. */
 export interface Activity {
   lastAt: number;
   inMessages: number;
@@ -14,9 +14,12 @@ export interface Activity {
   subscribers: number;
 }
 
-/** The figures of live channels. They come with a channel's first use; at the bound those used longest ago go. */
+/**
+ * The stats of live channels. An entry is created on first use. At the limit, the least recently used entries are
+ * evicted.
+ */
 export class Activities {
-  /** Some were forgotten: who holds on to one asks again. */
+  /** Called after entries were removed, so that callers drop their references to them. */
   onForget: (() => void) | undefined;
   readonly #byKind: Readonly<Record<LiveKind, Map<string, Activity>>> = {
     events: new Map(),
@@ -40,7 +43,7 @@ export class Activities {
       };
       byName.set(channel, activity);
       if (byName.size > LIVE_LIMITS.activitiesMax) {
-        forgetSome(byName, channel);
+        evictIdle(byName, channel);
         this.onForget?.();
       }
     }
@@ -61,7 +64,7 @@ export class Activities {
   }
 }
 
-/** The figures of an activity that add up. */
+/** The counters of an activity that can be summed over nodes. */
 export const COUNTS = [
   'inMessages',
   'inBytes',
@@ -72,7 +75,7 @@ export const COUNTS = [
   'subscribers',
 ] as const;
 
-/** The lists of several nodes as one, by name. */
+/** Merges the lists of several nodes by channel name, summing the counters. */
 export function addedUp(lists: readonly (readonly LiveActivity[])[]): readonly LiveActivity[] {
   const byName = new Map<ChannelName, Activity & LiveActivity>();
   for (const one of lists.flat()) {
@@ -86,8 +89,8 @@ export function addedUp(lists: readonly (readonly LiveActivity[])[]): readonly L
   return [...byName.values()].sort((a, b) => (a.channel < b.channel ? -1 : 1));
 }
 
-/** Forgets a tenth: those that were used longest ago and have no subscribers. */
-function forgetSome(byName: Map<string, Activity>, fresh: string): void {
+/** Evicts up to a tenth of the limit: the least recently used entries that have no subscribers. */
+function evictIdle(byName: Map<string, Activity>, fresh: string): void {
   const idle = [...byName]
     .filter(([name, activity]) => activity.subscribers === 0 && name !== fresh)
     .sort(([, a], [, b]) => a.lastAt - b.lastAt);

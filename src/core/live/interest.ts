@@ -1,16 +1,16 @@
 import type { Subscriber } from './subscriber.js';
 import type { LiveKind, LiveMessage } from './types.js';
 
-/** Who gets the messages of one pattern and group: subscribers here, and how many there are at each other node. */
+/** The subscribers of one pattern and group: the local ones, and their number on each other node. */
 export class Interest<T extends LiveMessage> {
   readonly kind: LiveKind;
   readonly pattern: string;
   readonly group: string;
-  /** Replaced, not changed, when one goes: a message may be on its way through the list. */
+  /** Copied on every change, because a delivery may be iterating over the list. */
   locals: readonly Subscriber<T>[] = [];
   readonly peers = new Map<string, number>();
   #peerMembers = 0;
-  #turn = 0;
+  #nextPick = 0;
 
   constructor(kind: LiveKind, pattern: string, group: string) {
     this.kind = kind;
@@ -22,7 +22,7 @@ export class Interest<T extends LiveMessage> {
     return this.locals.length === 0 && this.peers.size === 0;
   }
 
-  /** Subscribers at other nodes. */
+  /** The number of subscribers on other nodes. */
   get elsewhere(): number {
     return this.#peerMembers;
   }
@@ -33,17 +33,20 @@ export class Interest<T extends LiveMessage> {
     else this.peers.set(member, count);
   }
 
-  /** The member of the group whose turn it is, here or at another node. One here that has no room is passed over. */
+  /**
+   * Picks the next group member round-robin: a local subscriber or the name of another node. Skips busy local
+   * subscribers.
+   */
   pick(): Subscriber<T> | string | undefined {
     const here = this.locals.length;
     const all = here + this.#peerMembers;
     if (all === 0) return undefined;
-    const turn = this.#turn++ % all;
-    return turn < here ? this.pickLocal(turn) : this.#peerAt(turn - here);
+    const index = this.#nextPick++ % all;
+    return index < here ? this.pickLocal(index) : this.#peerAt(index - here);
   }
 
-  /** The same among those that are here. */
-  pickLocal(from = this.#turn++): Subscriber<T> | undefined {
+  /** Picks the next free local subscriber. If all are busy, picks the one with the shortest backlog. */
+  pickLocal(from = this.#nextPick++): Subscriber<T> | undefined {
     const { locals } = this;
     const first = locals[from % locals.length];
     if (first === undefined || first.isFree) return first;
@@ -57,8 +60,8 @@ export class Interest<T extends LiveMessage> {
     return best;
   }
 
-  #peerAt(place: number): string | undefined {
-    let left = place;
+  #peerAt(index: number): string | undefined {
+    let left = index;
     for (const [member, count] of this.peers) {
       if (left < count) return member;
       left -= count;

@@ -34,7 +34,7 @@ export interface LiveOptions {
   readonly scheduler: Scheduler;
   readonly timeouts: Timeouts;
   readonly peers: LivePeers;
-  /** The channel behind a name. */
+  /** Resolves an alias to its real channel name. */
   readonly resolve: (name: ChannelName) => ChannelName;
 }
 
@@ -127,12 +127,12 @@ export class LiveService implements LiveTraffic {
     };
   }
 
-  /** Forgets the cached answers of queries. */
+  /** Drops the cached replies to queries. */
   clearCache(): void {
     this.#requests.clearCache();
   }
 
-  /** Ends every wait for an answer. */
+  /** Ends all pending requests without a reply. */
   close(): void {
     this.#isClosed = true;
     this.#requests.close();

@@ -7,7 +7,7 @@ import { LIVE_LIMITS } from './limits.js';
 import type { LiveService } from './live-service.js';
 import type { LiveMessage, LiveRequest } from './types.js';
 
-const turn = (): Promise<void> => new Promise(setImmediate);
+const index = (): Promise<void> => new Promise(setImmediate);
 
 /** Nodes joined by lines that can be cut; what is sent arrives in the same turn. */
 class Net {
@@ -153,14 +153,14 @@ describe('several nodes', () => {
     const sentWithin = async (ms: number): Promise<number> => {
       net.sent = 0;
       for (let left = ms; left > 0; left -= LIVE_LIMITS.resyncMs) {
-        await turn();
+        await index();
         clock.advance(LIVE_LIMITS.resyncMs);
       }
       return net.sent;
     };
     expect(await sentWithin(20_000)).toBe(2 * 8);
     const late = service({ clock, peers: net.peers('late') }).live;
-    await turn();
+    await index();
     late.publish(event('x'));
     expect(atA.messages.length).toBe(1);
     a.close();
@@ -175,7 +175,7 @@ describe('several nodes', () => {
     first.cancel();
     net.hold(undefined);
     net.held[0]?.giveUp();
-    await turn();
+    await index();
     const second = listen(b, 'x');
     clock.advance(LIVE_LIMITS.resyncMs);
     net.held[0]?.arrive();
@@ -193,13 +193,13 @@ describe('several nodes', () => {
       listen(b, pattern);
       void b.announced()?.then(() => known.push(pattern));
     }
-    await turn();
+    await index();
     expect(known).toEqual([]);
     net.held[0]?.arrive();
-    await turn();
+    await index();
     expect(known).toEqual(['x']);
     clock.advance(LIVE_LIMITS.peerWaitMs);
-    await turn();
+    await index();
     expect(known).toEqual(['x', 'y']);
   });
 

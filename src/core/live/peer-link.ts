@@ -16,25 +16,26 @@ import type { Requests } from './requests.js';
 import type { LiveRouter, RouterLink } from './router.js';
 import type { LiveActivity, LiveKind, LiveMessage, LiveReply } from './types.js';
 
-/** Another member, for as long as it is in the list. */
+/** Another cluster member. The entry exists while that node is in the member list. */
 interface Peer {
   readonly name: string;
-  /** The version of its interests that is known here. Undefined: it has told none, and may not take part in live traffic at all. */
-  heard: number | undefined;
-  /** It may have missed something, and is told all when this fires. */
+  /** The last version of its interests that was received. Undefined if it has sent none: it may not serve live traffic. */
+  receivedVersion: number | undefined;
+  /** Set when the peer may have missed an update. When the timer fires, the peer is sent the full list of interests. */
   resync: Timer | undefined;
   resyncMs: number;
-  /** What it was told last, while that is on its way. */
-  telling: Promise<void> | undefined;
-  /** Who waits for what its channels did, by the number of the survey. */
+  /** The last interest update sent to the peer, until that send ends. */
+  sending: Promise<void> | undefined;
+  /** The callbacks that wait for the peer's channel stats, by survey id. */
   readonly surveys: Map<number, (activities: readonly LiveActivity[]) => void>;
 }
 
 /**
- * Live traffic between nodes. Each node tells the others what is listened to at it: all of it to a new member, then each change. Two
- * nodes do not see each other come at the same moment, and one may forget the other without that one knowing: so who tells all of its
- * own accord asks for all in return. So it does when its member may have missed a change, or when it has missed one itself. Messages go
- * only to nodes that want them, and to one node for each group.
+ * Carries live traffic between nodes. Each node sends its interests (subscriber counts by pattern and group) to the
+ * others: the full list to a new member, and then each change. Two nodes do not see each other join at the same moment,
+ * and one may drop the other without the other noticing. So a node that sends its full list unasked also requests the
+ * peer's full list. It does the same when either side may have missed a change. A message is forwarded only to nodes
+ * that have subscribers for it, and to one node for each group.
  */
 export class PeerLink implements RouterLink {
   readonly #peers: LivePeers;
@@ -57,11 +58,11 @@ export class PeerLink implements RouterLink {
 
   start(): void {
     this.#router.link = this;
-    this.#requests.forward = (member, replyTo, reply) => this.#answer(member, replyTo, reply);
+    this.#requests.forward = (member, replyTo, reply) => this.#sendReply(member, replyTo, reply);
     this.#peers.attach({
       joined: (member) => this.#join(member),
       left: (member) => this.#leave(member),
-      message: (from, bytes) => this.#hear(from, bytes),
+      message: (from, bytes) => this.#onMessage(from, bytes),
     });
   }
 
@@ -74,8 +75,15 @@ export class PeerLink implements RouterLink {
     if (this.#members.size === 0) return;
     const counts = [{ kind, pattern, group, count: locals.length }];
     const version = ++this.#version;
-    const told = encodePeerMessage({ type: 'interests', isAll: false, asks: false, version, counts });
-    for (const peer of this.#members.values()) if (peer.resync === undefined) this.#tell(peer, told);
+    const peerMessage = encodePeerMessage({
+      type: 'interests',
+      isFullList: false,
+      requestsFullList: false,
+      version,
+      counts,
+    });
+    for (const peer of this.#members.values())
+      if (peer.resync === undefined) this.#sendInterests(peer, peerMessage);
   }
 
   forward(member: string, forwarded: Forwarded): void {
@@ -83,20 +91,20 @@ export class PeerLink implements RouterLink {
   }
 
   forget(kind: LiveKind, channel: string): void {
-    for (const { name } of this.#takingPart()) this.#send(name, { type: 'forget', kind, channel });
+    for (const { name } of this.#activePeers()) this.#send(name, { type: 'forget', kind, channel });
   }
 
   /** See `LiveTraffic.announced`. */
   announced(): Promise<void> | undefined {
-    const underWay = this.#takingPart().flatMap(({ telling }) => telling ?? []);
-    if (underWay.length === 0) return undefined;
-    return within(this.#clock, LIVE_LIMITS.peerWaitMs, Promise.all(underWay));
+    const inFlight = this.#activePeers().flatMap(({ sending }) => sending ?? []);
+    if (inFlight.length === 0) return undefined;
+    return within(this.#clock, LIVE_LIMITS.peerWaitMs, Promise.all(inFlight));
   }
 
-  /** What the channels of a kind did at each other node; nothing of one that does not answer. */
+  /** Asks every other node for the stats of its channels of one kind. A node that does not answer yields an empty list. */
   survey(kind: LiveKind): Promise<readonly (readonly LiveActivity[])[]> {
     const id = ++this.#lastSurvey;
-    const asking = encodePeerMessage({ type: 'survey', id, kind });
+    const request = encodePeerMessage({ type: 'survey', id, kind });
     const ask = ({ name, surveys }: Peer): Promise<readonly LiveActivity[]> =>
       new Promise((resolve) => {
         const done = (activities: readonly LiveActivity[]): void => {
@@ -106,27 +114,27 @@ export class PeerLink implements RouterLink {
         };
         const timer = this.#clock.after(LIVE_LIMITS.peerWaitMs, () => done([]));
         surveys.set(id, done);
-        this.#peers.send(name, asking).catch(() => done([]));
+        this.#peers.send(name, request).catch(() => done([]));
       });
-    return Promise.all(this.#takingPart().map(ask));
+    return Promise.all(this.#activePeers().map(ask));
   }
 
-  #takingPart(): readonly Peer[] {
-    return [...this.#members.values()].filter(({ heard }) => heard !== undefined);
+  #activePeers(): readonly Peer[] {
+    return [...this.#members.values()].filter(({ receivedVersion }) => receivedVersion !== undefined);
   }
 
   #join(name: string): void {
     if (this.#isClosed || this.#members.has(name)) return;
     const peer: Peer = {
       name,
-      heard: undefined,
+      receivedVersion: undefined,
       resync: undefined,
       resyncMs: LIVE_LIMITS.resyncMs,
-      telling: undefined,
+      sending: undefined,
       surveys: new Map(),
     };
     this.#members.set(name, peer);
-    this.#tellAll(peer, true);
+    this.#sendFullList(peer, true);
   }
 
   #leave(name: string): void {
@@ -138,21 +146,21 @@ export class PeerLink implements RouterLink {
     this.#router.forgetPeer(name);
   }
 
-  #answer(member: string, replyTo: string, reply: LiveReply): void {
-    // An address is what a client sent: it may name anything.
+  #sendReply(member: string, replyTo: string, reply: LiveReply): void {
+    // The member name comes from a reply address that a client sent, so it may be unknown.
     if (this.#members.has(member)) this.#send(member, { type: 'reply', replyTo, reply });
   }
 
-  /** At most once: what does not arrive is lost, like a message nobody listens to. */
-  #send(member: string, told: PeerMessage): void {
-    this.#peers.send(member, encodePeerMessage(told)).catch((error: unknown) => {
+  /** Sends at most once. A message that does not arrive is lost, like one without subscribers. */
+  #send(member: string, peerMessage: PeerMessage): void {
+    this.#peers.send(member, encodePeerMessage(peerMessage)).catch((error: unknown) => {
       this.#log.debug('Failed to send a live message to another node', { member, error });
     });
   }
 
-  #tellAll(peer: Peer, wantsAll: boolean): void {
-    // What was lost may have been the question.
-    const asks = wantsAll || peer.resync !== undefined;
+  #sendFullList(peer: Peer, needsFullList: boolean): void {
+    // A pending resync means that a send failed, and that send may have been the request for the peer's list.
+    const requestsFullList = needsFullList || peer.resync !== undefined;
     peer.resync?.cancel();
     peer.resync = undefined;
     const counts: InterestCount[] = [];
@@ -160,75 +168,83 @@ export class PeerLink implements RouterLink {
       counts.push({ kind, pattern, group, count: locals.length });
     }
     const version = this.#version;
-    this.#tell(peer, encodePeerMessage({ type: 'interests', isAll: true, asks, version, counts }));
+    this.#sendInterests(
+      peer,
+      encodePeerMessage({ type: 'interests', isFullList: true, requestsFullList, version, counts }),
+    );
   }
 
-  #tell(peer: Peer, told: Uint8Array): void {
-    const over = (hasArrived: boolean): void => {
-      if (peer.telling === telling) peer.telling = undefined;
+  #sendInterests(peer: Peer, peerMessage: Uint8Array): void {
+    const onSent = (hasArrived: boolean): void => {
+      if (peer.sending === sending) peer.sending = undefined;
       if (hasArrived) peer.resyncMs = LIVE_LIMITS.resyncMs;
       else this.#resyncLater(peer);
     };
-    const telling = this.#peers.send(peer.name, told).then(
-      () => over(true),
-      () => over(false),
+    const sending = this.#peers.send(peer.name, peerMessage).then(
+      () => onSent(true),
+      () => onSent(false),
     );
-    peer.telling = telling;
+    peer.sending = sending;
   }
 
-  /** Ever more seldom: a member may never serve live traffic, and one that begins to asks by itself. */
+  /**
+   * Backs off exponentially, because a member may never serve live traffic. One that starts to requests the list
+   * itself.
+   */
   #resyncLater(peer: Peer): void {
     if (this.#members.get(peer.name) !== peer || peer.resync !== undefined) return;
-    peer.resync = this.#clock.after(peer.resyncMs, () => this.#tellAll(peer, true));
+    peer.resync = this.#clock.after(peer.resyncMs, () => this.#sendFullList(peer, true));
     peer.resyncMs = Math.min(2 * peer.resyncMs, LIVE_LIMITS.resyncMsMax);
   }
 
-  #hear(from: string, bytes: Uint8Array): void {
-    let told: PeerMessage;
+  #onMessage(from: string, bytes: Uint8Array): void {
+    let peerMessage: PeerMessage;
     try {
-      told = decodePeerMessage(bytes);
+      peerMessage = decodePeerMessage(bytes);
     } catch (error) {
       this.#log.warn('Ignored a malformed live message from another node', { member: from, error });
       return;
     }
-    switch (told.type) {
+    switch (peerMessage.type) {
       case 'interests':
-        this.#hearInterests(from, told);
+        this.#onInterests(from, peerMessage);
         return;
       case 'message': {
-        const { message } = told;
-        // Its time runs by our clock here.
+        const { message } = peerMessage;
+        // Clocks differ between nodes, so a request's timeout restarts on this node's clock.
         const arrived = 'replyTo' in message ? { ...message, sentAt: this.#clock.now() } : message;
-        this.#router.arrive({ ...told, message: arrived });
+        this.#router.arrive({ ...peerMessage, message: arrived });
         return;
       }
       case 'reply':
-        this.#requests.reply(told.replyTo, told.reply);
+        this.#requests.reply(peerMessage.replyTo, peerMessage.reply);
         return;
       case 'survey':
         this.#send(from, {
           type: 'activities',
-          id: told.id,
-          activities: this.#router.activities.list(told.kind),
+          id: peerMessage.id,
+          activities: this.#router.activities.list(peerMessage.kind),
         });
         return;
       case 'activities':
-        this.#members.get(from)?.surveys.get(told.id)?.(told.activities);
+        this.#members.get(from)?.surveys.get(peerMessage.id)?.(peerMessage.activities);
         return;
       case 'forget':
-        this.#router.activities.forget(told.kind, told.channel);
+        this.#router.activities.forget(peerMessage.kind, peerMessage.channel);
     }
   }
 
-  #hearInterests(from: string, { isAll, asks, version, counts }: Interests): void {
+  #onInterests(from: string, { isFullList, requestsFullList, version, counts }: Interests): void {
     const peer = this.#members.get(from);
-    // It is asked for all when it is seen to be a member.
+    // An unknown sender is ignored. Its full list is requested when it appears in the member list.
     if (peer === undefined) return;
-    // What its sender gave up for lost may still come, behind what was told instead.
-    const isInOrder = isAll ? version >= (peer.heard ?? 0) : version - 1 === peer.heard;
-    peer.heard = version;
-    if (isAll) this.#router.forgetPeer(from);
+    // An update whose send timed out may still arrive, after the full list that replaced it.
+    const isInOrder = isFullList
+      ? version >= (peer.receivedVersion ?? 0)
+      : version - 1 === peer.receivedVersion;
+    peer.receivedVersion = version;
+    if (isFullList) this.#router.forgetPeer(from);
     for (const count of counts) this.#router.setPeer(from, count.kind, count);
-    if (asks || !isInOrder) this.#tellAll(peer, !isInOrder);
+    if (requestsFullList || !isInOrder) this.#sendFullList(peer, !isInOrder);
   }
 }

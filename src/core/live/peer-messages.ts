@@ -4,7 +4,7 @@ import { NO_TAGS, type Tags } from '../message.js';
 import { COUNTS } from './activities.js';
 import type { LiveActivity, LiveKind, LiveMessage, LiveReply, LiveRequest } from './types.js';
 
-/** How many subscribers a node has of a pattern and group. */
+/** A node's number of subscribers for one pattern and group. */
 export interface InterestCount {
   readonly kind: LiveKind;
   readonly pattern: string;
@@ -18,25 +18,27 @@ export type GroupKey = readonly [pattern: string, group: string];
 export interface Forwarded {
   readonly kind: LiveKind;
   readonly message: LiveMessage | LiveRequest;
-  /** Patterns and groups of which one member each is to get it. */
+  /** The groups that the receiver must deliver the message to, one member each. */
   readonly groups: readonly GroupKey[];
-  /** It was for a member that left, and is for its group alone. Else who listens without a group gets it, too. */
-  readonly isPassedOn: boolean;
+  /**
+   * True if the message was rerouted from a subscriber that left. Subscribers without a group then do not get it again.
+   */
+  readonly isRerouted: boolean;
 }
 
-/** What is listened to at the sender. */
+/** The sender's subscriber counts. */
 export interface Interests {
   readonly type: 'interests';
-  /** Forget what was told before. */
-  readonly isAll: boolean;
-  /** The sender wants to be told all in return. */
-  readonly asks: boolean;
-  /** Changes at the sender so far. */
+  /** True for a full list, which replaces all earlier counts. False for a single change. */
+  readonly isFullList: boolean;
+  /** The sender requests the receiver's full list in return. */
+  readonly requestsFullList: boolean;
+  /** The number of changes on the sender so far. */
   readonly version: number;
   readonly counts: readonly InterestCount[];
 }
 
-/** What nodes tell each other. */
+/** A message between nodes. */
 export type PeerMessage =
   | Interests
   | ({ readonly type: 'message' } & Forwarded)
@@ -48,15 +50,15 @@ export type PeerMessage =
 const KINDS: readonly LiveKind[] = ['events', 'commands', 'queries'];
 const TYPES = { interests: 1, message: 2, reply: 3, survey: 4, activities: 5, forget: 6 } as const;
 
-export function encodePeerMessage(told: PeerMessage): Uint8Array {
+export function encodePeerMessage(peerMessage: PeerMessage): Uint8Array {
   const w = new ByteWriter(256);
-  w.u8(TYPES[told.type]);
-  switch (told.type) {
+  w.u8(TYPES[peerMessage.type]);
+  switch (peerMessage.type) {
     case 'interests':
-      w.u8((told.isAll ? 1 : 0) | (told.asks ? 2 : 0));
-      w.varint(told.version);
-      w.varint(told.counts.length);
-      for (const { kind, pattern, group, count } of told.counts) {
+      w.u8((peerMessage.isFullList ? 1 : 0) | (peerMessage.requestsFullList ? 2 : 0));
+      w.varint(peerMessage.version);
+      w.varint(peerMessage.counts.length);
+      for (const { kind, pattern, group, count } of peerMessage.counts) {
         w.u8(KINDS.indexOf(kind));
         w.text(pattern);
         w.text(group);
@@ -64,35 +66,35 @@ export function encodePeerMessage(told: PeerMessage): Uint8Array {
       }
       break;
     case 'message':
-      w.u8(told.isPassedOn ? 1 : 0);
-      w.varint(told.groups.length);
-      for (const [pattern, group] of told.groups) {
+      w.u8(peerMessage.isRerouted ? 1 : 0);
+      w.varint(peerMessage.groups.length);
+      for (const [pattern, group] of peerMessage.groups) {
         w.text(pattern);
         w.text(group);
       }
-      writeMessage(w, told.kind, told.message);
+      writeMessage(w, peerMessage.kind, peerMessage.message);
       break;
     case 'reply':
-      w.text(told.replyTo);
-      writeReply(w, told.reply);
+      w.text(peerMessage.replyTo);
+      writeReply(w, peerMessage.reply);
       break;
     case 'survey':
-      w.varint(told.id);
-      w.u8(KINDS.indexOf(told.kind));
+      w.varint(peerMessage.id);
+      w.u8(KINDS.indexOf(peerMessage.kind));
       break;
     case 'activities':
-      w.varint(told.id);
-      w.varint(told.activities.length);
-      for (const activity of told.activities) writeActivity(w, activity);
+      w.varint(peerMessage.id);
+      w.varint(peerMessage.activities.length);
+      for (const activity of peerMessage.activities) writeActivity(w, activity);
       break;
     case 'forget':
-      w.u8(KINDS.indexOf(told.kind));
-      w.text(told.channel);
+      w.u8(KINDS.indexOf(peerMessage.kind));
+      w.text(peerMessage.channel);
   }
   return w.buffer.subarray(0, w.length);
 }
 
-/** Throws RangeError for bytes that are no such message. */
+/** Throws RangeError if the bytes are not a valid peer message. */
 export function decodePeerMessage(bytes: Uint8Array): PeerMessage {
   const r = new ByteReader(bytes);
   switch (r.u8()) {
@@ -105,13 +107,19 @@ export function decodePeerMessage(bytes: Uint8Array): PeerMessage {
         group: r.text(),
         count: r.varint(),
       }));
-      return { type: 'interests', isAll: (flags & 1) !== 0, asks: (flags & 2) !== 0, version, counts };
+      return {
+        type: 'interests',
+        isFullList: (flags & 1) !== 0,
+        requestsFullList: (flags & 2) !== 0,
+        version,
+        counts,
+      };
     }
     case TYPES.message: {
-      const isPassedOn = r.u8() === 1;
+      const isRerouted = r.u8() === 1;
       const groups = listOf(r, () => [r.text(), r.text()] as const);
       const kind = readKind(r);
-      return { type: 'message', isPassedOn, groups, kind, message: readMessage(r, kind) };
+      return { type: 'message', isRerouted, groups, kind, message: readMessage(r, kind) };
     }
     case TYPES.reply:
       return { type: 'reply', replyTo: r.text(), reply: readReply(r) };
@@ -139,7 +147,7 @@ function writeMessage(w: ByteWriter, kind: LiveKind, message: LiveMessage | Live
   w.text(message.replyTo);
   w.varint(message.timeoutMs);
   w.text(message.cache?.key ?? '');
-  // As text: of a command it is only passed on, and may be anything.
+  // Written as text, because a command's value is only passed through and may be any number.
   w.text(message.cache?.ttlMs.toString() ?? '');
   w.block(message.trace);
 }

@@ -3,20 +3,20 @@ import { LinkedMap } from '../../base/linked-map.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveReply } from './types.js';
 
-interface Kept {
+interface Entry {
   readonly reply: LiveReply;
   readonly until: number;
   readonly bytes: number;
 }
 
-/** Bytes of an entry besides its texts and body. */
+/** The estimated overhead of an entry, apart from its strings and body. */
 const ENTRY_BYTES = 256;
 
-/** Answers of queries by channel and key, for as long as the caller said. The least lately used leave first. */
+/** Caches replies to queries by channel and key, with the caller's time to live. Evicts the least recently used first. */
 export class QueryCache {
   readonly #clock: Clock;
   /** In the order of their last use. */
-  readonly #kept = new LinkedMap<string, Kept>();
+  readonly #entries = new LinkedMap<string, Entry>();
   #bytes = 0;
 
   constructor(clock: Clock) {
@@ -24,31 +24,32 @@ export class QueryCache {
   }
 
   get size(): number {
-    return this.#kept.size;
+    return this.#entries.size;
   }
 
   get(channel: string, key: string): LiveReply | undefined {
     const name = nameOf(channel, key);
-    const kept = this.#kept.get(name);
-    if (kept === undefined) return undefined;
-    this.#remove(name, kept);
-    if (kept.until <= this.#clock.now()) return undefined;
-    this.#add(name, kept);
-    return kept.reply;
+    const cached = this.#entries.get(name);
+    if (cached === undefined) return undefined;
+    this.#remove(name, cached);
+    if (cached.until <= this.#clock.now()) return undefined;
+    this.#add(name, cached);
+    return cached.reply;
   }
 
-  set(channel: string, key: string, kept: { readonly reply: LiveReply; readonly ttlMs: number }): void {
-    const { reply, ttlMs } = kept;
+  set(channel: string, key: string, cached: { readonly reply: LiveReply; readonly ttlMs: number }): void {
+    const { reply, ttlMs } = cached;
     const name = nameOf(channel, key);
-    const before = this.#kept.get(name);
+    const before = this.#entries.get(name);
     if (before !== undefined) this.#remove(name, before);
     const bytes = bytesOf(name, reply);
     if (bytes > LIVE_LIMITS.cachedBytesMax) return;
-    // The body may be a view of a large block of other things: the cache keeps its own copy alone.
+    // The body may be a view into a much larger buffer, so the cache stores a copy.
     const own = { ...reply, body: Uint8Array.from(reply.body), isCached: true };
     this.#add(name, { reply: own, until: this.#clock.now() + ttlMs, bytes });
-    for (const [oldest, entry] of this.#kept) {
-      if (this.#bytes <= LIVE_LIMITS.cachedBytesMax && this.#kept.size <= LIVE_LIMITS.cachedRepliesMax) break;
+    for (const [oldest, entry] of this.#entries) {
+      if (this.#bytes <= LIVE_LIMITS.cachedBytesMax && this.#entries.size <= LIVE_LIMITS.cachedRepliesMax)
+        break;
       this.#remove(oldest, entry);
     }
   }
@@ -56,17 +57,17 @@ export class QueryCache {
   /** Drops the replies of one channel. */
   forget(channel: string): void {
     const prefix = nameOf(channel, '');
-    for (const [name, kept] of this.#kept) if (name.startsWith(prefix)) this.#remove(name, kept);
+    for (const [name, cached] of this.#entries) if (name.startsWith(prefix)) this.#remove(name, cached);
   }
 
-  #add(name: string, kept: Kept): void {
-    this.#kept.set(name, kept);
-    this.#bytes += kept.bytes;
+  #add(name: string, cached: Entry): void {
+    this.#entries.set(name, cached);
+    this.#bytes += cached.bytes;
   }
 
-  #remove(name: string, kept: Kept): void {
-    this.#kept.delete(name);
-    this.#bytes -= kept.bytes;
+  #remove(name: string, cached: Entry): void {
+    this.#entries.delete(name);
+    this.#bytes -= cached.bytes;
   }
 }
 
@@ -76,7 +77,7 @@ function bytesOf(name: string, reply: LiveReply): number {
   return ENTRY_BYTES + 2 * characters + reply.body.byteLength;
 }
 
-/** Channel names hold no white space, so the two cannot run into each other. */
+/** Channel names contain no white space, so the space separates the two parts unambiguously. */
 function nameOf(channel: string, key: string): string {
   return `${channel} ${key}`;
 }

@@ -8,7 +8,7 @@ import type { LiveRouter } from './router.js';
 import type { LiveReply, LiveRequest, NewRequest, PendingReply } from './types.js';
 
 export interface RequestsOptions {
-  /** This node's name, as it stands in the addresses of answers. */
+  /** This node's name, which becomes part of reply addresses. */
   readonly self: string;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -25,21 +25,21 @@ interface Pending {
 
 const ADDRESS = /^reply\.([^.]+)\.([^.]+)$/;
 
-/** Asks and waits: the requests of this node that have no answer yet. */
+/** Sends this node's requests and matches replies to them. */
 export class Requests {
   readonly #options: RequestsOptions;
   readonly #member: string;
   readonly #pending = new Map<string, Pending>();
   #cache: QueryCache;
   readonly #cacheClock: Clock;
-  /** Sends an answer to the node that asked. */
+  /** Sends a reply to the node that made the request. */
   forward: ((member: string, replyTo: string, reply: LiveReply) => void) | undefined;
   cachedReplies = 0;
 
   constructor(options: RequestsOptions) {
     // A request waits for a client, so its timeout is on real time.
     this.#options = { ...options, ...realTiming(options) };
-    // A member's name may hold anything; an address is a channel name to clients.
+    // Clients treat a reply address as a channel name, and a node's name may contain any character.
     this.#member = Buffer.from(options.self).toString('base64url');
     this.#cacheClock = options.clock;
     this.#cache = new QueryCache(options.clock);
@@ -117,17 +117,17 @@ export class Requests {
       heldMs: this.#options.clock.now() - request.sentAt,
       reason: reply.executed || reply.error === '' ? undefined : reply.error,
     });
-    this.#keep(request, reply);
+    this.#cacheReply(request, reply);
     this.#end(replyTo, reply);
   }
 
-  /** Only an answer that was carried out is worth giving again. */
-  #keep({ kind, channel, cache }: LiveRequest, reply: LiveReply): void {
+  /** Only successful replies are cached. */
+  #cacheReply({ kind, channel, cache }: LiveRequest, reply: LiveReply): void {
     if (kind !== 'queries' || cache === undefined || !reply.executed) return;
     this.#cache.set(channel, cache.key, { reply, ttlMs: cache.ttlMs });
   }
 
-  /** Whether an answer would still reach somebody; of another node's request only the time is known. */
+  /** Whether the caller still waits for a reply. For another node's request, only the timeout can be checked. */
   isWanted({ replyTo, sentAt, timeoutMs }: LiveRequest): boolean {
     if (ADDRESS.exec(replyTo)?.[1] === this.#member) return this.#pending.has(replyTo);
     return this.#options.clock.now() < sentAt + timeoutMs;
@@ -141,7 +141,7 @@ export class Requests {
     pending.resolve(reply);
   }
 
-  /** Nobody is answered any more. */
+  /** Ends all pending requests without a reply. */
   close(): void {
     for (const replyTo of [...this.#pending.keys()]) this.#end(replyTo, undefined);
   }

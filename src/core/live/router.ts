@@ -13,10 +13,10 @@ import type { LiveKind, LiveMessage, LiveRequest, LiveSink, LiveSubscription } f
 /** Events and requests on their way to subscribers. */
 type Message = LiveMessage | LiveRequest;
 
-/** How messages and news of interest come to other nodes. */
+/** Sends messages and interest updates to other nodes. */
 export interface RouterLink {
   forward(member: string, forwarded: Forwarded): void;
-  /** How many subscribers there are here of a pattern and group changed. */
+  /** Called when the number of local subscribers for a pattern and group has changed. */
   changed(interest: Interest<Message>): void;
 }
 
@@ -39,7 +39,7 @@ export interface SubscribeParts {
   readonly sink: LiveSink<never>;
 }
 
-/** Finds the subscribers of live messages: all that listen without a group, and one of each group. */
+/** Routes a live message to every subscriber without a group, and to one member of each group. */
 export class LiveRouter implements SubscriberHost<Message> {
   readonly clock: Clock;
   readonly activities = new Activities();
@@ -48,7 +48,7 @@ export class LiveRouter implements SubscriberHost<Message> {
   readonly #isWanted: (message: Message) => boolean;
   readonly #interests = new Map<string, Interest<Message>>();
   readonly #trie = new SubjectTrie<Interest<Message>>();
-  /** What the trie said, by kind and channel; forgotten when a pattern comes or goes. */
+  /** Caches the trie's matches by kind and channel. Cleared when a pattern is added or removed. */
   readonly #routes = new Map<string, Route>();
   #lastRoute: Route | undefined;
   link: RouterLink | undefined;
@@ -99,7 +99,7 @@ export class LiveRouter implements SubscriberHost<Message> {
     if (this.subscribers >= LIVE_LIMITS.subscribersMax)
       throw new BrokerError('limit', `Too many subscribers (limit ${LIVE_LIMITS.subscribersMax})`);
     const interest = this.#interestOf(kind, pattern, group);
-    // What is sent under a kind's names is of that kind.
+    // Widening the type is safe, because a subscriber only gets messages of the kind that it subscribed to.
     const subscriber = new Subscriber<Message>(sink, this);
     interest.locals = [...interest.locals, subscriber];
     this.subscribers++;
@@ -119,22 +119,22 @@ export class LiveRouter implements SubscriberHost<Message> {
     const waiting = subscriber.takeWaiting();
     for (const message of waiting) {
       if (interest.group === '') this.reports.ended('dropped', message, SUBSCRIBER_LEFT);
-      else if (this.isWanted(message)) this.#passOn(interest, message);
+      else if (this.isWanted(message)) this.#reroute(interest, message);
     }
-    this.#settle(interest);
+    this.#removeIfEmpty(interest);
     this.link?.changed(interest);
   }
 
-  /** Gives the message of a member that left to another one of its group: here if there is one. */
-  #passOn(interest: Interest<Message>, message: Message): void {
+  /** Reroutes a message to another member of the group, preferably a local one. */
+  #reroute(interest: Interest<Message>, message: Message): void {
     const { kind, pattern, group } = interest;
     const picked = interest.pickLocal() ?? interest.pick();
     if (picked === undefined) this.reports.ended('dropped', message, SUBSCRIBER_LEFT);
     else if (typeof picked !== 'string') picked.offer(message);
-    else this.link?.forward(picked, { kind, message, groups: [[pattern, group]], isPassedOn: true });
+    else this.link?.forward(picked, { kind, message, groups: [[pattern, group]], isRerouted: true });
   }
 
-  /** Sends a message from here to everybody it is for; returns how many that are. */
+  /** Routes a message that was published on this node. Returns the number of recipients. */
   route(kind: LiveKind, message: Message): number {
     const { interests, activity } = this.#routeOf(kind, message.channel);
     this.published++;
@@ -165,46 +165,46 @@ export class LiveRouter implements SubscriberHost<Message> {
     if (reached === 0) this.reports.ended('dropped', message, NO_SUBSCRIBERS);
     if (remote === undefined) return reached;
     for (const [member, groups] of remote)
-      this.link?.forward(member, { kind, message, groups, isPassedOn: false });
+      this.link?.forward(member, { kind, message, groups, isRerouted: false });
     return reached;
   }
 
-  /** Delivers a message that another node sent: to those without a group, and to one member of each group it names. */
-  arrive({ kind, message, groups, isPassedOn }: Forwarded): void {
+  /** Delivers a message from another node to the subscribers without a group, and to one member of each listed group. */
+  arrive({ kind, message, groups, isRerouted }: Forwarded): void {
     for (const interest of this.#routeOf(kind, message.channel).interests) {
       if (interest.group === '') {
-        if (!isPassedOn) for (const subscriber of interest.locals) subscriber.offer(message);
+        if (!isRerouted) for (const subscriber of interest.locals) subscriber.offer(message);
       } else if (
         groups.some(([pattern, group]) => pattern === interest.pattern && group === interest.group)
       ) {
-        // Its member may have left while it was on its way. It is passed on once, so that it never goes round.
-        if (isPassedOn) interest.pickLocal()?.offer(message);
-        else this.#passOn(interest, message);
+        // The group's local member may have left meanwhile. A message is rerouted only once, so it cannot loop.
+        if (isRerouted) interest.pickLocal()?.offer(message);
+        else this.#reroute(interest, message);
       }
     }
   }
 
-  /** Whether anybody, on any node, listens under exactly this name. */
+  /** Whether any node has a subscriber for exactly this name. Wildcard patterns do not count. */
   isListenedTo(kind: LiveKind, channel: string): boolean {
     const patterns: string[] = [];
     this.#trie.match(subjectOf(kind, channel), ({ pattern }) => patterns.push(pattern));
     return patterns.includes(channel);
   }
 
-  /** Another node has `count` subscribers of a pattern and group. */
+  /** Records that another node has `count` subscribers for a pattern and group. */
   setPeer(member: string, kind: LiveKind, of: { pattern: string; group: string; count: number }): void {
     const key = keyOf(kind, of.pattern, of.group);
     if (of.count === 0 && !this.#interests.has(key)) return;
     const interest = this.#interestOf(kind, of.pattern, of.group);
     interest.setPeer(member, of.count);
-    this.#settle(interest);
+    this.#removeIfEmpty(interest);
   }
 
   forgetPeer(member: string): void {
     for (const interest of [...this.#interests.values()]) {
       if (!interest.peers.has(member)) continue;
       interest.setPeer(member, 0);
-      this.#settle(interest);
+      this.#removeIfEmpty(interest);
     }
   }
 
@@ -214,7 +214,7 @@ export class LiveRouter implements SubscriberHost<Message> {
     return count;
   }
 
-  /** Everything that is listened to here. */
+  /** The interests that have subscribers on this node. */
   *localInterests(): Iterable<Interest<Message>> {
     for (const interest of this.#interests.values()) if (interest.locals.length > 0) yield interest;
   }
@@ -231,8 +231,8 @@ export class LiveRouter implements SubscriberHost<Message> {
     return interest;
   }
 
-  /** Forgets an interest that nobody has any more. */
-  #settle(interest: Interest<Message>): void {
+  /** Removes an interest that has no subscribers left on any node. */
+  #removeIfEmpty(interest: Interest<Message>): void {
     if (!interest.isEmpty) return;
     const { kind, pattern, group } = interest;
     this.#interests.delete(keyOf(kind, pattern, group));
@@ -245,7 +245,7 @@ export class LiveRouter implements SubscriberHost<Message> {
     this.#lastRoute = undefined;
   }
 
-  /** Messages of one channel come in a row, and each is delivered many times. */
+  /** Remembers the last route, because consecutive lookups are usually for the same channel. */
   #routeOf(kind: LiveKind, channel: string): Route {
     const last = this.#lastRoute;
     if (last?.channel === channel && last.kind === kind) return last;
@@ -272,12 +272,12 @@ function groupsFor(remote: GroupsByMember, member: string): GroupKey[] {
   return groups;
 }
 
-/** Each kind is a tree of its own. */
+/** The kind is the first token, so each kind has its own subtree. */
 function subjectOf(kind: LiveKind, channel: string): string {
   return `${kind}.${channel}`;
 }
 
-/** Names hold no white space, so the parts cannot run into each other. */
+/** Names contain no white space, so the spaces separate the parts unambiguously. */
 function keyOf(kind: LiveKind, pattern: string, group: string): string {
   return `${kind} ${pattern} ${group}`;
 }

@@ -4,10 +4,10 @@ const ONE = '*';
 const REST = '>';
 
 class Node<T> {
-  /** By token; `*` has a place of its own. */
+  /** The children by literal token. The child for `*` is in `one`. */
   children: Map<string, Node<T>> | undefined;
   one: Node<T> | undefined;
-  /** Values of patterns that end here, and of those that end in `>` behind here. */
+  /** `values` holds the patterns that end at this node, and `rest` those that continue with a final `>`. */
   values: Set<T> | undefined;
   rest: Set<T> | undefined;
 
@@ -22,8 +22,9 @@ class Node<T> {
 }
 
 /**
- * Values under patterns of `.`-separated tokens: `*` matches one token, `>` as the last one matches one or more. Finding
- * costs as many steps as the subject has tokens, times the wildcards on the way, however many patterns there are.
+ * Stores values under patterns of dot-separated tokens. `*` matches one token, and a final `>` matches one or more. The
+ * cost of a lookup depends on the subject's tokens and the wildcard branches that they reach, not on the number of
+ * patterns.
  */
 export class SubjectTrie<T> {
   readonly #root = new Node<T>();
@@ -32,8 +33,8 @@ export class SubjectTrie<T> {
     let node = this.#root;
     const tokens = pattern.split('.');
     const last = tokens.length - 1;
-    for (const [place, token] of tokens.entries()) {
-      if (token === REST && place === last) {
+    for (const [index, token] of tokens.entries()) {
+      if (token === REST && index === last) {
         (node.rest ??= new Set()).add(value);
         return;
       }
@@ -42,12 +43,12 @@ export class SubjectTrie<T> {
     (node.values ??= new Set()).add(value);
   }
 
-  /** Fine when it is not there. */
+  /** Does nothing if the value is not stored under the pattern. */
   remove(pattern: string, value: T): void {
     remove(this.#root, pattern.split('.'), 0, value);
   }
 
-  /** Visits each value whose pattern matches, once a pattern. */
+  /** Visits each value whose pattern matches, once for each matching pattern. */
   match(subject: string, visit: (value: T) => void): void {
     match(this.#root, subject.split('.'), 0, visit);
   }
@@ -98,11 +99,11 @@ export function isWild(pattern: string): boolean {
   return /[*>]/.test(pattern);
 }
 
-/** Why `pattern` is none, or undefined when it is one: wildcards must be whole tokens, and `>` the last. */
+/** Says why `pattern` is invalid, or returns undefined. A wildcard must be a whole token, and `>` must be the last. */
 export function patternProblem(pattern: string): string | undefined {
   const tokens = pattern.split('.');
-  for (const [place, token] of tokens.entries()) {
-    const isWhole = token === ONE || (token === REST && place === tokens.length - 1);
+  for (const [index, token] of tokens.entries()) {
+    const isWhole = token === ONE || (token === REST && index === tokens.length - 1);
     if (!isWhole && isWild(token))
       return 'a wildcard must be a whole dot-separated token, and ">" must be the last token';
   }

@@ -5,17 +5,17 @@ import type { LiveMessage, LiveSink } from './types.js';
 /** What the subscribers of a router share. */
 export interface SubscriberHost<T> {
   readonly clock: Clock;
-  /** Whether somebody still wants the message to be delivered. */
+  /** False for a request whose caller no longer waits. */
   isWanted(message: T): boolean;
   delivered(message: T, consumer: string | undefined): void;
-  /** `isFirst`: of a row of dropped ones. */
+  /** `isFirst` is true for the first of a run of dropped messages. */
   dropped(message: T, isFirst: boolean, consumer: string | undefined): void;
 }
 
 /**
- * One subscriber with what waits for it. Messages go straight to an open sink. Else they wait, some without condition; more
- * only while the subscriber takes some at all: when it took none for the time of grace, what is new is dropped. So a stuck
- * subscriber costs bounded memory, and nobody else waits for it.
+ * One subscriber and its buffer. A message goes straight to an open sink and is buffered otherwise. The buffer may grow
+ * beyond `bufferMessages` only while the subscriber keeps reading. Once it has read nothing for `graceMs`, new messages
+ * are dropped. So a stuck subscriber uses bounded memory and never blocks the others.
  */
 export class Subscriber<T extends LiveMessage> {
   readonly #sink: LiveSink<T>;
@@ -23,8 +23,8 @@ export class Subscriber<T extends LiveMessage> {
   #waiting: T[] = [];
   #head = 0;
   #bytes = 0;
-  /** Unix ms when it last took something while others waited. */
-  #tookAt = 0;
+  /** Unix ms when the buffer last began to fill or the subscriber last read from it. */
+  #lastReadAt = 0;
   #isDropping = false;
 
   constructor(sink: LiveSink<T>, host: SubscriberHost<T>) {
@@ -32,12 +32,12 @@ export class Subscriber<T extends LiveMessage> {
     this.#host = host;
   }
 
-  /** Messages that wait. */
+  /** The number of buffered messages. */
   get backlog(): number {
     return this.#waiting.length - this.#head;
   }
 
-  /** It would take a message at once. */
+  /** Whether it can take a message immediately. */
   get isFree(): boolean {
     return this.backlog === 0 && this.#sink.open;
   }
@@ -45,10 +45,10 @@ export class Subscriber<T extends LiveMessage> {
   offer(message: T): void {
     if (this.backlog === 0) {
       if (this.#sink.open) {
-        this.#give(message);
+        this.#deliver(message);
         return;
       }
-      this.#tookAt = realTime(this.#host.clock).now();
+      this.#lastReadAt = realTime(this.#host.clock).now();
     }
     if (this.#isFull(message)) {
       this.#host.dropped(message, !this.#isDropping, this.#sink.consumer);
@@ -59,18 +59,18 @@ export class Subscriber<T extends LiveMessage> {
     this.#bytes += message.body.byteLength;
   }
 
-  /** The sink may have room. */
+  /** Delivers buffered messages while the sink has room. */
   resume(): void {
     while (this.#sink.open) {
       const message = this.#next();
       if (message === undefined) return;
-      this.#tookAt = realTime(this.#host.clock).now();
+      this.#lastReadAt = realTime(this.#host.clock).now();
       this.#isDropping = false;
-      if (this.#host.isWanted(message)) this.#give(message);
+      if (this.#host.isWanted(message)) this.#deliver(message);
     }
   }
 
-  /** What waits, taken away. */
+  /** Empties the buffer and returns its messages. */
   takeWaiting(): readonly T[] {
     const waiting = this.#waiting.slice(this.#head);
     this.#waiting = [];
@@ -79,7 +79,7 @@ export class Subscriber<T extends LiveMessage> {
     return waiting;
   }
 
-  #give(message: T): void {
+  #deliver(message: T): void {
     this.#sink.take(message);
     this.#host.delivered(message, this.#sink.consumer);
   }
@@ -90,7 +90,7 @@ export class Subscriber<T extends LiveMessage> {
     const { backlog } = this;
     if (backlog > 0 && this.#bytes + message.body.byteLength > waitingBytesMax) return true;
     if (backlog < bufferMessages) return false;
-    return backlog >= waitingMessagesMax || realTime(this.#host.clock).now() - this.#tookAt >= graceMs;
+    return backlog >= waitingMessagesMax || realTime(this.#host.clock).now() - this.#lastReadAt >= graceMs;
   }
 
   #next(): T | undefined {

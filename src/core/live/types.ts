@@ -2,11 +2,11 @@ import type { ChannelName } from '../channel-name.js';
 import type { BrokerError } from '../errors.js';
 import type { Tags } from '../message.js';
 
-/** Kinds of live channels. Each has names of its own: an event never meets a request. */
+/** The kinds of live channels. Each kind has its own namespace. */
 export type LiveKind = 'events' | 'commands' | 'queries';
 export type RequestKind = Exclude<LiveKind, 'events'>;
 
-/** A message that is handed to whoever listens now and stored nowhere. It must not be changed once given away. */
+/** A message that is delivered to the current subscribers and never stored. It must not be modified after publishing. */
 export interface LiveMessage {
   readonly id: string;
   readonly clientId: string;
@@ -14,24 +14,24 @@ export interface LiveMessage {
   readonly metadata: string;
   readonly tags: Tags;
   readonly body: Uint8Array;
-  /** Unix ms when the broker took it. */
+  /** Unix ms when the broker accepted it. */
   readonly sentAt: number;
 }
 
-/** How long and under which name the answer to a query may be given again. */
+/** The key under which a query's reply is cached, and its time to live. */
 export interface CacheRule {
   readonly key: string;
   readonly ttlMs: number;
 }
 
-/** A message that wants one answer. */
+/** A message that expects one reply. */
 export interface LiveRequest extends LiveMessage {
   readonly kind: RequestKind;
-  /** Where its answer goes: made by the broker, good for one answer. */
+  /** The reply address. The broker generates it, and it is valid for one reply. */
   readonly replyTo: string;
   readonly timeoutMs: number;
   readonly cache: CacheRule | undefined;
-  /** Opaque context of the caller's tracing. */
+  /** The caller's tracing context, which the broker does not interpret. */
   readonly trace: Uint8Array;
 }
 
@@ -39,54 +39,54 @@ export interface LiveRequest extends LiveMessage {
 export type NewRequest = Omit<LiveRequest, 'replyTo' | 'sentAt'>;
 export type NewEvent = Omit<LiveMessage, 'sentAt'>;
 
-/** The answer to a request. */
+/** The reply to a request. */
 export interface LiveReply {
   readonly clientId: string;
   readonly metadata: string;
   readonly tags: Tags;
   readonly body: Uint8Array;
-  /** False: the responder could not do it, and `error` says why. */
+  /** False if the responder failed. `error` then says why. */
   readonly executed: boolean;
   readonly error: string;
-  /** Time as the responder gave it, in whatever unit it uses. */
+  /** The responder's timestamp, in the responder's own unit. */
   readonly stamp: bigint;
   readonly trace: Uint8Array;
-  /** Given by the query cache; no responder was asked. */
+  /** The reply came from the query cache, not from a responder. */
   readonly isCached: boolean;
 }
 
-/** Where a subscriber's messages go. Called from the broker's turn: neither may throw or wait. */
+/** Receives a subscriber's messages. The broker calls it synchronously, so it must not throw or block. */
 export interface LiveSink<T extends LiveMessage> {
-  /** Whether it takes more now. A sink that says no calls `resume` of its subscription when it does again. */
+  /** Whether it can take more now. A closed sink must call its subscription's `resume` when it opens again. */
   readonly open: boolean;
-  /** Messages that wait for it without condition; a hundred, unless it says how many. */
+  /** Messages that are buffered for it however slow it is. Default: 100. */
   readonly bufferMessages?: number | undefined;
   /** The subscriber's name in message events. */
   readonly consumer?: string | undefined;
   take(message: T): void;
-  /** The broker ends the subscription, such as when the right to it was taken away. */
+  /** Called when the broker ends the subscription, for example because access was revoked. */
   end?(reason: BrokerError): void;
 }
 
-/** A request that waits for its answer. */
+/** A request that waits for its reply. */
 export interface PendingReply {
-  /** The first answer: undefined when there is none within the request's time, after `cancel`, and at shutdown. */
+  /** The first reply. Undefined after the timeout, after `cancel` and at shutdown. */
   readonly reply: Promise<LiveReply | undefined>;
-  /** Nobody wants the answer any more. Idempotent. */
+  /** Stops waiting for the reply. Idempotent. */
   cancel(): void;
 }
 
 export interface LiveSubscription {
   /** The sink has room again. */
   resume(): void;
-  /** Ends it. What waits for it goes to another member of its group, if there is one. Idempotent. */
+  /** Ends the subscription. Its buffered messages go to another member of its group, if there is one. Idempotent. */
   cancel(): void;
 }
 
 export interface EventSubscribeRequest {
   /** A channel, or a pattern: `*` stands for one token, `>` at the end for one or more. */
   readonly pattern: string;
-  /** Of the members of one pattern and group one gets each event; '' = every subscriber gets it. */
+  /** Subscribers with the same pattern and group share the events. With '', each subscriber gets every event. */
   readonly group: string;
   readonly sink: LiveSink<LiveMessage>;
 }
@@ -98,7 +98,7 @@ export interface ServeRequest {
   readonly sink: LiveSink<LiveRequest>;
 }
 
-/** What a live channel did since the start of the process. */
+/** A live channel's counters since the process started. */
 export interface LiveActivity {
   readonly channel: ChannelName;
   /** Unix ms of the last message; 0 = none yet. */
@@ -107,47 +107,53 @@ export interface LiveActivity {
   readonly inBytes: number;
   readonly outMessages: number;
   readonly outBytes: number;
-  /** Answers that reached their callers. */
+  /** Replies that reached their callers. */
   readonly replies: number;
-  /** Requests nobody answered in time. */
+  /** Requests that timed out. */
   readonly timedOut: number;
-  /** Listeners under exactly this name. */
+  /** Subscribers of exactly this name, not of wildcard patterns. */
   readonly subscribers: number;
 }
 
-/** Figures of all live traffic of this node. */
+/** The stats of all live traffic on this node. */
 export interface LiveStats {
   readonly subscribers: number;
-  /** Those at other nodes that this one has heard of. */
+  /** The subscribers on other nodes, as far as this node knows. */
   readonly subscribersElsewhere: number;
   readonly pendingRequests: number;
   readonly published: number;
   readonly delivered: number;
-  /** Messages given up because their subscriber took none for too long. */
+  /** Messages dropped because their subscriber read too slowly. */
   readonly dropped: number;
   readonly cachedReplies: number;
 }
 
-/** Events, commands and queries: at most once, to whoever listens now, on whichever node. Channel names may be aliases. */
+/**
+ * Events, commands and queries, delivered at most once to the current subscribers on any node. Channel names may be
+ * aliases.
+ */
 export interface LiveTraffic {
-  /** Hands an event to the subscribers; returns how many it was for. */
+  /** Publishes an event and returns the number of its recipients. */
   publish(event: NewEvent): number;
   subscribe(request: EventSubscribeRequest): LiveSubscription;
-  /** Asks. Throws `limit` when too many requests wait, and `draining`. */
+  /** Sends a request. Throws `limit` when too many requests are pending, and `draining` during shutdown. */
   request(request: NewRequest): PendingReply;
-  /** Answers a request. Late and unknown answers are dropped. */
+  /** Replies to a request. Late replies and replies to unknown addresses are dropped. */
   reply(replyTo: string, reply: LiveReply): void;
   serve(request: ServeRequest): LiveSubscription;
   /**
-   * Resolves when the other nodes know of all subscriptions that were made here so far, or were waited for long enough; undefined when
-   * they do anyway. To be asked before a client is told that it listens.
+   * Resolves when the other nodes know all subscriptions made on this node so far, or after `peerWaitMs`. Undefined if
+   * no update is in flight. Await it before confirming a subscription to a client.
    */
   announced(): Promise<void> | undefined;
-  /** Channels of a kind that were used or are listened to here (patterns left out), by name; the least lately used are forgotten. */
+  /**
+   * The channels of a kind that were recently used or have subscribers on this node, sorted by name. Patterns are left
+   * out.
+   */
   activity(kind: LiveKind): readonly LiveActivity[];
-  /** The same, added up over all nodes. One that does not answer in time is left out. */
+  /** Like `activity`, but summed over all nodes. A node that does not answer in time is left out. */
   activityOfAll(kind: LiveKind): Promise<readonly LiveActivity[]>;
-  /** Forgets, on all nodes, the figures of a channel that nobody listens to. */
+  /** Drops a channel's stats on all nodes, unless it has subscribers. */
   forget(kind: LiveKind, channel: ChannelName): void;
   stats(): LiveStats;
 }

@@ -3,35 +3,38 @@ import { partsOf, type Part } from '../../connectors/kit/schemas/parts.js';
 import { readShape } from '../../connectors/kit/schemas/read.js';
 import type { DevVariable, SettingNotes } from '../../connectors/kit/schemas/settings.js';
 
-/** How a setting's value is written as text, in an environment variable or behind a flag. */
+/** How a setting's value is written as text in an environment variable or a flag. */
 export type SettingKind = 'number' | 'boolean' | 'text' | 'choice' | 'pairs' | 'declarations';
 
 /** One setting: a leaf of the schema with all its names. */
 export interface Setting {
-  /** Place in the configuration object and in the YAML file, e.g. `connectors.aws.accountId`. */
+  /** The dotted path in the configuration object and the YAML file, such as `connectors.aws.accountId`. */
   readonly key: string;
   readonly path: readonly string[];
-  /** e.g. `CONNECTORS_AWS_ACCOUNT_ID`; follows from the place, unless the field's notes name another. */
+  /**
+   * The variable, such as `CONNECTORS_AWS_ACCOUNT_ID`. It is derived from the path unless the field's notes name
+   * another.
+   */
   readonly environment: string;
-  /** Further places and variables it is taken from, where its group has a second name. */
+  /** The aliases of the key and the variable, if the setting or its group has a second name. */
   readonly otherKeys: readonly string[];
   readonly otherEnvironments: readonly string[];
-  /** Places where people write it by mistake. They are not read. */
+  /** Names that people use by mistake. They are recognised for error messages but not read. */
   readonly mistakenKeys: readonly string[];
   readonly mistakenEnvironments: readonly string[];
   /** The products that its group replaces, such as `sqs`. */
   readonly products: readonly string[];
-  /** e.g. `--connectors-aws-account-id`. */
+  /** The flag, such as `--connectors-aws-account-id`. */
   readonly flag: string;
   readonly kind: SettingKind;
   readonly choices: readonly string[];
-  /** Of `pairs`: what the two halves of `a=b` are called in the list's elements. */
+  /** For the kind `pairs`: the field names that the two halves of `a=b` get in each list element. */
   readonly pairNames: readonly [string, string];
   readonly description: string;
-  /** What may be written, in words; '' when the kind says it all. */
+  /** The allowed range or choices as text, or '' if there is no restriction. */
   readonly bounds: string;
   readonly defaultValue: unknown;
-  /** Its default in the `dev` profile. Undefined: the same. */
+  /** The default in the `dev` profile, or undefined if it equals `defaultValue`. */
   readonly devDefault: unknown;
   readonly devVariable: DevVariable | undefined;
   /** Its value is never shown. */
@@ -39,7 +42,7 @@ export interface Setting {
   readonly field: v.GenericSchema;
 }
 
-/** Finding them takes milliseconds, which a process that starts many brokers would pay for each. */
+/** Walking a schema takes milliseconds, which adds up in a process that starts many brokers. */
 const settingsBySchema = new WeakMap<Group, readonly Setting[]>();
 
 /** All settings of a schema of nested objects, in the order they are written. */
@@ -55,7 +58,7 @@ export function textOfDefault(setting: Setting, defaultValue = setting.defaultVa
   return typeof defaultValue === 'number' || typeof defaultValue === 'boolean' ? String(defaultValue) : '';
 }
 
-/** A text without the secrets that addresses in it carry: `https://user:password@…`, `https://…?token=…`. */
+/** Masks the credentials and query strings of URLs in a text: `https://user:password@…`, `https://…?token=…`. */
 export function withoutPasswords(text: string): string {
   return text
     .replace(/([a-z][a-z0-9+.-]*:\/\/)[^\s/?"'@,]+@/gi, '$1********@')
@@ -67,7 +70,7 @@ export type Group = v.ObjectSchema<v.ObjectEntries, undefined>;
 
 type Path = readonly string[];
 
-/** Other places of a group or a setting: those it is also read from, and those where it is written by mistake. */
+/** Other paths of a group or a setting: its aliases, and the paths that people use by mistake. */
 interface Places {
   readonly also: readonly Path[];
   readonly mistaken: readonly Path[];
@@ -113,7 +116,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     mistakenEnvironments: mistaken.map((other) => wordsOf(other).toUpperCase()),
     products,
     flag: `--${words.toLowerCase().replaceAll('_', '-')}`,
-    // A list of structures, for which text is JSON.
+    // Declarations are a list of objects, written as JSON in a variable or flag.
     kind: notes.declarations === true ? 'declarations' : kindOf(parts),
     choices: choices.map(String),
     pairNames: pairNamesOf(parts),
@@ -152,7 +155,7 @@ function pairNamesOf(parts: readonly Part[]): readonly [string, string] {
 function boundsOf(parts: readonly Part[]): string {
   const bound = (type: string): number | undefined => {
     const { requirement } = parts.find((part) => part.type === type) ?? {};
-    // The largest number that there is bounds nothing.
+    // A maximum of MAX_SAFE_INTEGER means that there is no limit.
     return typeof requirement === 'number' && requirement < Number.MAX_SAFE_INTEGER ? requirement : undefined;
   };
   const low = bound('min_value');

@@ -43,7 +43,7 @@ const KINDS = {
 } as const satisfies Record<string, ResourceKind>;
 const ACCESSES = { Read: 'read', Write: 'write' } as const satisfies Record<string, Access>;
 
-/** Rules of one policy. */
+/** The most rules that a policy may have. */
 const RULES_MAX = 10_000;
 const rules = v.pipe(
   v.array(

@@ -1,6 +1,6 @@
 import { pemIn, readPemFile } from '../../connectors/kit/files/read-file.js';
 
-/** PEM text that one setting gives directly, or another as a file. The text wins. */
+/** The two settings that can supply PEM text: directly or as a file. The direct text takes precedence. */
 export interface PemPlace {
   readonly dataSetting: string;
   readonly data: string;

@@ -22,7 +22,7 @@ export interface SecurityParts {
   readonly log: Log;
 }
 
-/** What is loaded only where the configuration asks for it. */
+/** Modules that are imported only when the configuration enables them. */
 interface Loaded {
   readonly newVerifier: (() => TokenVerifier) | undefined;
   readonly readPolicy: typeof readPolicy | undefined;
@@ -39,7 +39,7 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   });
 }
 
-/** Something that is read from files and can be read again. */
+/** A reloadable part: the certificates, the token key or the policy. */
 interface Part {
   readonly name: string;
   readonly everySeconds: number;
@@ -47,15 +47,15 @@ interface Part {
   readonly refresh: () => boolean;
 }
 
-/** What was refused since the start. */
+/** Refusals since the start. */
 export interface SecurityStats {
-  /** Undefined: tokens are not looked at. */
+  /** Undefined if authentication is off. */
   readonly tokensRefused: number | undefined;
-  /** Empty: there are no rules. */
+  /** Empty if authorization is off. */
   readonly refusals: readonly Readonly<Refusals>[];
 }
 
-/** Who clients are, what they may do, and what is spoken with them; all of it replaced while the broker runs. */
+/** Authentication, authorization and TLS. Their files can be reloaded while the broker runs. */
 export class Security {
   readonly identity: Identity;
   readonly tls: TlsSource | undefined;
@@ -97,7 +97,7 @@ export class Security {
             logRefusal({ log, clock }, setting, 'the token is expired, malformed or signed with another key');
             throw caught;
           }),
-        watch: (token, over) => verifier.watch(token, over),
+        watch: (token, onInvalid) => verifier.watch(token, onInvalid),
         onMissingToken: () => logRefusal({ log, clock }, 'AUTHENTICATION_ENABLE', 'the client has no token'),
       };
       this.#verifier = verifier;
@@ -112,7 +112,7 @@ export class Security {
     }
   }
 
-  /** Where connectors get the broker for their clients. Once. */
+  /** Creates the gatekeeper from which connectors get each client's broker. Call it once. */
   gateOf(broker: Broker): Gatekeeper {
     if (this.#policy === undefined) return new OpenGate(broker);
     const setting =
@@ -128,7 +128,7 @@ export class Security {
   }
 
   start(): void {
-    for (const part of this.#parts) this.#lookLater(part);
+    for (const part of this.#parts) this.#scheduleRefresh(part);
   }
 
   stop(): void {
@@ -141,13 +141,13 @@ export class Security {
     for (const part of this.#parts) this.#refresh(part);
   }
 
-  #lookLater(part: Part): void {
+  #scheduleRefresh(part: Part): void {
     if (part.everySeconds === 0) return;
     this.#timers.set(
       part,
       this.#clock.after(part.everySeconds * 1000, () => {
         this.#refresh(part);
-        this.#lookLater(part);
+        this.#scheduleRefresh(part);
       }),
     );
   }

@@ -19,7 +19,7 @@ export class TlsSettings implements TlsSource {
   readonly #listeners = new Set<() => void>();
   #credentials: TlsCredentials;
 
-  /** Throws an error that names the setting when something cannot be read or does not fit together. */
+  /** Throws an error that names the setting if a file cannot be read or the key does not match the certificate. */
   constructor(config: SecurityConfig) {
     this.#config = config;
     this.clientCertificate = config.clientCert;
@@ -32,7 +32,7 @@ export class TlsSettings implements TlsSource {
     return this.#credentials;
   }
 
-  /** End of the certificate's life, as it is written there. */
+  /** The certificate's expiry date, as text. */
   get validTo(): string {
     return new X509Certificate(this.#credentials.certificate).validTo;
   }

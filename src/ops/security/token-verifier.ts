@@ -6,23 +6,23 @@ import { BrokerError } from '../../core/errors.js';
 import type { AuthenticationConfig } from '../config/security.js';
 import { areSameKeys, readTokenKeys } from './token-keys.js';
 
-/** Tokens that need not be verified again; the oldest goes first. */
+/** The size of the cache of verified tokens. The oldest entry is evicted first. */
 const KNOWN_TOKENS_MAX = 10_000;
-/** Longer ones are refused unseen. */
+/** Longer tokens are rejected without being parsed. */
 const TOKEN_CHARS_MAX = 16_384;
-/** How far the issuer's clock may be from ours. */
+/** The allowed clock skew between the issuer and the broker. */
 const CLOCK_TOLERANCE_SECONDS = 5;
 
-interface Known {
+interface VerifiedToken {
   readonly clientId: string;
   /** Unix ms. */
-  readonly goodUntil: number;
+  readonly expiresAt: number;
 }
 
-/** Something that lasts as long as its token. */
+/** A connection or call that must end when its token is no longer valid. */
 interface Watch {
   readonly token: string;
-  readonly over: () => void;
+  readonly onInvalid: () => void;
   timer?: Timer;
 }
 
@@ -31,7 +31,7 @@ export class TokenVerifier implements Identity {
   readonly required = true;
   readonly #config: AuthenticationConfig['jwtConfig'];
   readonly #clock: Clock;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, VerifiedToken>();
   readonly #watches = new Set<Watch>();
   /** Number of tokens rejected since the start. */
   refused = 0;
@@ -47,7 +47,7 @@ export class TokenVerifier implements Identity {
   known(token: string): string | undefined {
     const known = this.#known.get(token);
     if (known === undefined) return undefined;
-    if (known.goodUntil > this.#clock.now()) return known.clientId;
+    if (known.expiresAt > this.#clock.now()) return known.clientId;
     this.#known.delete(token);
     return undefined;
   }
@@ -59,28 +59,28 @@ export class TokenVerifier implements Identity {
       this.refused++;
       throw new BrokerError('unauthenticated', 'the token is not valid');
     }
-    // Verified with a key that was replaced meanwhile: good for this call, not for later ones.
+    // If the key was replaced during verification, the result is valid for this call but is not cached.
     if (keys === this.#keys) this.#remember(token, known);
     return known.clientId;
   }
 
-  watch(token: string, over: () => void): () => void {
-    const watch: Watch = { token, over };
+  watch(token: string, onInvalid: () => void): () => void {
+    const watch: Watch = { token, onInvalid };
     this.#watches.add(watch);
-    this.#endInTime(watch);
+    this.#endAtExpiry(watch);
     // It may have been verified with a key that was replaced meanwhile.
     if (this.known(token) === undefined) void this.#verifyAgain(watch);
     return () => this.#forget(watch);
   }
 
-  /** The token was verified: what it says of its end can be believed. */
-  #endInTime(watch: Watch): void {
-    const goodUntil = this.#known.get(watch.token)?.goodUntil ?? goodUntilOf(decodeJwt(watch.token).exp);
-    if (goodUntil === Infinity) return;
-    const leftMs = goodUntil - this.#clock.now();
+  /** Ends the watch when the token expires. The token was verified before, so its `exp` can be trusted. */
+  #endAtExpiry(watch: Watch): void {
+    const expiresAt = this.#known.get(watch.token)?.expiresAt ?? expiryOf(decodeJwt(watch.token).exp);
+    if (expiresAt === Infinity) return;
+    const leftMs = expiresAt - this.#clock.now();
     if (leftMs <= 0) this.#end(watch);
-    // Timers may come early when they are set for long.
-    else watch.timer = this.#clock.after(leftMs, () => this.#endInTime(watch));
+    // A timer with a very long delay may fire early, so the callback checks the time again.
+    else watch.timer = this.#clock.after(leftMs, () => this.#endAtExpiry(watch));
   }
 
   async #verifyAgain(watch: Watch): Promise<void> {
@@ -90,7 +90,7 @@ export class TokenVerifier implements Identity {
   #end(watch: Watch): void {
     if (!this.#watches.has(watch)) return;
     this.#forget(watch);
-    watch.over();
+    watch.onInvalid();
   }
 
   #forget(watch: Watch): void {
@@ -98,7 +98,7 @@ export class TokenVerifier implements Identity {
     watch.timer?.cancel();
   }
 
-  /** Reads the key file again; true when another key stands there now, and then no token is known any more. */
+  /** Reads the key again. If it changed, clears the cache, verifies the watched tokens again and returns true. */
   refresh(): boolean {
     const keys = readTokenKeys(this.#config);
     if (areSameKeys(keys, this.#keys)) return false;
@@ -108,7 +108,7 @@ export class TokenVerifier implements Identity {
     return true;
   }
 
-  async #read(token: string, keys: readonly KeyObject[]): Promise<Known | undefined> {
+  async #read(token: string, keys: readonly KeyObject[]): Promise<VerifiedToken | undefined> {
     for (const key of keys) {
       const known = await this.#readWith(token, key);
       if (known !== undefined) return known;
@@ -116,7 +116,7 @@ export class TokenVerifier implements Identity {
     return undefined;
   }
 
-  async #readWith(token: string, key: KeyObject): Promise<Known | undefined> {
+  async #readWith(token: string, key: KeyObject): Promise<VerifiedToken | undefined> {
     try {
       const { payload } = await jwtVerify(token, key, {
         algorithms: [this.#config.signatureType],
@@ -125,14 +125,14 @@ export class TokenVerifier implements Identity {
       });
       const clientId = payload[this.#config.claim];
       if (typeof clientId !== 'string' || clientId === '') return undefined;
-      return { clientId, goodUntil: goodUntilOf(payload.exp) };
+      return { clientId, expiresAt: expiryOf(payload.exp) };
     } catch {
-      // Whatever is wrong with a token, its sender hears the same.
+      // The client gets the same error for every kind of invalid token.
       return undefined;
     }
   }
 
-  #remember(token: string, known: Known): void {
+  #remember(token: string, known: VerifiedToken): void {
     if (this.#known.size >= KNOWN_TOKENS_MAX) {
       const [oldest] = this.#known.keys();
       if (oldest !== undefined) this.#known.delete(oldest);
@@ -141,7 +141,7 @@ export class TokenVerifier implements Identity {
   }
 }
 
-/** Unix ms, with the tolerance that the check itself has. */
-function goodUntilOf(exp: number | undefined): number {
+/** The expiry in Unix ms, including the clock tolerance that verification allows. */
+function expiryOf(exp: number | undefined): number {
   return exp === undefined ? Infinity : (exp + CLOCK_TOLERANCE_SECONDS) * 1000;
 }

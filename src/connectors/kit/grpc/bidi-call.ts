@@ -10,7 +10,7 @@ interface Compressed {
   readonly compressed: Buffer;
 }
 
-/** Streams both ways. The handler runs as soon as the call is opened. */
+/** A bidirectional streaming call. The handler runs as soon as the call is opened. */
 export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   readonly #listeners = new Listeners<StreamCallEvent>();
   readonly #dataListeners: ((request: unknown) => void)[] = [];
@@ -105,8 +105,8 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     if (this.#isDelivering) return;
     this.#isDelivering = true;
     try {
-      do this.#dispatchMode();
-      while (!this.isPaused && this.#readOn());
+      do this.#deliverWaiting();
+      while (!this.isPaused && this.#parseMore());
       this.chargeBudget(this.#inflatedBytes + (this.#unread?.length ?? 0));
       if (!this.isPaused || this.isEnded) this.#caughtUp();
     } catch (caught) {
@@ -116,7 +116,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     }
   }
 
-  #dispatchMode(): void {
+  #deliverWaiting(): void {
     const waiting = this.#waiting;
     let taken = 0;
     for (; taken < waiting.length && !this.isPaused && !this.isEnded; taken++) {
@@ -130,7 +130,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     if (taken > 0 && !this.isEnded) this.#waiting = waiting.slice(taken);
   }
 
-  /** Undefined when it takes a while: the stream waits, so that its messages keep their order. */
+  /** Returns undefined if inflating is asynchronous. The stream is then paused, so that its messages stay in order. */
   #inflated(compressed: Buffer): Buffer | undefined {
     const bytes = this.inflate(compressed, (inflated) => {
       this.#isInflating = false;
@@ -142,8 +142,8 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     return bytes;
   }
 
-  /** Cuts one more frame's worth of unread bytes into messages. False when there are none. */
-  #readOn(): boolean {
+  /** Parses up to one more frame of unread bytes into messages. Returns false if nothing is unread. */
+  #parseMore(): boolean {
     const unread = this.#unread?.view();
     if (unread === undefined) return false;
     const piece = unread.subarray(this.#unreadFrom, this.#unreadFrom + DEFAULT_FRAME_BYTES);
@@ -161,7 +161,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     this.#waitingFlowBytes = 0;
     if (!this.#isHalfClosed || this.isEnded) return;
     this.#isHalfClosed = false;
-    if (!this.reader.isInside) this.#listeners.emit('end');
+    if (!this.reader.isMidMessage) this.#listeners.emit('end');
     else this.fail({ code: status.INTERNAL, details: 'The stream ended in the middle of a message' });
   }
 }

@@ -9,12 +9,12 @@ import { OK_TRAILERS, RESPONSE_HEADERS, statusOnly, statusTrailers } from './hea
 import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js';
 import type { Route } from './route.js';
 
-/** Filled for each message and copied at once. */
+/** A scratch buffer for the message prefix. The stream copies it during `write`. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);
 const DEADLINE_EXCEEDED: GrpcStatus = { code: status.DEADLINE_EXCEEDED, details: 'Deadline exceeded' };
 const OVER_BUDGET: GrpcStatus = { code: status.UNAVAILABLE, details: OVER_BUDGET_TEXT };
 
-/** What all kinds of calls share: messages in and out, deadline, and one end. */
+/** The base of all call kinds: it reads and writes messages, enforces the deadline, and ends the call exactly once. */
 export abstract class Call implements StreamServer, CallMetadata, BodySender {
   protected readonly stream: Http2Stream;
   protected readonly route: Route;
@@ -23,9 +23,9 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
   readonly #head: RequestHead;
   #deadline = -1;
   #hasHeaders = false;
-  /** An end was decided; nothing more is written. */
+  /** The call's final status is decided, and nothing more may be written. */
   protected isEnded = false;
-  /** Bytes of a message that is not complete, as counted for the connection. */
+  /** This call's share of the connection's `heldBytes`: the bytes of its incomplete message. */
   #heldBytes = 0;
   #claim: BodyClaim | undefined;
 
@@ -81,7 +81,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     this.fail({ code: status.INTERNAL, details: 'Internal error' });
   }
 
-  /** The time of the call is over. */
+  /** Called when the deadline has passed. */
   expire(): void {
     this.#deadline = -1;
     this.cut(DEADLINE_EXCEEDED);
@@ -154,7 +154,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     }
   }
 
-  /** The message as the method's request. Throws GrpcError. */
+  /** Decodes a message with the method's request codec. Throws GrpcError. */
   protected decode(bytes: Buffer): unknown {
     try {
       return this.route.method.request.decode(bytes);

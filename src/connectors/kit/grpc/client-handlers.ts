@@ -17,30 +17,30 @@ export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;
   readonly clients: Clients;
   readonly identity: Identity;
-  /** Whether a connection may show who it is, by a client certificate. */
+  /** Whether a client certificate can supply the client's identity. */
   readonly certificates: boolean;
   /** The handlers that serve one client, with its broker. */
   readonly handlersOf: (client: ProtocolClient) => ServiceHandlers;
-  /** Methods that everybody may call, whoever they are. */
+  /** Methods that need no authentication. */
   readonly open?: ReadonlySet<string>;
   /** The status of a call that is refused. */
   readonly refusal: (caught: unknown) => GrpcStatus;
-  /** Throws when the client may not ask for this. Not for streams of requests. */
+  /** Throws if the client may not make this request. Not called for request streams. */
   readonly check?: (client: ProtocolClient, method: string, request: unknown) => void;
-  /** The client id that a request claims; believed when nobody has to show who they are. */
+  /** The client id that a request claims. It is trusted only if the client is not authenticated. */
   readonly claimed?: (request: unknown) => string;
-  /** Puts the client id that was shown in the place of the claimed one. */
+  /** Overwrites the request's client id with the authenticated one. */
   readonly stamp?: (request: unknown, clientId: string) => void;
 }
 
-/** Handlers of a service that find out who calls, and serve each client with what it may use. */
+/** Wraps a service's handlers so that each call is authenticated and then served with that client's permissions. */
 export function clientHandlers(options: ClientHandlersOptions): ServiceHandlers {
   const { clients, identity, certificates, handlersOf, service, open } = options;
-  const everybody = handlersOf(clients.clientOf(ANONYMOUS));
-  if (!clients.hasRules && !identity.required && !certificates) return everybody;
+  const anonymous = handlersOf(clients.clientOf(ANONYMOUS));
+  if (!clients.hasRules && !identity.required && !certificates) return anonymous;
   const handlers = new ClientHandlers(options);
   return Object.fromEntries(
-    Object.entries(everybody).map(([name, handler]) => {
+    Object.entries(anonymous).map(([name, handler]) => {
       const kind = service[name]?.kind;
       if (open?.has(name) === true || kind === undefined) return [name, handler];
       if (kind === 'bidi') return [name, handlers.stream(name)];
@@ -62,13 +62,13 @@ class ClientHandlers {
     this.#options = options;
   }
 
-  /** A method with one request and one answer. */
+  /** Wraps a unary method. */
   unary(name: string): (call: Unary) => void {
     return (call) =>
       void this.#identify(call, (shown) => this.#runSingle(name, this.#boundToToken(call), shown));
   }
 
-  /** A method with one request and a stream of answers. */
+  /** Wraps a server-streaming method. */
   subscription(name: string): (call: Subscription) => void {
     return (call) =>
       void this.#identify(call, (shown) => {
@@ -86,27 +86,27 @@ class ClientHandlers {
     this.#run(client, name, call);
   }
 
-  /** A method with a stream of requests: who claims who it is does so in the first one. */
+  /** Wraps a method with a request stream. An unauthenticated client's id is taken from its first request. */
   stream(name: string): BidiHandler<unknown, unknown> {
     const { claimed, stamp, clients } = this.#options;
     return (call) => {
-      let isLate = false as boolean;
-      isLate = this.#identify(call, (shown) => {
+      let isAsync = false as boolean;
+      isAsync = this.#identify(call, (shown) => {
         this.#endWithToken(call);
         if (shown !== undefined) {
           const stamped =
-            stamp === undefined ? call : new ChangedCall(call, (request) => stamp(request, shown));
+            stamp === undefined ? call : new InterceptedCall(call, (request) => stamp(request, shown));
           this.#run(this.#clientOf(shown), name, stamped);
         } else if (claimed === undefined || !clients.hasRules) {
           this.#run(this.#clientOf(undefined), name, call);
         } else {
-          const claiming: ChangedCall = new ChangedCall(call, undefined, (first) =>
+          const claiming: InterceptedCall = new InterceptedCall(call, undefined, (first) =>
             this.#run(this.#clientOf(first === undefined ? undefined : claimed(first)), name, claiming),
           );
         }
-        if (isLate) call.resume();
+        if (isAsync) call.resume();
       });
-      if (isLate) call.pause();
+      if (isAsync) call.pause();
     };
   }
 
@@ -117,7 +117,7 @@ class ClientHandlers {
   #identify(call: AnyCall, then: (shown: string | undefined) => void): boolean {
     const { identity } = this.#options;
     const fail = (caught: unknown): void => call.fail(this.#options.refusal(caught));
-    const go = (shown: string | undefined): void => {
+    const proceed = (shown: string | undefined): void => {
       try {
         then(shown);
       } catch (caught) {
@@ -127,13 +127,13 @@ class ClientHandlers {
     try {
       const shown = clientIdOf(identity, shownOn(call));
       if (!(shown instanceof Promise)) {
-        go(shown);
+        proceed(shown);
         return false;
       }
       let isGone = false;
       call.on('cancelled', () => (isGone = true));
       shown.then((clientId) => {
-        if (!isGone) go(clientId);
+        if (!isGone) proceed(clientId);
       }, fail);
       return true;
     } catch (caught) {
@@ -142,7 +142,7 @@ class ClientHandlers {
     }
   }
 
-  /** What lasts longer than the token it began with is cut when that ends. */
+  /** Ends a streaming call when its token expires or is no longer valid. */
   #endWithToken(call: Subscription | Stream): void {
     const { identity, refusal } = this.#options;
     call.on(
@@ -176,8 +176,11 @@ function shownOn({ metadata }: AnyCall): Shown {
   return { authorization: metadata.get('authorization'), peerName: metadata.peerName };
 }
 
-/** A stream whose requests are changed on their way to the handler, or whose handler runs when the first one is there. */
-class ChangedCall implements Stream {
+/**
+ * Wraps a stream to modify each request (`change`), or to start the handler only when the first request arrives
+ * (`begin`).
+ */
+class InterceptedCall implements Stream {
   readonly #call: Stream;
   readonly #dataListeners: ((request: unknown) => void)[] = [];
   readonly #endListeners: (() => void)[] = [];

@@ -11,9 +11,9 @@ export interface CallContext {
   readonly deadlines: Deadlines;
   readonly log: Log;
   readonly socket: Socket;
-  /** The name in the client certificate of the connection, when one was checked. */
+  /** The name in the connection's verified client certificate, if any. */
   readonly peerName: string | undefined;
-  /** Bytes held for messages that are not complete, and their bound. */
+  /** The bytes held for incomplete messages, and their limit. */
   heldBytes: number;
   readonly heldBytesMax: number;
 }

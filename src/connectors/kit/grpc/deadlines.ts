@@ -19,7 +19,7 @@ export class Deadlines {
     this.#clock = clock;
   }
 
-  /** Calls `call.expire()` in `ms`, unless the handle that is returned is removed before. */
+  /** Calls `call.expire()` after `ms`, unless the returned handle is removed first. */
   add(call: Expiring, ms: number): number {
     const handle = this.#free.pop() ?? this.#calls.length;
     this.#calls[handle] = call;
@@ -29,7 +29,7 @@ export class Deadlines {
     return handle;
   }
 
-  /** Only once for each handle, and not after `expire`. */
+  /** Call it at most once for a handle, and not after the call has expired. */
   remove(handle: number): void {
     this.#heap.remove(handle);
     this.#calls[handle] = undefined;

@@ -9,7 +9,7 @@ export class GuardedStream implements StreamServer {
   readonly #unread = new GrowingBuffer();
   #flowBytes = 0;
 
-  /** `open` makes the call once `verdict` has resolved without a refusal. */
+  /** `open` creates the call once `verdict` has resolved without a refusal. */
   constructor(stream: Http2Stream, verdict: Promise<GrpcStatus | undefined>, open: () => StreamServer) {
     this.#stream = stream;
     void verdict.then((refusal) => {
@@ -24,11 +24,11 @@ export class GuardedStream implements StreamServer {
   }
 
   onEnd(): void {
-    // The stream remembers it.
+    // `#handOver` reads this from `stream.remoteEnded`.
   }
 
   onOver(): void {
-    // The bytes go with this object.
+    // The buffered bytes are garbage-collected with this object.
   }
 
   onRoom(): void {

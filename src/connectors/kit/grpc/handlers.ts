@@ -1,53 +1,54 @@
 import type { GrpcStatus } from './status-codes.js';
 
-/** The request's header fields, and who sends it. */
+/** The request's header fields and the caller's certificate name. */
 export interface CallMetadata {
-  /** The name in the connection's client certificate, when one was checked. */
+  /** The name in the connection's verified client certificate, if any. */
   readonly peerName?: string | undefined;
   /** The first value of a field, by its name in lower case. */
   get(name: string): string | undefined;
 }
 
-/** One request, one answer. Exactly one of `reply` and `fail` counts: the first. */
+/** A call with one request and one response. Only the first call of `reply` or `fail` has an effect. */
 export interface UnaryCall<Request, Response> {
   readonly request: Request;
   readonly metadata: CallMetadata;
-  /** The client gave up: it cancelled, its deadline passed, or it is gone. */
+  /** The client cancelled or disconnected, or the deadline passed. */
   on(event: 'cancelled', listener: () => void): unknown;
   off(event: 'cancelled', listener: () => void): unknown;
   reply(response: Response): void;
   fail(status: GrpcStatus): void;
 }
 
-/** What a stream tells. `cancelled` comes when the client gave up or was cut; `close` last of all, whatever the end was. */
+/** A stream's events. `cancelled` fires when the client cancels or `cut` is called. `close` always fires last. */
 export type StreamCallEvent = 'cancelled' | 'close' | 'drain' | 'end';
 
-/** A stream of answers. */
+/** A call with one request and a stream of responses. */
 export interface ServerStreamCall<Request, Response> {
   readonly request: Request;
   readonly metadata: CallMetadata;
   on(event: StreamCallEvent, listener: () => void): unknown;
   /**
-   * Sends a message. `accepted` is called when it was handed to the connection within the peer's flow control, perhaps before
-   * this returns; never when the call ends before. False when the call holds its fill: `drain` follows.
+   * Sends a message. `accepted` is called once flow control has let the message through to the connection, possibly
+   * before this returns. It is never called if the call ends first. Returns false if the call's buffer is full; `drain`
+   * then follows.
    */
   write(message: Response, accepted?: () => void): boolean;
-  /** Ends the call with OK, after all that was written. */
+  /** Ends the call with OK, after the messages already written. */
   end(): void;
-  /** Ends the call with an error, after all that was written. */
+  /** Ends the call with an error, after the messages already written. */
   fail(status: GrpcStatus): void;
-  /** The same by another than the handler, which hears `cancelled`. */
+  /** Like `fail`, but for code other than the handler. The handler gets `cancelled`. */
   cut(status: GrpcStatus): void;
 }
 
-/** Streams both ways. `data` and `end` (the client sends nothing more) come from the peer. */
+/** A bidirectional streaming call. `data` delivers a request, and `end` means that the client has half-closed. */
 export interface BidiCall<Request, Response> extends Omit<
   ServerStreamCall<never, Response>,
   'request' | 'on'
 > {
   on(event: StreamCallEvent, listener: () => void): unknown;
   on(event: 'data', listener: (request: Request) => void): unknown;
-  /** No `data` and no `end` until `resume`; the peer is slowed down by its flow control. */
+  /** Holds back `data` and `end` until `resume`. Flow control then slows the client down. */
   pause(): void;
   resume(): void;
 }
@@ -56,7 +57,7 @@ export type UnaryHandler<Request, Response> = (call: UnaryCall<Request, Response
 export type ServerStreamHandler<Request, Response> = (call: ServerStreamCall<Request, Response>) => void;
 export type BidiHandler<Request, Response> = (call: BidiCall<Request, Response>) => void;
 
-/** The handler of some method: what a table of them holds. */
+/** A handler of any method, as stored in `ServiceHandlers`. */
 export type AnyHandler =
   UnaryHandler<never, never> | ServerStreamHandler<never, never> | BidiHandler<never, never>;
 

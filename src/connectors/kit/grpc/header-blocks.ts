@@ -6,13 +6,13 @@ const RESPONSE_FIELDS = [
   ['content-type', 'application/grpc'],
 ] as const;
 
-/** Begins every answer that has messages. */
+/** The headers of every response that has messages. */
 export const RESPONSE_HEADERS: Uint8Array = encodeHeaders(RESPONSE_FIELDS);
 
-/** Ends every answer that went well. */
+/** The trailers of every successful response. */
 export const OK_TRAILERS: Uint8Array = encodeHeaders([['grpc-status', String(status.OK)]]);
 
-/** Longest text of a status; clients bound the whole trailers, mostly to 8 KiB. */
+/** The longest status message. Most clients limit all trailers together to 8 KiB. */
 const DETAILS_BYTES_MAX = 4096;
 
 /** The trailers of a status. */
@@ -20,12 +20,12 @@ export function statusTrailers(end: GrpcStatus): Buffer {
   return encodeHeaders(trailerFields(end));
 }
 
-/** A status as the whole answer, when nothing was sent before ("trailers only"). */
+/** A Trailers-Only response, for a call that ends before anything was sent. */
 export function statusOnly(end: GrpcStatus): Buffer {
   return encodeHeaders([...RESPONSE_FIELDS, ...trailerFields(end)]);
 }
 
-/** An answer to a request that is no gRPC; a text follows. */
+/** The headers of a plain-text response to a request that is not gRPC. */
 export function plainHeaders(httpStatus: number, length: number): Buffer {
   return encodeHeaders([
     [':status', String(httpStatus)],
@@ -38,7 +38,7 @@ function trailerFields({ code, details, trailers }: GrpcStatus): [string, string
   const fields: [string, string][] = [['grpc-status', String(code)]];
   if (details !== '') fields.push(['grpc-message', percentEncoded(details)]);
   for (const [name, value] of trailers ?? []) {
-    // Base64 without padding, which receivers must take.
+    // gRPC requires receivers to accept base64 without padding.
     fields.push([
       name,
       typeof value === 'string' ? value : Buffer.from(value).toString('base64').replace(/=+$/, ''),
@@ -48,8 +48,8 @@ function trailerFields({ code, details, trailers }: GrpcStatus): [string, string
 }
 
 /**
- * gRPC's own encoding of texts: UTF-8, with all but printable ASCII, and the percent sign, as %XX. So are blanks at the ends: a
- * field with such is malformed (RFC 9113, section 8.2.1), and peers drop it.
+ * Encodes `grpc-message`: UTF-8, with the percent sign and everything but printable ASCII as %XX. A leading or trailing
+ * space is encoded too, because it makes the field malformed (RFC 9113, section 8.2.1) and peers drop it.
  */
 export function percentEncoded(text: string): string {
   if (text.length < DETAILS_BYTES_MAX && /^(?! )[ -$&-~]*$(?<! )/.test(text)) return text;

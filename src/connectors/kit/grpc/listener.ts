@@ -13,21 +13,21 @@ import type { ClientConnection } from '../net/client-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
 
-/** Bounds of every gRPC listener, besides those of each connection. */
+/** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 export const GRPC_LIMITS = {
-  /** Connections at once; further ones are closed unanswered. */
+  /** Open connections. Further ones are closed without a response. */
   connectionsMax: 10_000,
   /** Bytes of unfinished messages on one connection, besides one message of the largest size. */
   heldBytesMax: 64 * 1024 * 1024,
-  /** How often silent peers are looked for. */
+  /** How often the connections' keep-alive and idle timeouts are checked. */
   tickMs: 1_000,
 } as const;
 
 export interface GrpcListenerOptions {
   readonly host: string;
-  /** Further ports that serve the same. */
+  /** Additional ports that serve the same services. */
   readonly extraPorts?: readonly number[] | undefined;
-  /** 0 = a free one. */
+  /** 0 picks a free port. */
   readonly port: number;
   /**
    * Largest message accepted, in bytes. Should be above the protocol's own limit, so that the protocol answers and not
@@ -49,24 +49,24 @@ export interface GrpcListenerOptions {
    * drains. Without it such connections are refused.
    */
   readonly http1?: (socket: Socket) => void;
-  /** Serves requests over HTTP/2 that are no gRPC. Without it they are told what this port is. */
+  /** Serves HTTP/2 requests that are not gRPC. Without it, they get status 415. */
   readonly plain?: PlainRequests;
 }
 
-/** A port with a gRPC server behind it: HTTP/2 with prior knowledge. */
+/** A port that serves gRPC over HTTP/2 with prior knowledge. */
 export interface GrpcListener {
   /** Add services before `listen`. */
   readonly server: GrpcServer;
   /** Binds; resolves with the port. Rejects when the address is taken. */
   listen(): Promise<number>;
-  /** Serves a socket that something else accepted, behind its TLS: a gate in front, or another node. */
+  /** Serves a socket that was accepted and decrypted elsewhere: by a listener in front of this one, or by another node. */
   accept(socket: Socket): void;
   /**
-   * Stops accepting connections and calls and lets running ones end; what is left after `graceMs` is cut. Long-lived
-   * streams must be ended by their connector, else they last for the whole grace.
+   * Stops accepting connections and calls, lets running calls finish, and closes what is left after `graceMs`. A
+   * connector must end its long-lived streams itself, or they last for the whole grace period.
    */
   drain(graceMs: number): Promise<void>;
-  /** Cuts everything at once. Idempotent. */
+  /** Closes all connections immediately. Idempotent. */
   stop(): Promise<void>;
   /** Open connections. */
   connections(): number;
@@ -74,8 +74,8 @@ export interface GrpcListener {
 }
 
 /**
- * Makes a gRPC listener. Bytes that are no HTTP/2 end their own connection only. Clients may send keepalive pings as often as
- * they like (the native contract allows one in 5 s), within the bound on control frames.
+ * Creates a gRPC listener. Invalid HTTP/2 ends only the connection that sent it. Clients may send keep-alive pings at
+ * any rate within the limit on control frames (the native API allows one every 5 s).
  */
 export function createGrpcListener(options: GrpcListenerOptions): GrpcListener {
   return new Listener(options);
@@ -88,7 +88,7 @@ class Listener implements GrpcListener {
   readonly server: GrpcServer;
   readonly #options: GrpcListenerOptions;
   readonly #tcp: TcpListener;
-  /** Each socket with its connection, once it has said what it speaks. */
+  /** Each socket's connection. It is undefined until the first bytes have identified the protocol. */
   readonly #sockets = new Map<Socket, Http2Connection | 'http1' | undefined>();
   #ticks: Timer | undefined;
 
@@ -154,10 +154,10 @@ class Listener implements GrpcListener {
 
   #open(socket: Socket): PeerConnection {
     this.#sockets.set(socket, undefined);
-    // Resets are everyday life; the close that follows is what counts.
+    // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.#gone(socket));
-    this.#greet(socket);
+    socket.once('close', () => this.#onClose(socket));
+    this.#detectProtocol(socket);
     return { drain: () => this.#drainSocket(socket), destroy: () => void socket.destroy() };
   }
 
@@ -167,14 +167,14 @@ class Listener implements GrpcListener {
     else if (connection !== 'http1') connection.drain();
   }
 
-  #gone(socket: Socket): void {
+  #onClose(socket: Socket): void {
     const connection = this.#sockets.get(socket);
     this.#sockets.delete(socket);
     if (connection instanceof Http2Connection) connection.gone();
   }
 
-  /** Waits for the bytes that tell HTTP/2 from HTTP/1 and from noise. */
-  #greet(socket: Socket): void {
+  /** Reads the first bytes to tell HTTP/2 from HTTP/1 and from invalid input. */
+  #detectProtocol(socket: Socket): void {
     const preface = new PrefaceReader();
     const { clock } = this.#options;
     const timer = clock.after(HTTP2_LIMITS.handshakeMs, () => socket.destroy());

@@ -1,4 +1,4 @@
-/** Listeners of the few events of a call; most have one or two. */
+/** A minimal event emitter for a call, which usually has only one or two listeners. */
 export class Listeners<Event> {
   readonly #byEvent = new Map<Event, (() => void)[]>();
 

@@ -1,17 +1,17 @@
 import { GrowingBuffer } from '../../../base/growing-buffer.js';
 import { GrpcError, status } from './status-codes.js';
 
-/** Flag and length before each message. */
+/** The prefix of each message: the compressed flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;
 
 export type Compression = 'identity' | 'gzip';
 
 export interface MessageSink {
-  /** One message. A view of what was pushed where that has all of it. Not inflated yet. */
+  /** Receives one message, not yet inflated. If a single chunk held all of it, `bytes` is a view of that chunk. */
   message(bytes: Buffer, isCompressed: boolean): void;
 }
 
-/** Cuts a body into messages, however its pieces are cut up. Throws GrpcError; the call is to end then. */
+/** Splits a body into messages, wherever its chunks end. Throws GrpcError, after which the call must end. */
 export class MessageReader {
   readonly #sink: MessageSink;
   readonly #compression: Compression;
@@ -23,7 +23,7 @@ export class MessageReader {
   #length = 0;
   #body: GrowingBuffer | undefined;
 
-  /** `maxBytes` bounds a message as it is sent. */
+  /** `maxBytes` limits a message's size on the wire, before it is inflated. */
   constructor(sink: MessageSink, compression: Compression, maxBytes: number, sizeSetting?: string) {
     this.#sink = sink;
     this.#compression = compression;
@@ -31,8 +31,8 @@ export class MessageReader {
     this.#sizeSetting = sizeSetting;
   }
 
-  /** The body ends here, in the middle of a message. */
-  get isInside(): boolean {
+  /** Whether a message has begun but is not complete. */
+  get isMidMessage(): boolean {
     return this.#headBytes > 0;
   }
 

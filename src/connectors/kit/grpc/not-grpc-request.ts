@@ -4,10 +4,10 @@ import { plainHeaders } from './header-blocks.js';
 const UNSUPPORTED_MEDIA_TYPE = 415;
 const TEXT = Buffer.from('This port speaks gRPC.\n');
 const NO_BYTES = new Uint8Array(0);
-/** Of a longer body the end is not waited for. */
+/** The response is sent early if the body is longer than this. */
 const BODY_BYTES_MAX = 1024 * 1024;
 
-/** A request over HTTP/2 that is no gRPC: its body is thrown away, and it is told what this port is. */
+/** Discards the body of an HTTP/2 request that is not gRPC, and answers that this port serves gRPC. */
 export class NotGrpcRequest implements StreamServer {
   readonly #stream: Http2Stream;
   #bodyBytes = 0;

@@ -10,18 +10,18 @@ import type { WholeRequest } from '../http/whole-request.js';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_BODY = Buffer.alloc(0);
-/** Answers that have no body (RFC 9110, section 6.4.1). */
+/** Statuses whose responses have no body (RFC 9110, section 6.4.1). */
 const BODILESS: ReadonlySet<number> = new Set([204, 304]);
 
-/** Who serves requests over HTTP/2 that are no gRPC. */
+/** The handler of HTTP/2 requests that are not gRPC. */
 export interface PlainRequests {
   /** Larger bodies are refused. */
   readonly bodyBytesMax: number;
   /** May answer a request from its headers alone. */
   readonly head?: ((request: HeadRequest, peerName: string | undefined) => ReturnType<HeadStep>) | undefined;
-  /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
+  /** Answers a complete request. It should handle its own errors: a rejection is logged and answered with an empty 500. */
   handle(request: WholeRequest, peerName: string | undefined): void | Promise<void>;
-  /** Refuses a request whose body is over the limit (the request has none). */
+  /** Refuses a request whose body is over the limit. The request's `body` is empty. */
   refuseOversize(request: WholeRequest): void;
   /** Tells the client to try again when there is no memory for the body. Default: a plain 503. */
   readonly refuseOverBudget?: ((request: WholeRequest) => void) | undefined;
@@ -37,7 +37,7 @@ export interface PlainContext {
   heldBytes: number;
 }
 
-/** A request over HTTP/2 that is no gRPC: it is served when it is whole. */
+/** An HTTP/2 request that is not gRPC. It is buffered, and handled once its body is complete. */
 export class PlainRequest implements StreamServer, WholeRequest, BodySender {
   readonly #stream: Http2Stream;
   readonly #head: RequestHead;
@@ -46,7 +46,7 @@ export class PlainRequest implements StreamServer, WholeRequest, BodySender {
   #received: GrowingBuffer | undefined;
   #claim: BodyClaim | undefined;
   #bytes = 0;
-  /** Handed over or refused: what still comes of the body is thrown away. */
+  /** The request was passed to the handler or refused, so further body bytes are discarded. */
   #isTaken = false;
   #isAnswered = false;
   #isGone = false;
@@ -111,14 +111,14 @@ export class PlainRequest implements StreamServer, WholeRequest, BodySender {
 
   onPeerGone(run: (() => void) | undefined): void {
     this.#onPeerGone = run;
-    if (this.#isGone) this.#tellGone();
+    if (this.#isGone) this.#notifyPeerGone();
   }
 
   reply(status: number, headers: readonly string[], body: string | Uint8Array): void {
     if (this.#isAnswered || this.#isGone) return;
     this.#isAnswered = true;
     this.#isTaken = true;
-    this.#letGo();
+    this.#releaseBody();
     const all = [...headers, ...this.#addedHeaders];
     const bytes = typeof body === 'string' ? Buffer.from(body) : body;
     const fields: [string, string][] = [[':status', String(status)]];
@@ -140,12 +140,12 @@ export class PlainRequest implements StreamServer, WholeRequest, BodySender {
     const { heldBytes, heldBytesMax } = this.#context;
     const isTooMuch = heldBytes + piece.length > heldBytesMax;
     if (isTooMuch || this.#bytes + piece.length > this.#requests.bodyBytesMax) {
-      this.#letGo();
+      this.#releaseBody();
       this.#isTaken = true;
       this.#run(() => this.#requests.refuseOversize(this));
       return;
     }
-    // A copy: the piece is a view of what the next read writes over.
+    // Copied, because the next read overwrites the buffer that `piece` is a view of.
     (this.#received ??= new GrowingBuffer(this.#head.contentLength)).append(piece, 0, piece.length);
     this.#bytes += piece.length;
     this.#context.heldBytes += piece.length;
@@ -157,18 +157,18 @@ export class PlainRequest implements StreamServer, WholeRequest, BodySender {
     if (this.#isTaken || this.#isChecking) return;
     this.#isTaken = true;
     this.body = this.#received?.view() ?? NO_BODY;
-    this.#letGo();
+    this.#releaseBody();
     this.#run(() => this.#requests.handle(this, this.#context.peerName));
   }
 
   onOver(): void {
-    this.#letGo();
+    this.#releaseBody();
     this.#isGone = true;
-    this.#tellGone();
+    this.#notifyPeerGone();
   }
 
   onRoom(): void {
-    // The one answer is written whole; what waits of it is bounded like every stream's.
+    // The response is written in one piece, so nothing waits for room.
   }
 
   #checked(): void {
@@ -177,13 +177,13 @@ export class PlainRequest implements StreamServer, WholeRequest, BodySender {
     if (this.#stream.remoteEnded && !this.#isGone) this.onEnd();
   }
 
-  #tellGone(): void {
+  #notifyPeerGone(): void {
     const run = this.#onPeerGone;
     this.#onPeerGone = undefined;
     if (!this.#isAnswered) run?.();
   }
 
-  #letGo(): void {
+  #releaseBody(): void {
     this.#context.heldBytes -= this.#bytes;
     this.#bytes = 0;
     this.#received = undefined;

@@ -13,7 +13,7 @@ import {
 } from './gen/grpc/reflection/v1/reflection_pb.js';
 import type { BidiCall, ServiceHandlers } from './handlers.js';
 
-/** A .proto file as reflection tells of it. */
+/** A .proto file as the reflection service describes it. */
 interface ReflectedFile {
   readonly name: string;
   /** Its FileDescriptorProto. */
@@ -24,7 +24,7 @@ interface ReflectedFile {
   readonly services: readonly string[];
 }
 
-/** Both names the service goes by: clients try the one, then the other. Their messages are the same. */
+/** Both versions of the service, because clients try one and then the other. Their messages are identical. */
 export const reflectionService: ServiceDefinition = Object.fromEntries(
   ['v1', 'v1alpha'].map((version) => [
     version,
@@ -38,9 +38,9 @@ export const reflectionService: ServiceDefinition = Object.fromEntries(
 );
 
 /**
- * Server reflection (github.com/grpc/grpc, doc/server-reflection.md): what services there are and how their messages look, for
- * tools such as grpcurl. `enter` is called for each stream with what ends it at a shutdown; what it returns is called when
- * the stream is over. `describe` is called at the first question.
+ * Server reflection (github.com/grpc/grpc, doc/server-reflection.md) describes the services and messages to tools such
+ * as grpcurl. `enter` registers each stream's shutdown function, and returns a function that is called when the stream
+ * ends. `describe` is called on the first request.
  */
 export function reflectionHandlers(
   describe: () => readonly DescFile[],
@@ -64,7 +64,7 @@ export function reflectionHandlers(
   return { v1: serve, v1alpha: serve };
 }
 
-/** The files of generated services, with all that they import, and of reflection itself. */
+/** The given files, the reflection service's own file, and everything that they import. */
 export function reflectedFiles(files: readonly DescFile[]): readonly DescFile[] {
   const all = new Set<DescFile>();
   const add = (file: DescFile): void => {
@@ -128,7 +128,7 @@ function symbolsOf(file: DescFile): ReadonlySet<string> {
     if (type.kind === 'message') for (const { name } of type.fields) symbols.add(`${scope}.${name}`);
     if (type.kind === 'message') for (const { name } of type.oneofs) symbols.add(`${scope}.${name}`);
     if (type.kind === 'service') for (const { name } of type.methods) symbols.add(`${scope}.${name}`);
-    // Values of an enum are named beside it, as in C++.
+    // An enum's values are in the scope that encloses the enum, as in C++.
     const beside = scope.slice(0, scope.lastIndexOf('.') + 1);
     if (type.kind === 'enum') for (const { name } of type.values) symbols.add(`${beside}${name}`);
   }

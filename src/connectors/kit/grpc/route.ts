@@ -6,7 +6,7 @@ import type { AnyHandler } from './handlers.js';
 import type { Compression } from './message-reader.js';
 import { timeoutMs } from './timeout.js';
 
-/** A method and who serves it. */
+/** A method and its handler. */
 export interface ServedMethod {
   readonly method: MethodDefinition;
   readonly handler: AnyHandler;
@@ -18,13 +18,13 @@ export interface ServedMethod {
   readonly sizeSetting: string | undefined;
 }
 
-/** What a request's head asks for. */
+/** A method with the compression and timeout that the request's headers ask for. */
 export interface Route extends ServedMethod {
   readonly compression: Compression;
   readonly timeoutMs: number | undefined;
 }
 
-/** Why a request has no route: it is no gRPC, or its call ends at once with a status. */
+/** Why a request has no route: it is not gRPC, or it fails immediately with this status. */
 export type Refusal = 'not-grpc' | GrpcStatus;
 
 const CONTENT_TYPE = /^application\/grpc(?:$|[+;])/;

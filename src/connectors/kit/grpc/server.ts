@@ -28,11 +28,11 @@ export interface GrpcServerOptions {
   readonly check?: CredentialCheck<GrpcStatus> | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Serves what is no gRPC. Without it such requests are told what this port is. */
+  /** Serves requests that are not gRPC. Without it, they get status 415. */
   readonly plain?: PlainRequests | undefined;
 }
 
-/** The services of a listener, and how requests come to their handlers. */
+/** Holds a listener's services and routes requests to their handlers. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #methods = new Map<string, ServedMethod>();
@@ -64,7 +64,7 @@ export class GrpcServer {
     }
   }
 
-  /** What opens the calls of one connection; `peerName` is the name in its client certificate. */
+  /** Returns the function that opens the calls of one connection. `peerName` is the name in its client certificate. */
   connection(
     socket: Socket,
     peerName?: string,
@@ -80,7 +80,7 @@ export class GrpcServer {
       heldBytes: 0,
       peerName,
     };
-    // Calls of one client mostly have one and the same head.
+    // A client's calls usually have identical headers, which the connection decodes to the same object.
     let lastHead: RequestHead | undefined;
     let lastRoute: Route | Refusal = 'not-grpc';
     return (stream, head) => {
@@ -106,7 +106,7 @@ export class GrpcServer {
   }
 }
 
-/** Opens the call if its credentials are good. */
+/** Opens the call if its credentials are valid. */
 function admitCall(
   stream: Http2Stream,
   head: RequestHead,
@@ -124,7 +124,7 @@ function admitCall(
   return undefined;
 }
 
-/** A function of its own, so that only calls that wait pay for a closure's context. */
+/** A separate function, so that only calls that wait for verification allocate a closure context. */
 function opener(
   stream: Http2Stream,
   head: RequestHead,

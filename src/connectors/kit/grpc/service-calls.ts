@@ -13,17 +13,17 @@ export type {
   UnaryHandler,
 } from './handlers.js';
 
-/** A connector's whole mapping from error kinds to gRPC status codes. */
+/** A connector's mapping from every error kind to a gRPC status code. */
 export type GrpcErrorTable = Readonly<Record<ErrorKind, StatusCode>>;
 
-/** Whatever was caught, as a status by the connector's table. A cause never reaches the wire. */
+/** Converts a caught value to a status with the connector's table. The error's `cause` is never sent. */
 export function grpcStatus(caught: unknown, table: GrpcErrorTable): GrpcStatus {
   const error = BrokerError.from(caught);
   const answer = { code: table[error.kind], details: error.message };
   return dropsConnection(error) ? { ...answer, dropsConnection: true } : answer;
 }
 
-/** The writing side of a call that streams answers. */
+/** The writing side of a call with a response stream. */
 export interface WritableCall<T> {
   write(message: T, accepted?: () => void): boolean;
   end(): void;
@@ -53,24 +53,24 @@ export class FlowWriter<T> {
     }
   }
 
-  /** The call is over; nothing can be written any more. */
+  /** Whether the call has ended, so that nothing more can be written. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** Whether the peer takes more now. */
+  /** Whether the peer has room for more messages. */
   get open(): boolean {
     return !this.#full && !this.#ended;
   }
 
-  /** Queues a message; false when the call is over and the message was not taken. */
+  /** Queues a message. Returns false, and drops it, if the call has ended. */
   write(message: T): boolean {
     if (this.#ended) return false;
     if (!this.#call.write(message)) this.#full = true;
     return true;
   }
 
-  /** Ends the call with OK once everything written is out; nothing can be written any more. */
+  /** Ends the call with OK after the queued messages are sent. */
   end(): void {
     if (this.#ended) return;
     this.#over();
@@ -85,8 +85,8 @@ export class FlowWriter<T> {
   }
 
   /**
-   * Writes messages in order, as room allows. True when the last of them (and so all) was handed to the connection within
-   * the peer's flow control; false when the call ended before.
+   * Writes messages in order as flow control allows. Resolves to true when the last one has been passed to the
+   * connection, and to false if the call ends first.
    */
   async deliver(messages: readonly T[]): Promise<boolean> {
     const last = messages.length - 1;
@@ -100,7 +100,7 @@ export class FlowWriter<T> {
 
   #handOver(message: T): Promise<boolean> {
     return new Promise((resolve) => {
-      // Waiters are woken by room too, so only the end is taken from there.
+      // Not added to `#waiters`, because those also resolve on `drain`, which does not mean that this message was sent.
       this.#onEnd.add(resolve);
       const accepted = (): void => {
         this.#onEnd.delete(resolve);
@@ -110,7 +110,7 @@ export class FlowWriter<T> {
     });
   }
 
-  /** True as soon as the peer takes more; false when the call is over. */
+  /** Resolves to true when the peer has room, and to false when the call has ended. */
   ready(): Promise<boolean> {
     if (this.#ended) return Promise.resolve(false);
     if (!this.#full) return Promise.resolve(true);

@@ -7,18 +7,18 @@ import {
 } from '@bufbuild/protobuf';
 import { requireFewFields } from '../bodies/protobuf-limits.js';
 
-/** Fields of a request, at all levels together. A hand-made codec spends far less on each than a generated one. */
+/** The most fields in a request, counted over all nesting levels. A hand-written codec is much cheaper per field. */
 export const REQUEST_FIELDS_MAX = { generated: 25_000, handMade: 330_000 } as const;
 
-/** A pair of pure functions between a message and its bytes. `decode` throws on bytes that are no such message. */
+/** Pure functions that encode and decode a message. `decode` throws on invalid bytes. */
 export interface MessageCodec<T> {
   encode(value: T): Uint8Array;
-  /** Likewise, but what it gives is good only until the next message is encoded. For who writes it at once. */
+  /** Like `encode`, but the result is valid only until the next message is encoded, so it must be copied immediately. */
   lend?(value: T): Uint8Array;
   decode(bytes: Uint8Array): T;
 }
 
-/** A codec of some message or other: what a table of them holds. */
+/** A codec of any message type. */
 export interface AnyMessageCodec {
   encode(value: never): Uint8Array;
   lend?(value: never): Uint8Array;
@@ -46,7 +46,7 @@ export function requestCodec(schema: DescMessage, handMade?: AnyMessageCodec): A
   };
 }
 
-/** A stream of requests with one answer is served as `bidi`: the handler writes once. */
+/** A client-streaming method is served as `bidi`, with a handler that writes once. */
 export type CallKind = 'unary' | 'server-stream' | 'bidi';
 
 /** One method of a service. */
@@ -62,8 +62,8 @@ export interface MethodDefinition {
 export type ServiceDefinition = Readonly<Record<string, MethodDefinition>>;
 
 /**
- * A service definition from a generated service: methods under their local names (`sendEvent`). `codecs` replaces
- * the generated codec of single message types, by full type name, for hot ones.
+ * Builds a service definition from a generated service, with methods under their local names (`sendEvent`). `codecs`
+ * replaces the generated codecs of performance-critical messages, by full type name.
  */
 export function defineService(
   service: DescService,

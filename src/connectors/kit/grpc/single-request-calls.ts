@@ -4,12 +4,12 @@ import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js
 import { Listeners } from './listeners.js';
 
 /**
- * Many clients end a call in a frame of its own, just behind its message. So many bytes of such messages on one connection are
- * not counted against the budget, which keeps the common call cheap.
+ * Many clients half-close a call in a separate frame just after its message. Up to this many bytes of such waiting
+ * messages per connection are not counted against the body budget, which keeps the common call cheap.
  */
 const UNCOUNTED_BYTES_MAX = 64 * 1024;
 
-/** A call whose client sends one message: its handler runs when that is there and the client has ended. */
+/** A call with a single request. Its handler runs when the request has arrived and the client has half-closed. */
 abstract class SingleRequestCall extends Call {
   #bytes: Buffer | undefined;
   #isCompressed = false;
@@ -38,7 +38,7 @@ abstract class SingleRequestCall extends Call {
   onEnd(): void {
     if (this.isEnded) return;
     const bytes = this.#bytes;
-    if (bytes === undefined || this.reader.isInside) {
+    if (bytes === undefined || this.reader.isMidMessage) {
       this.fail({ code: status.INTERNAL, details: 'The call ended without a complete request message' });
       return;
     }
@@ -68,7 +68,7 @@ abstract class SingleRequestCall extends Call {
   }
 }
 
-/** One request, one answer. */
+/** A call with one request and one response. */
 export class UnaryServerCall extends SingleRequestCall implements UnaryCall<unknown, unknown> {
   #listeners: (() => void)[] | undefined;
 
@@ -99,7 +99,7 @@ export class UnaryServerCall extends SingleRequestCall implements UnaryCall<unkn
   }
 }
 
-/** One request, a stream of answers. */
+/** A call with one request and a stream of responses. */
 export class ServerStreamServerCall extends SingleRequestCall implements ServerStreamCall<unknown, unknown> {
   readonly #listeners = new Listeners<StreamCallEvent>();
 

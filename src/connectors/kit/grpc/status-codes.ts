@@ -21,17 +21,17 @@ export const status = {
 
 export type StatusCode = (typeof status)[keyof typeof status];
 
-/** What ends a call with an error. */
+/** The status that ends a call with an error. */
 export interface GrpcStatus {
   readonly code: StatusCode;
   readonly details: string;
-  /** Further trailers. Bytes belong to names that end in `-bin`, such as `grpc-status-details-bin`. */
+  /** Additional trailers. Binary values need a name that ends in `-bin`, such as `grpc-status-details-bin`. */
   readonly trailers?: readonly (readonly [name: string, value: string | Uint8Array])[];
   /** Set by an injected fault: a REST client's connection is closed without an answer. */
   readonly dropsConnection?: true;
 }
 
-/** A fault of a call that the transport itself finds. */
+/** An error in a call that the transport detects, not the handler. */
 export class GrpcError extends Error {
   readonly status: GrpcStatus;
 

@@ -8,8 +8,8 @@ const MILLISECONDS_BY_UNIT: Readonly<Record<string, number>> = {
 };
 
 /**
- * A `grpc-timeout` in whole milliseconds, rounded up: up to eight digits and a unit, so up to eleven thousand years (Google's
- * Python client sends 136 years with every publish that keeps order). Undefined when it is none.
+ * Parses a `grpc-timeout` into milliseconds, rounded up. Returns undefined if it is malformed. Eight digits and a unit
+ * allow 11,000 years, and large values do occur: Google's Python client sends 136 years with every ordered publish.
  */
 export function timeoutMs(text: string): number | undefined {
   if (!/^\d{1,8}[HMSmun]$/.test(text)) return undefined;

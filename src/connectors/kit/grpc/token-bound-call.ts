@@ -3,8 +3,8 @@ import type { GrpcStatus } from './status-codes.js';
 import type { CallMetadata } from './handlers.js';
 
 /**
- * A call that waits for its one answer no longer than its token is good. It waits when its handler asks to hear `cancelled`:
- * calls that are answered at once are watched by nobody.
+ * A unary call that fails if its token expires while it waits, as in a long poll. The token is watched only once the
+ * handler listens for `cancelled`, so calls that are answered immediately cost nothing.
  */
 export class TokenBoundCall implements UnaryCall<unknown, unknown> {
   readonly #call: UnaryCall<unknown, unknown>;
@@ -13,7 +13,7 @@ export class TokenBoundCall implements UnaryCall<unknown, unknown> {
   #forget: (() => void) | undefined;
   #isAnswered = false;
 
-  /** `watch` calls `over` when the token ends, and gives the way to forget it. */
+  /** `watch` calls `over` when the token is no longer valid, and returns a function that stops watching. */
   constructor(call: UnaryCall<unknown, unknown>, watch: (over: (refusal: GrpcStatus) => void) => () => void) {
     this.#call = call;
     this.#watch = watch;
@@ -32,7 +32,7 @@ export class TokenBoundCall implements UnaryCall<unknown, unknown> {
     this.#call.on(event, listener);
     if (this.#forget !== undefined || this.#isAnswered) return;
     this.#forget = this.#watch((refusal) => this.#cut(refusal));
-    // A client that is gone needs no token.
+    // Stops watching the token when the client cancels.
     this.#call.on('cancelled', this.#forget);
   }
 
@@ -49,14 +49,14 @@ export class TokenBoundCall implements UnaryCall<unknown, unknown> {
     if (this.#answered()) this.#call.fail(status);
   }
 
-  /** The handler gives up what it waits for; what it still says is nobody's. */
+  /** Cancels the handler and fails the call. A later response from the handler is ignored. */
   #cut(refusal: GrpcStatus): void {
     if (!this.#answered()) return;
     for (const listener of this.#listeners) listener();
     this.#call.fail(refusal);
   }
 
-  /** True the first time. */
+  /** Records that the call is answered. Returns false if it already was. */
   #answered(): boolean {
     if (this.#isAnswered) return false;
     this.#isAnswered = true;

@@ -3,18 +3,19 @@ import { nextTurn } from '../../../base/turn.js';
 const NOW = Promise.resolve();
 
 /**
- * Lets the requests of one turn of the event loop go through their stages together. A whole request is more code than a processor's
- * caches hold; one stage is not, so all but the first find it warm (ADR-0019). Their order stays.
+ * Runs all requests of one event-loop tick through each processing stage together, in their original order. The code
+ * for a whole request does not fit in the CPU's caches, but the code for one stage does, so it is cached for every
+ * request after the first (ADR-0019).
  */
 export class Lockstep {
   #gathering: Promise<void> | undefined;
 
-  /** Resolves when every socket that is readable in this turn was read. */
+  /** Resolves after every socket that is readable in this tick has been read. */
   gathered(): Promise<void> {
     return (this.#gathering ??= nextTurn().then(() => (this.#gathering = undefined)));
   }
 
-  /** Resolves when the others have come as far. */
+  /** Yields, so that the other requests of this tick reach the same stage first. */
   step(): Promise<void> {
     return NOW;
   }

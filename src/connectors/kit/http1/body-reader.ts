@@ -5,9 +5,11 @@ import { HttpRefusal } from './refusal.js';
 
 /** Hexadecimal digits of a chunk's size. */
 const SIZE_DIGITS_MAX = 8;
-/** Extensions of chunks and trailer fields of one body together; both are skipped. */
+/** The limit on one body's chunk extensions and trailer fields together. Both are skipped. */
 const EXTRA_BYTES_MAX = 16 * 1024;
-/** Bodies over the limit are read on to at most this many times the limit, so that the peer reads our answer. */
+/**
+ * An oversized body is read and discarded up to this multiple of the limit, so that the peer gets to read the response.
+ */
 const OVERSIZE_READ_FACTOR = 4;
 
 const SIZE = 0;
@@ -24,12 +26,12 @@ const DONE = 10;
 
 const NO_BODY = Buffer.alloc(0);
 
-/** Collects one body after another: of a known length, or in chunks (RFC 9112 section 7.1). */
+/** Reads a connection's request bodies one at a time, with a known length or chunked (RFC 9112 section 7.1). */
 export class BodyReader {
   readonly #bytesMax: number;
   #state = DONE;
   #chunked = false;
-  /** Bytes that are still to come: of the body, or of the chunk. */
+  /** The bytes remaining in the body or, if it is chunked, in the current chunk. */
   #left = 0;
   #digits = 0;
   #extraBytes = 0;
@@ -74,12 +76,12 @@ export class BodyReader {
     return this.#parts?.length ?? 0;
   }
 
-  /** All was read, or so much too much that it is time to answer. */
+  /** The body was read completely, or is so far over the limit that reading has stopped. */
   get done(): boolean {
     return this.#state === DONE;
   }
 
-  /** There is more than the limit. Then no byte of the body is kept. */
+  /** The body is over the limit, so none of it is kept. */
   get oversize(): boolean {
     return this.#length > this.#bytesMax;
   }
@@ -90,7 +92,7 @@ export class BodyReader {
     return this.#whole ?? this.#parts?.view() ?? NO_BODY;
   }
 
-  /** Takes what belongs to the body of `bytes[from..]`; gives where it stopped. Throws HttpRefusal. */
+  /** Consumes the body's part of `bytes[from..]` and returns the offset where it stopped. Throws HttpRefusal. */
   read(bytes: Buffer, from: number): number {
     let at = from;
     while (at < bytes.length && this.#state !== DONE) {
@@ -133,7 +135,7 @@ export class BodyReader {
     return at + 1;
   }
 
-  /** Takes one byte of what stands between the chunks. */
+  /** Consumes one byte of the framing between chunks. */
   #take(byte: number): void {
     switch (this.#state) {
       case SIZE:

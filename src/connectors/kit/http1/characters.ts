@@ -12,7 +12,7 @@ export const SPACE = 0x20;
 export const COLON = 0x3a;
 export const SEMICOLON = 0x3b;
 
-/** What each byte may be part of. */
+/** For each byte, the bits of the classes that it belongs to. */
 export const CLASS_OF_BYTE: Readonly<Uint8Array> = classes();
 
 function classes(): Uint8Array {

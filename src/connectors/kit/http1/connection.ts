@@ -37,20 +37,20 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   readonly #socket: Socket;
   readonly #host: ConnectionHost;
   readonly #parser: RequestParser;
-  readonly #outbox: ResponseBuffer;
+  readonly #output: ResponseBuffer;
   readonly #claim: BodyClaim;
-  /** Exchanges in the order of their requests, the answered ones before which others wait included. */
+  /** A linked list of exchanges in request order. An answered one stays in it until all earlier ones are answered. */
   #first: HttpExchange | undefined;
   #last: HttpExchange | undefined;
   /** The request whose head has arrived and whose body has not. */
   #incoming: HttpExchange | undefined;
-  /** The head step has not decided on it yet. */
+  /** The head step has not finished for `#incoming`. */
   #isChecking = false;
   #open = 0;
   #openBytes = 0;
   #flushScheduled = false;
   #advancing = false;
-  /** No further request is taken; what is open is answered. */
+  /** No further request is accepted. Those in progress are still answered. */
   #closing = false;
   #draining = false;
   #refusal: RefusalStatus | undefined;
@@ -60,7 +60,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   #blocked = false;
   #used = false;
   #peerEnded = false;
-  /** The socket is somebody else's now. */
+  /** The socket was handed over to another protocol. */
   #detached = false;
   readonly #listeners = {
     data: (chunk: Buffer): void => this.#onData(chunk),
@@ -68,14 +68,14 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     drain: (): void => this.#onDrain(),
     close: (): void => this.#onClose(),
   };
-  /** When the state began that the connection is in: idle, in a request, blocked or ended. Unix ms. */
+  /** Unix ms when the connection entered its current state: idle, reading a request, blocked or ended. */
   #since: number;
 
   constructor(socket: Socket, host: ConnectionHost) {
     this.#socket = socket;
     this.#host = host;
     this.#parser = new RequestParser(host.limits);
-    this.#outbox = new ResponseBuffer(socket);
+    this.#output = new ResponseBuffer(socket);
     this.#claim = host.bodies.claim(this);
     this.#since = host.clock.now();
     socket.allowHalfOpen = true;
@@ -125,10 +125,10 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     else this.#setReading(true);
   }
 
-  /** Ends when all that is open is answered: an idle connection at once. */
+  /** Closes the connection once all requests in progress are answered, or immediately if it is idle. */
   drain(): void {
     this.#draining = true;
-    // Whoever has the socket ends it.
+    // A detached socket is closed by its new user.
     if (this.#detached || this.#parser.phase !== 'idle') return;
     this.#closing = true;
     if (this.#open === 0) this.#end();
@@ -138,7 +138,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#socket.destroy();
   }
 
-  /** Looks whether a time is over. */
+  /** Enforces the timeout of the connection's current state. */
   sweep(now: number): void {
     const { limits } = this.#host;
     const spent = now - this.#since;
@@ -156,7 +156,8 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   }
 
   writeHead(exchange: HttpExchange, status: number, headers: readonly string[], length: number): string {
-    // Nobody knows whether a sender that waits for `100 Continue` will send its body, so no further request can be read.
+    // A client that waits for `100 Continue` may or may not send its body, so the next request cannot be found
+    // reliably.
     if (exchange === this.#incoming && (this.#draining || this.#continueDue || this.#parser.awaitsContinue))
       exchange.keepAlive = false;
     const isLast = this.#closing && this.#refusal === undefined && exchange === this.#last;
@@ -173,17 +174,18 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     if (exchange !== this.#first) return;
     let next: HttpExchange | undefined = exchange;
     while (next?.text !== undefined) {
-      this.#outbox.add(next.text, next.isAscii, next.bytes);
+      this.#output.add(next.text, next.isAscii, next.bytes);
       this.#open--;
       this.#openBytes -= next.body.length;
-      // Unlinked, so that who keeps an old exchange does not keep all that came after it.
+      // Unlinked, so that a reference to an old exchange does not keep all later ones alive.
       const following: HttpExchange | undefined = next.next;
       next.next = undefined;
       next = following;
     }
     this.#first = next;
     if (next === undefined) this.#last = undefined;
-    // Behind the other answers of this commit: a system call between two of them leaves the processor's caches cold for each.
+    // Flushes after the other responses of this commit are built. A system call between them would evict the CPU's
+    // caches.
     if (!this.#advancing) this.#scheduleFlush();
   }
 
@@ -193,14 +195,14 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   }
 
   #onData(chunk: Buffer): void {
-    // What comes after the end is read and forgotten, so that the peer gets to our answer.
+    // Input after the last request is read and discarded, so that the peer can finish sending and read the response.
     if (this.#ended || this.#closing) return;
     if (this.#open === 0 && this.#parser.phase === 'idle') this.#since = this.#host.clock.now();
     this.#parser.feed(chunk);
     this.#advance();
   }
 
-  /** Takes requests while there are some and there is room, and writes what was answered meanwhile. */
+  /** Dispatches buffered requests while there is room, and writes the responses that are ready. */
   #advance(): void {
     let isFull;
     do {
@@ -209,7 +211,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     } while (isFull && !this.#isFull() && !this.#closing);
   }
 
-  /** Gives true when it stopped for want of room. */
+  /** Returns true if it stopped because the connection is at a limit. */
   #takeRequests(): boolean {
     this.#advancing = true;
     try {
@@ -227,7 +229,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     return false;
   }
 
-  /** Reads on in the next request. True when it is complete. */
+  /** Continues parsing the next request. Returns true if it is complete. */
   #takeRequest(): boolean {
     const exchange = this.#incoming ?? this.#begin();
     if (exchange === undefined || this.#isChecking) return false;
@@ -256,7 +258,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#claim.release();
   }
 
-  /** Shows the next request to the head step, if its head is there. */
+  /** Passes the next request to the head step, if its head has arrived. */
   #begin(): HttpExchange | undefined {
     const head = this.#parser.head();
     if (head === undefined) return undefined;
@@ -280,7 +282,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#blocked ||
       this.#open >= pipelinedMax ||
       this.#openBytes >= pipelinedBytesMax ||
-      this.#outbox.bytes >= unsentBytesMax
+      this.#output.bytes >= unsentBytesMax
     );
   }
 
@@ -329,25 +331,25 @@ export class Http1Connection implements ExchangeConnection, BodySender {
 
   readonly #flushDue = (): void => {
     this.#flushScheduled = false;
-    // The connection may have had room again.
+    // The responses may have made room for more requests.
     this.#advance();
   };
 
-  /** Writes what waits, and sees to what the connection does next. */
+  /** Writes the pending output, then ends, pauses or resumes the connection as needed. */
   #flush(): void {
     if (this.#detached) return;
     const isIdle = this.#open === 0;
     const { heads, limits, clock } = this.#host;
     if (isIdle && this.#continueDue && !this.#closing) {
       this.#continueDue = false;
-      this.#outbox.add(CONTINUE);
+      this.#output.add(CONTINUE);
     }
     if (isIdle && this.#refusal !== undefined) {
       const status = this.#refusal;
       this.#refusal = undefined;
-      this.#outbox.add(heads.write({ status, headers: [], contentLength: 0, keepAlive: false }));
+      this.#output.add(heads.write({ status, headers: [], contentLength: 0, keepAlive: false }));
     }
-    if (this.#outbox.flush() && isIdle) this.#since = clock.now();
+    if (this.#output.flush() && isIdle) this.#since = clock.now();
     if (isIdle && (this.#closing || (this.#peerEnded && !this.#isChecking))) {
       this.#end();
       return;
@@ -367,7 +369,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
 
   #end(): void {
     if (this.#ended) return;
-    this.#outbox.flush();
+    this.#output.flush();
     this.#ended = true;
     this.#dropBody();
     this.#since = this.#host.clock.now();
@@ -386,25 +388,25 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#advance();
   }
 
-  /** The peer sends no more. It may have left, or still read: what waits for news is given up, the rest is answered. */
+  /** The peer has half-closed and may or may not still read. Long polls are cancelled, and other requests are answered. */
   #onEnd(): void {
     this.#peerEnded = true;
-    this.#tellPeerGone();
+    this.#notifyPeerGone();
     if (this.#open === 0 && !this.#isChecking) this.#end();
   }
 
   #onClose(): void {
     this.#closing = true;
     this.#dropBody();
-    this.#tellPeerGone();
+    this.#notifyPeerGone();
     this.#host.onClose(this);
   }
 
-  #tellPeerGone(): void {
+  #notifyPeerGone(): void {
     let exchange = this.#first;
     while (exchange !== undefined) {
       const { next }: HttpExchange = exchange;
-      exchange.tellPeerGone();
+      exchange.notifyPeerGone();
       exchange = next;
     }
   }

@@ -4,22 +4,22 @@ import type { WholeRequest } from '../http/whole-request.js';
 import { Pieces } from './pieces.js';
 import type { RequestHead } from './request-head.js';
 
-/** What an exchange asks of its connection. */
+/** What an exchange needs from its connection. */
 export interface ExchangeConnection {
   readonly socket: Socket;
   /** The peer left, or closed its side. */
   readonly peerGone: boolean;
-  /** The socket is closed: answers go nowhere. */
+  /** The socket is closed, so responses are dropped. */
   readonly closed: boolean;
-  /** Writes the head of the answer. Throws RangeError for headers that would break it. */
+  /** Returns the response's head as text. Throws RangeError for an invalid header. */
   writeHead(exchange: HttpExchange, status: number, headers: readonly string[], length: number): string;
-  /** Sends the answer when its turn has come. */
+  /** Sends the response once all earlier ones are sent. */
   onAnswer(exchange: HttpExchange): void;
-  /** Gives the socket away instead of an answer. */
+  /** Hands the socket over instead of responding. */
   detach(exchange: HttpExchange): Detached | undefined;
 }
 
-/** A socket that is ours no longer, and what was read from it behind the last request. */
+/** A socket that was handed over, and the bytes already read from it after the last request. */
 export interface Detached {
   readonly socket: Socket;
   readonly rest: Buffer;
@@ -27,22 +27,22 @@ export interface Detached {
 
 const NO_BODY = Buffer.alloc(0);
 
-/** One request and the way to answer it once. The head step sees it without its body; the handler sees it whole. */
+/** One request and its response. The head step sees it without its body, and the handler with it. */
 export class HttpExchange implements WholeRequest {
   readonly #connection: ExchangeConnection;
   readonly #head: RequestHead;
   #addedHeaders: readonly string[] | undefined;
   /** Set by the connection when the request is whole. Empty when it was over the limit. */
   body: Buffer = NO_BODY;
-  /** The peer can have another answer on this connection. */
+  /** Whether the connection stays open after the response. */
   keepAlive: boolean;
   /** For the head step: the body came with the head, so that answering early would save nothing. */
   hasBodyArrived = false;
   #bodyCap: { readonly bytes: number; readonly refuse: () => void } | undefined;
   #onPeerGone: (() => void) | undefined;
-  /** Answer: head, and the body too when that is text; undefined while there is none. */
+  /** The response's head, followed by its body if that is a string. Undefined until `reply` is called. */
   text: string | undefined;
-  /** Every character of the text is a byte. */
+  /** Whether `text` is pure ASCII. */
   isAscii = true;
   bytes: Uint8Array | undefined;
   /** The exchange that came after it on the same connection. */
@@ -63,17 +63,17 @@ export class HttpExchange implements WholeRequest {
     return this.#head.url;
   }
 
-  /** Value of the first field of this name, in lower case. */
+  /** The value of the first field with this name. `name` must be in lower case. */
   header(name: string): string | undefined {
     return this.#head.header(name);
   }
 
-  /** Values of all fields of this name, in lower case, with commas between them. */
+  /** The values of all fields with this name, joined by commas. `name` must be in lower case. */
   joined(name: string): string | undefined {
     return this.#head.joined(name);
   }
 
-  /** All fields by name in lower case, several of one name joined. Made at each call: `header` is the cheap way. */
+  /** All fields by lower-case name, with repeated ones joined. It is built on each call, so prefer `header`. */
   get headers(): IncomingHttpHeaders {
     return this.#head.record();
   }
@@ -97,27 +97,27 @@ export class HttpExchange implements WholeRequest {
     return this.text !== undefined;
   }
 
-  /** Calls `run` when the peer goes away before it was answered. One at a time; undefined forgets it. */
+  /** Calls `run` if the peer disconnects before the response. It replaces the previous callback; undefined removes it. */
   onPeerGone(run: (() => void) | undefined): void {
     this.#onPeerGone = run;
-    if (this.#connection.peerGone) this.tellPeerGone();
+    if (this.#connection.peerGone) this.notifyPeerGone();
   }
 
-  /** Calls what waits for the peer to go, once. */
-  tellPeerGone(): void {
+  /** Calls the `onPeerGone` callback, at most once. */
+  notifyPeerGone(): void {
     const run = this.#onPeerGone;
     this.#onPeerGone = undefined;
     if (!this.answered) run?.();
   }
 
-  /** What the request came by: for who the peer is, not for reading and writing. */
+  /** The request's socket. Use it only to identify the peer, not to read or write. */
   get socket(): Socket {
     return this.#connection.socket;
   }
 
   /**
-   * Takes the socket over, for another protocol (RFC 9110 section 7.8): the taker answers and closes it. Undefined when others
-   * wait on the same connection or the peer is gone.
+   * Takes over the socket for another protocol (RFC 9110 section 7.8). The caller must respond and close it. Undefined
+   * if the connection has other requests in progress or the peer has disconnected.
    */
   upgrade(): Detached | undefined {
     return this.answered ? undefined : this.#connection.detach(this);

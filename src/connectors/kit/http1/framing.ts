@@ -1,9 +1,9 @@
 import { HttpRefusal } from './refusal.js';
 import type { RequestHead } from './request-head.js';
 
-/** How the body of a request is delimited, and what its sender wants of the connection. */
+/** How a request's body is delimited, and what the client asks of the connection. */
 export interface Framing {
-  /** Bytes; 0 without a body; -1 for chunks. */
+  /** The body's length in bytes: 0 without a body, and `CHUNKED` for a chunked one. */
   readonly contentLength: number;
   /** The connection may carry another request after this one. */
   readonly keepAlive: boolean;
@@ -12,12 +12,12 @@ export interface Framing {
 }
 
 export const CHUNKED = -1;
-/** Longer lengths cannot be counted exactly. */
+/** A longer number may not be a safe integer. */
 const LENGTH_DIGITS_MAX = 15;
 
 /**
- * Reads the fields that delimit a request (RFC 9112 section 6). Whatever two readers could understand in two ways is
- * refused: length and chunks together, two lengths, two codings, two hosts. Throws HttpRefusal.
+ * Reads the fields that delimit a request (RFC 9112 section 6). To prevent request smuggling, it refuses anything
+ * ambiguous: a length together with chunks, two lengths, two transfer codings or two hosts. Throws HttpRefusal.
  */
 export function framingOf(head: RequestHead): Framing {
   const { url, minorVersion } = head;
@@ -49,7 +49,7 @@ function bodyLength(head: RequestHead): number {
   if (head.minorVersion === 0) throw new HttpRefusal(400, 'a transfer coding in HTTP/1.0');
   if (head.count('transfer-encoding') > 1) throw new HttpRefusal(400, 'two transfer codings');
   if (coding.toLowerCase() !== 'chunked') {
-    // Without chunks as the last coding nobody knows where the body ends (RFC 9112 section 6.3).
+    // Unless `chunked` is the last coding, the end of the body cannot be determined (RFC 9112 section 6.3).
     throw new HttpRefusal(/(^|,)[ \t]*chunked$/i.test(coding) ? 501 : 400, 'an unknown transfer coding');
   }
   return CHUNKED;
@@ -57,7 +57,7 @@ function bodyLength(head: RequestHead): number {
 
 function keepsAlive(first: string | undefined, head: RequestHead): boolean {
   if (first === undefined) return head.minorVersion === 1;
-  // What most SDKs say.
+  // A fast path for the value that most SDKs send.
   if (first === 'keep-alive' && head.count('connection') === 1) return true;
   const options = head.valuesOf('connection').join(',').toLowerCase().split(',');
   const has = (option: string): boolean => options.some((one) => one.trim() === option);

@@ -2,11 +2,11 @@ import { CLASS_OF_BYTE, COLON, CR, FIELD, LF, SPACE, TAB, TARGET, TOKEN } from '
 import { HttpRefusal } from './refusal.js';
 import { RequestHead } from './request-head.js';
 
-/** Longest method taken. */
+/** The longest method name that is accepted. */
 const METHOD_BYTES_MAX = 32;
 /** Empty lines before a request line that are skipped (RFC 9112 section 2.2), in bytes. */
 const LEADING_BYTES_MAX = 4;
-/** Fields of one head. */
+/** The most header fields in a request. */
 const FIELDS_MAX = 500;
 
 const LEADING = 0;
@@ -33,13 +33,13 @@ const ONE = 0x31;
 const NINE = 0x39;
 
 /**
- * Reads request line and fields byte by byte, each byte once however they are cut, and refuses at the first byte that
- * does not fit (RFC 9112): bare CR or LF, NUL, folded lines, white space before a colon.
+ * Scans the request line and the header fields. It reads each byte once, however the input is split, and refuses at the
+ * first invalid byte (RFC 9112): a bare CR or LF, NUL, a folded line, or white space before a colon.
  */
 export class HeadScanner {
   readonly #bytesMax: number;
   #state = LEADING;
-  /** Everything is counted from the first byte of the head. */
+  /** All offsets are relative to the first byte of the head. */
   #at = 0;
   #base = 0;
   #start = 0;
@@ -53,7 +53,7 @@ export class HeadScanner {
     this.#bytesMax = bytesMax;
   }
 
-  /** The first byte of a request line was taken, the head is not whole. */
+  /** Whether a request line has begun and the head is not complete yet. */
   get begun(): boolean {
     return this.#state >= METHOD;
   }
@@ -64,8 +64,8 @@ export class HeadScanner {
   }
 
   /**
-   * Goes on in the head that starts at `bytes[from]`, to the head's end or that of the bytes. True when it is whole:
-   * then `finish` gives it. Throws HttpRefusal.
+   * Continues scanning the head that starts at `bytes[from]`. Returns true if it is complete, and `finish` then returns
+   * it. Throws HttpRefusal.
    */
   scan(bytes: Buffer, from: number): boolean {
     const end = Math.min(bytes.length, from + this.#bytesMax);
@@ -155,7 +155,10 @@ export class HeadScanner {
     return at + 1;
   }
 
-  /** Takes one byte of the states between; gives how many it used up: 0 leaves it to the next state. */
+  /**
+   * Handles one byte in the states between tokens. Returns 1 if it consumed the byte, or 0 to leave it to the next
+   * state.
+   */
   #take(byte: number, at: number): 0 | 1 {
     switch (this.#state) {
       case LEADING:
@@ -220,7 +223,7 @@ export class HeadScanner {
   }
 }
 
-/** The first place from `start` on whose byte is not of the class; `end` when all are. */
+/** The first offset from `start` whose byte is not in the class, or `end` if there is none. */
 function skip(bytes: Buffer, start: number, end: number, ofClass: number): number {
   const classes = CLASS_OF_BYTE;
   let at = start;

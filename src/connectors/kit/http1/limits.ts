@@ -1,24 +1,24 @@
-/** Every bound of an HTTP listener, by name. */
+/** The limits of an HTTP listener. */
 export interface HttpLimits {
-  /** Open sockets; more are closed as they come. */
+  /** Open sockets. Further ones are closed immediately. */
   readonly connectionsMax: number;
-  /** Largest request body. A larger one is read to its end within a bound, thrown away and refused. */
+  /** The largest request body. A larger one is read and discarded, up to a limit, and the request is refused. */
   readonly bodyBytesMax: number;
   /** Request line and headers together. */
   readonly headerBytesMax: number;
-  /** Requests of one connection that wait for their answers, and the bytes of their bodies; then it is not read on. */
+  /** The unanswered requests of one connection, and the bytes of their bodies. Reading pauses at either limit. */
   readonly pipelinedMax: number;
   readonly pipelinedBytesMax: number;
-  /** Answers that a peer has not read; then its requests wait. */
+  /** Response bytes that the peer has not read. Above this, its further requests wait. */
   readonly unsentBytesMax: number;
   /** Time for a peer to send its headers, and its whole request. Waiting for an answer is not counted. */
   readonly headersTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Time for a peer to read answers once too many lie unread. */
+  /** How long a peer may stay above `unsentBytesMax` before it is disconnected. */
   readonly unsentTimeoutMs: number;
   /** Idle time after which a kept-alive socket is closed. */
   readonly keepAliveTimeoutMs: number;
-  /** How long a refused peer may go on sending: closing earlier could take the answer from it. */
+  /** How long a refused peer may keep sending. Closing earlier could reset the connection before it reads the response. */
   readonly lingerTimeoutMs: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A body put together of text and bytes, written once, right behind its head: long bodies are copied from where they are, and never
- * become strings.
+ * A response body assembled from strings and bytes. It is copied once, directly after the response's head, so long
+ * message bodies never become strings.
  */
 export class Pieces {
   /** Text that is not yet in `#pieces`. Consecutive strings are joined into one piece. */
@@ -8,7 +8,7 @@ export class Pieces {
   readonly #pieces: (string | Uint8Array)[] = [];
   #size = 0;
 
-  /** Bytes of all of it. */
+  /** The total size in bytes. */
   get size(): number {
     return this.#size + this.#text.length;
   }
@@ -32,7 +32,7 @@ export class Pieces {
     this.#size += bytes.length;
   }
 
-  /** Writes all of it at `target[at..]`. */
+  /** Writes the whole body at `target[at..]`. */
   writeTo(target: Buffer, at: number): void {
     this.#endText();
     let to = at;

@@ -1,7 +1,7 @@
-/** Statuses a malformed or unwanted request is refused with before anybody looks at it. */
+/** The statuses with which a request is refused before it reaches a handler. */
 export type RefusalStatus = 400 | 408 | 414 | 417 | 431 | 501 | 505;
 
-/** Bytes that are no request this server takes. Nothing after them can be trusted: the connection ends. */
+/** The input is not an acceptable request. The bytes after it cannot be trusted, so the connection ends. */
 export class HttpRefusal extends Error {
   readonly status: RefusalStatus;
 

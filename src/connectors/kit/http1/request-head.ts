@@ -1,7 +1,7 @@
 /** Offsets kept of one field: start and end of its name, start and end of its value. */
 const OFFSETS_PER_FIELD = 4;
 
-/** Request line and fields of one request: the text as received, and where everything is in it. */
+/** A request's line and header fields: the text as received, and the offsets of the fields in it. */
 export class RequestHead {
   readonly method: string;
   /** Path and query; `*` for OPTIONS of the whole server. Of an absolute target, what comes after the authority. */
@@ -11,7 +11,10 @@ export class RequestHead {
   readonly #text: string;
   readonly #fields: readonly number[];
   readonly #authority: string | undefined;
-  /** A bit for each length (modulo 32) that a name has, and for each that several have: most names asked for are absent or alone. */
+  /**
+   * Bit sets of the name lengths (modulo 32) that occur, and that occur more than once. They let most lookups skip the
+   * search, because a name is usually absent or unique.
+   */
   readonly #lengths: number;
   readonly #sharedLengths: number;
 
@@ -49,7 +52,7 @@ export class RequestHead {
 
   /** Value of the first field of this name, without white space around it. `name` is in lower case. */
   header(name: string): string | undefined {
-    // The authority of an absolute target goes before Host (RFC 9112 section 3.2.2).
+    // The authority of an absolute target takes precedence over Host (RFC 9112 section 3.2.2).
     if (this.#authority !== undefined && name === 'host') return this.#authority;
     const at = this.#first(name);
     return at < 0 ? undefined : this.#value(at);
@@ -91,7 +94,7 @@ export class RequestHead {
     return count;
   }
 
-  /** Where the offsets of the first field of this name stand; -1 without any. */
+  /** The index in `#fields` of the first field with this name, or -1. */
   #first(name: string): number {
     return (this.#lengths & (1 << name.length)) === 0 ? -1 : this.#find(name, 0);
   }
@@ -131,7 +134,7 @@ const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
 const LOWER_BIT = 0x20;
 
-/** `http://authority/path?query` in its parts; anything else is left whole, without an authority. */
+/** Splits `http://authority/path?query`. Any other target is returned unchanged, without an authority. */
 function splitAbsolute(target: string): { readonly authority: string | undefined; readonly path: string } {
   const match = /^https?:\/\/([^/?#]+)(.*)$/i.exec(target);
   if (match === null) return { authority: undefined, path: target };

@@ -11,7 +11,7 @@ export interface RequestParserLimits {
   readonly bodyBytesMax: number;
 }
 
-/** One request, whole. */
+/** A complete request. */
 export interface ParsedRequest {
   readonly head: RequestHead;
   /** Undefined when it was over the limit; then no further request follows. */
@@ -21,7 +21,7 @@ export interface ParsedRequest {
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** Cuts the bytes of one connection into requests. Pure: bytes in, requests out, one at a time as they are asked for. */
+/** Parses one connection's bytes into requests, one at a time on demand. It does no I/O. */
 export class RequestParser {
   readonly #scanner: HeadScanner;
   readonly #reader: BodyReader;
@@ -29,7 +29,7 @@ export class RequestParser {
   /** What was fed and not yet used: `bytes[from..]`. */
   #bytes: Buffer = NO_BYTES;
   #from = 0;
-  /** Holds `bytes` when they are a copy of ours. */
+  /** The buffer behind `#bytes`, when they had to be copied to join several chunks. */
   #held: GrowingBuffer | undefined;
   #head: RequestHead | undefined;
   #framing: Framing | undefined;
@@ -46,20 +46,20 @@ export class RequestParser {
     return this.#bytes.length - this.#from;
   }
 
-  /** Where the next request stands. */
+  /** How far the next request has been read. */
   get phase(): 'idle' | 'head' | 'body' {
     if (this.#head !== undefined) return 'body';
     return this.#scanner.begun ? 'head' : 'idle';
   }
 
-  /** The sender wants to hear `100 Continue` before it sends the rest; said once, then false again. */
+  /** Returns whether the client waits for `100 Continue`, and clears that flag. */
   takeAwaitsContinue(): boolean {
     const awaits = this.#awaitsContinue;
     this.#awaitsContinue = false;
     return awaits;
   }
 
-  /** Adds bytes; they belong to the parser and to the bodies it gives from now on. */
+  /** Adds bytes. The caller must not modify them afterwards, because request bodies may be views of them. */
   feed(chunk: Buffer): void {
     if (this.#from === this.#bytes.length) {
       this.#bytes = chunk;
@@ -67,7 +67,7 @@ export class RequestParser {
       this.#held = undefined;
       return;
     }
-    // What was used is left behind, else a peer that never stops would make the buffer grow for ever.
+    // Consumed bytes are dropped. Otherwise a peer that never pauses would make the buffer grow without limit.
     if (this.#held === undefined || this.#from > 0) {
       this.#held = new GrowingBuffer();
       this.#held.append(this.#bytes, this.#from, this.#bytes.length);
@@ -88,7 +88,7 @@ export class RequestParser {
     return framing !== undefined && framing.keepAlive && framing.contentLength <= this.#bodyBytesMax;
   }
 
-  /** The sender holds its body back until it hears `100 Continue`. */
+  /** Whether the client waits for `100 Continue` before it sends the body. */
   get awaitsContinue(): boolean {
     return this.#awaitsContinue;
   }
@@ -104,7 +104,7 @@ export class RequestParser {
     return length !== CHUNKED && length <= this.heldBytes;
   }
 
-  /** The request being read is given with an empty body. */
+  /** Discards the body of the current request, which is then returned with an empty one. */
   discardBody(): void {
     this.#reader.discard();
   }
@@ -125,7 +125,7 @@ export class RequestParser {
     return { head, body, keepAlive: framing.keepAlive && !reader.oversize };
   }
 
-  /** Everything that was fed and is no part of a request that was given: the connection goes on in another protocol. */
+  /** Removes and returns the bytes after the last parsed request, for a protocol upgrade. */
   takeRest(): Buffer {
     const rest = this.#bytes.subarray(this.#from);
     this.#from = this.#bytes.length;
@@ -143,7 +143,7 @@ export class RequestParser {
     this.#framing = framing;
     this.#reader.start(framing.contentLength);
     this.#awaitsContinue = framing.expectsContinue && !this.#reader.done && this.heldBytes === 0;
-    // A peer that waits to be told is told no before it sends too much.
+    // A client that waits for `100 Continue` is refused before it sends an oversized body.
     if (this.#awaitsContinue && framing.contentLength > this.#bodyBytesMax) this.#reader.refuse();
     return head;
   }

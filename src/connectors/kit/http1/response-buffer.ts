@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-/** Answers of one turn: gathered, then written at once. */
+/** Collects the responses of one event-loop tick and writes them together. */
 export class ResponseBuffer {
   readonly #socket: Socket;
   #text = '';
@@ -12,7 +12,7 @@ export class ResponseBuffer {
     this.#socket = socket;
   }
 
-  /** What waits to be written, text and bytes together. */
+  /** The approximate size of the pending output. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -30,7 +30,7 @@ export class ResponseBuffer {
     this.#socket.write(bytes);
   }
 
-  /** Writes all that waits; false when there was nothing. */
+  /** Writes the pending output. Returns false if there was none. */
   flush(): boolean {
     if (this.#bytes === 0) return false;
     this.#writeText();

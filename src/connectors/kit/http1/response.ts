@@ -14,26 +14,26 @@ export interface ResponseHead {
   readonly status: number;
   /** Name, value, name, value… */
   readonly headers: readonly string[];
-  /** Undefined for answers that have no body by their status. */
+  /** Undefined for statuses that have no body. */
   readonly contentLength: number | undefined;
-  /** Says that the connection goes on after this answer; else that it ends. */
+  /** Chooses between `Connection: keep-alive` and `Connection: close`. */
   readonly keepAlive: boolean;
 }
 
-/** Writes heads of answers. The part that is the same for a second is made once a second. */
+/** Builds response heads. The part with the date is rebuilt only once a second. */
 export class ResponseHeads {
   readonly #clock: Clock;
   #second = Number.NaN;
   #keepAliveEnd = '';
   #closeEnd = '';
-  /** Names and values of the head before, which passed: most are the very same strings again. */
-  readonly #passed: string[] = [];
+  /** The validated header names and values of the previous head. Most repeat, and then need no new check. */
+  readonly #validated: string[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** The head with the empty line that ends it, in ASCII. Throws RangeError for a header that would break it. */
+  /** Returns the head in ASCII, including its final empty line. Throws RangeError for an invalid header. */
   write({ status, headers, contentLength, keepAlive }: ResponseHead): string {
     let out = STATUS_LINES.get(status) ?? `HTTP/1.1 ${status} \r\n`;
     for (let i = 0; i + 1 < headers.length; i += 2) {
@@ -47,9 +47,9 @@ export class ResponseHeads {
 
   #checked(headers: readonly string[], at: number): string {
     const text = headers[at] ?? '';
-    if (text !== this.#passed[at] && NOT_PLAIN.test(text))
+    if (text !== this.#validated[at] && NOT_PLAIN.test(text))
       throw new RangeError('A response header contains an invalid character');
-    return (this.#passed[at] = text);
+    return (this.#validated[at] = text);
   }
 
   #remember(second: number): void {
@@ -60,5 +60,5 @@ export class ResponseHeads {
   }
 }
 
-/** Anything but printable ASCII: what ends a line, or is more than a byte. */
+/** Matches anything but printable ASCII, such as a line break or a multi-byte character. */
 const NOT_PLAIN = /[^ -~]/;

@@ -16,9 +16,9 @@ export interface Http1ServerOptions {
   readonly log: Log;
   /** May answer a request from its headers alone. */
   readonly head?: HeadStep<HttpExchange> | undefined;
-  /** Answers one whole request. It owns its failures: a rejection is logged and answered with an empty 500. */
+  /** Answers a complete request. It should handle its own errors: a rejection is logged and answered with an empty 500. */
   readonly handle: (exchange: HttpExchange) => void | Promise<void>;
-  /** Refuses a request whose body was over the limit (the exchange has none). */
+  /** Refuses a request whose body was over the limit. The exchange's `body` is empty. */
   readonly refuseOversize: (exchange: HttpExchange) => void;
   /** The broker's memory for partly received requests. Absent: no limit. */
   readonly bodies?: BodyBudget | undefined;
@@ -26,10 +26,10 @@ export interface Http1ServerOptions {
   readonly refuseOverBudget?: ((exchange: HttpExchange) => void) | undefined;
 }
 
-/** How often timeouts are looked for. One timer serves all connections, so idle ones cost nothing. */
+/** How often timeouts are checked. One timer serves all connections, so an idle one needs none of its own. */
 const SWEEP_MS = 500;
 
-/** Serves HTTP/1.1 on sockets that others accepted. */
+/** Serves HTTP/1.1 on sockets that a listener has accepted. */
 export class Http1Server implements ConnectionHost {
   readonly #options: Http1ServerOptions;
   readonly #connections = new Set<Http1Connection>();
@@ -119,13 +119,13 @@ export class Http1Server implements ConnectionHost {
 
   #onSweep(): void {
     this.#sweep = undefined;
-    // The process stood still: what peers sent meanwhile comes before what they are late with.
-    if (this.clock.now() - this.#sweepAt >= SWEEP_MS) void nextTurn().then(() => this.#look());
-    else this.#look();
+    // The timer is late, so the process was stalled. Reads what the peers sent meanwhile before timing any of them out.
+    if (this.clock.now() - this.#sweepAt >= SWEEP_MS) void nextTurn().then(() => this.#checkTimeouts());
+    else this.#checkTimeouts();
     if (this.#connections.size > 0) this.#armSweep();
   }
 
-  #look(): void {
+  #checkTimeouts(): void {
     const now = this.clock.now();
     for (const connection of this.#connections) connection.sweep(now);
   }

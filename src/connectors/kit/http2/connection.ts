@@ -40,8 +40,8 @@ export interface Http2ConnectionOptions {
   readonly clock: Clock;
   readonly log: Log;
   /**
-   * A new request. What it returns serves the stream from now on; undefined when it has been answered already. `head` is the
-   * same object for requests whose fields are all the same.
+   * Called for each new request. Returns the stream's handler, or undefined if the request is already answered.
+   * Consecutive requests with identical header blocks may get the same `head` object.
    */
   readonly open: (stream: Http2Stream, head: RequestHead) => StreamServer | undefined;
 }
@@ -53,7 +53,7 @@ const DRAIN_PING = Buffer.from('draining', 'latin1');
 /** The server's side of one HTTP/2 connection (RFC 9113), after the preface. */
 export class Http2Connection implements FrameSink, StreamPort {
   readonly limits: Http2Limits;
-  readonly outbox: FrameBuffer;
+  readonly output: FrameBuffer;
   readonly blocked = new Set<Http2Stream>();
   initialSendWindow = DEFAULT_WINDOW_BYTES;
   sendWindow = DEFAULT_WINDOW_BYTES;
@@ -84,7 +84,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#options = options;
     this.limits = limits;
     this.#socket = socket;
-    this.outbox = new FrameBuffer(socket, () => this.#taken());
+    this.output = new FrameBuffer(socket, () => this.#onWritten());
     this.#parser = new FrameParser(this, limits.frameBytesMax);
     this.#headerBlocks = new HeaderBlocks(limits);
     this.#decoder = new HpackDecoder({
@@ -95,14 +95,14 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#resets = new FloodGuard(clock, limits.resetsPerSecondMax);
     this.#keepAlive = new KeepAlive(limits, clock.now());
     this.#receiveWindow = limits.connectionWindowBytes;
-    this.outbox.append(
+    this.output.append(
       encodeSettings([
         [Setting.maxConcurrentStreams, limits.streamsMax],
         [Setting.initialWindowSize, limits.streamWindowBytes],
         [Setting.maxHeaderListSize, limits.headerListBytesMax],
       ]),
     );
-    this.outbox.append(encodeWindowUpdate(0, limits.connectionWindowBytes - DEFAULT_WINDOW_BYTES));
+    this.output.append(encodeWindowUpdate(0, limits.connectionWindowBytes - DEFAULT_WINDOW_BYTES));
   }
 
   /** Running calls. */
@@ -110,10 +110,10 @@ export class Http2Connection implements FrameSink, StreamPort {
     return this.#streams.size;
   }
 
-  /** Takes what the socket read. Never throws. */
+  /** Processes bytes read from the socket. Never throws. */
   read(chunk: Buffer): void {
     if (this.#isClosing) return;
-    this.#keepAlive.heard();
+    this.#keepAlive.onActivity();
     try {
       this.#parser.push(chunk);
     } catch (caught) {
@@ -124,19 +124,19 @@ export class Http2Connection implements FrameSink, StreamPort {
       this.#close(isKnown ? caught.code : ErrorCode.internalError, isKnown ? caught.message : '');
       return;
     }
-    if (this.outbox.pendingBytes > this.limits.socketPendingBytesMax) this.#socket.pause();
+    if (this.output.pendingBytes > this.limits.socketPendingBytesMax) this.#socket.pause();
   }
 
-  /** Looks for a silent peer. To be called about once a second. */
+  /** Checks the keep-alive and handshake timeouts. Call it about once a second. */
   tick(now: number): void {
     switch (this.#keepAlive.tick(now, this.#hasSettings)) {
-      case 'ask':
-        this.outbox.append(encodePing(Buffer.alloc(PING_BYTES), false));
+      case 'ping':
+        this.output.append(encodePing(Buffer.alloc(PING_BYTES), false));
         break;
-      case 'gone':
+      case 'dead':
         this.#socket.destroy();
         break;
-      case 'late':
+      case 'handshake-timeout':
         this.#close(ErrorCode.settingsTimeout, 'timed out waiting for SETTINGS');
         break;
       case 'nothing':
@@ -145,19 +145,19 @@ export class Http2Connection implements FrameSink, StreamPort {
   }
 
   /**
-   * Takes no new streams and closes when the last one ends. The peer is told in two steps (RFC 9113, section 6.8), so that
-   * what it has sent meanwhile is still served.
+   * Stops accepting streams and closes after the last one ends. It sends GOAWAY twice (RFC 9113, section 6.8), so that
+   * requests already in flight are still served.
    */
   drain(): void {
     if (this.#isClosing || this.#drain !== 'no') return;
     this.#drain = 'announced';
-    this.outbox.append(encodeGoaway(STREAM_IDS_MAX, ErrorCode.noError, ''));
-    this.outbox.append(encodePing(DRAIN_PING, false));
+    this.output.append(encodeGoaway(STREAM_IDS_MAX, ErrorCode.noError, ''));
+    this.output.append(encodePing(DRAIN_PING, false));
     const { drainRoundTripMs } = this.limits;
     this.#drainTimer = this.#options.clock.after(drainRoundTripMs, () => this.#endDrain());
   }
 
-  /** The socket is gone: ends every stream. */
+  /** Aborts every stream. Call it when the socket has closed. */
   gone(): void {
     this.#isClosing = true;
     this.#drainTimer?.cancel();
@@ -179,13 +179,13 @@ export class Http2Connection implements FrameSink, StreamPort {
       return;
     }
     if (!stream.received(flowBytes)) {
-      this.#problem(stream, ErrorCode.flowControlError);
+      this.#resetStream(stream, ErrorCode.flowControlError);
       return;
     }
     if (stream.bodyBytesLeft !== undefined) {
       stream.bodyBytesLeft -= piece.length;
       if (stream.bodyBytesLeft < 0 || (isEnd && stream.bodyBytesLeft > 0)) {
-        this.#problem(stream, ErrorCode.protocolError);
+        this.#resetStream(stream, ErrorCode.protocolError);
         return;
       }
     }
@@ -235,7 +235,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#unannounced += bytes;
     if (this.#unannounced * 2 < this.limits.connectionWindowBytes || this.#isClosing) return;
     this.#receiveWindow += this.#unannounced;
-    this.outbox.append(encodeWindowUpdate(0, this.#unannounced));
+    this.output.append(encodeWindowUpdate(0, this.#unannounced));
     this.#unannounced = 0;
   }
 
@@ -253,7 +253,7 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #block(block: HeaderBlock | undefined): void {
     if (block === undefined) return;
-    // Each block is decoded, wanted or not: the table depends on it.
+    // Even a block that will be ignored must be decoded, because it may change the HPACK table.
     const list = this.#decoder.decode(block.bytes);
     const stream = this.#streams.get(block.streamId);
     if (stream !== undefined) {
@@ -300,12 +300,12 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #trailers(stream: Http2Stream, block: HeaderBlock, list: HeaderList): void {
     if (stream.remoteEnded) {
-      this.#problem(stream, ErrorCode.streamClosed);
+      this.#resetStream(stream, ErrorCode.streamClosed);
       return;
     }
     const isShort = (stream.bodyBytesLeft ?? 0) > 0;
     if (!block.isEnd || isShort || block.isSelfDependent || !areRegular(list.fields)) {
-      this.#problem(stream, ErrorCode.protocolError);
+      this.#resetStream(stream, ErrorCode.protocolError);
       return;
     }
     stream.remoteEnded = true;
@@ -336,7 +336,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     const { windowBytes, lowersHeaderTable } = readSettings(payload);
     this.initialSendWindow = windowBytes ?? this.initialSendWindow;
     if (lowersHeaderTable) this.owesTableSizeUpdate = true;
-    this.outbox.append(SETTINGS_ACK);
+    this.output.append(SETTINGS_ACK);
     this.#pump();
   }
 
@@ -345,7 +345,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     expectLength(payload, PING_BYTES);
     if ((flags & Flag.ack) === 0) {
       this.#countControl();
-      this.outbox.append(encodePing(payload, true));
+      this.output.append(encodePing(payload, true));
     } else if (this.#drain === 'announced' && payload.equals(DRAIN_PING)) this.#endDrain();
   }
 
@@ -365,8 +365,8 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#expectNotIdle(clientStream(streamId));
     const stream = this.#streams.get(streamId);
     if (stream === undefined) return;
-    if (bytes === 0) this.#problem(stream, ErrorCode.protocolError);
-    else if (!stream.widen(bytes)) this.#problem(stream, ErrorCode.flowControlError);
+    if (bytes === 0) this.#resetStream(stream, ErrorCode.protocolError);
+    else if (!stream.widen(bytes)) this.#resetStream(stream, ErrorCode.flowControlError);
   }
 
   #expectNotIdle(streamId: number): void {
@@ -377,26 +377,26 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   #strayData(streamId: number, stream: Http2Stream | undefined): void {
     this.#expectNotIdle(clientStream(streamId));
-    if (stream !== undefined) this.#problem(stream, ErrorCode.streamClosed);
+    if (stream !== undefined) this.#resetStream(stream, ErrorCode.streamClosed);
     else if (!this.#resetByUs.has(streamId)) this.#refuse(streamId, ErrorCode.streamClosed);
   }
 
-  /** The peer broke the rules of one stream. */
-  #problem(stream: Http2Stream, code: number): void {
+  /** Resets a stream on which the peer violated the protocol. */
+  #resetStream(stream: Http2Stream, code: number): void {
     this.#countReset();
     stream.reset(code);
   }
 
   #streamError(streamId: number, code: number): void {
     const stream = this.#streams.get(streamId);
-    if (stream !== undefined) this.#problem(stream, code);
+    if (stream !== undefined) this.#resetStream(stream, code);
     else this.#refuse(streamId, code);
   }
 
   #refuse(streamId: number, code: number): void {
     this.#countReset();
     this.#resetByUs.add(streamId);
-    this.outbox.append(encodeRstStream(streamId, code));
+    this.output.append(encodeRstStream(streamId, code));
   }
 
   #countControl(): void {
@@ -408,7 +408,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     if (!this.#resets.allows()) throw new ConnectionError(ErrorCode.enhanceYourCalm, 'too many resets');
   }
 
-  /** Sends what waits, a frame of each stream in turn. */
+  /** Sends pending data round-robin, one frame per stream. */
   #pump(): void {
     for (let moved = this.blocked.size > 0; moved;) {
       moved = false;
@@ -416,11 +416,11 @@ export class Http2Connection implements FrameSink, StreamPort {
     }
   }
 
-  #taken(): void {
-    // A peer that reads is there.
-    this.#keepAlive.heard();
+  #onWritten(): void {
+    // A completed write counts as a sign of life.
+    this.#keepAlive.onActivity();
     this.#pump();
-    if (this.#socket.isPaused() && this.outbox.pendingBytes * 2 <= this.limits.socketPendingBytesMax) {
+    if (this.#socket.isPaused() && this.output.pendingBytes * 2 <= this.limits.socketPendingBytesMax) {
       this.#socket.resume();
     }
   }
@@ -429,28 +429,31 @@ export class Http2Connection implements FrameSink, StreamPort {
     if (this.#drain !== 'announced' || this.#isClosing) return;
     this.#drain = 'final';
     this.#drainTimer?.cancel();
-    this.outbox.append(encodeGoaway(this.#lastStreamId, ErrorCode.noError, ''));
+    this.output.append(encodeGoaway(this.#lastStreamId, ErrorCode.noError, ''));
     if (this.#streams.size === 0) this.#end();
   }
 
   #close(code: number, debug: string): void {
     if (this.#isClosing) return;
-    this.outbox.append(encodeGoaway(this.#lastStreamId, code, debug));
+    this.output.append(encodeGoaway(this.#lastStreamId, code, debug));
     this.#end();
     this.gone();
   }
 
-  /** Sends what is left and closes. The peer should be first, so that it reads all of it. */
+  /**
+   * Sends the remaining output and half-closes. The peer gets `lingerMs` to close first, so that it can read
+   * everything.
+   */
   #end(): void {
     this.#isClosing = true;
     this.#drainTimer?.cancel();
-    this.outbox.close();
+    this.output.close();
     this.#socket.resume();
     this.#options.clock.after(this.limits.lingerMs, () => this.#socket.destroy());
   }
 }
 
-/** The id of a stream that clients may open. */
+/** Returns the id, or throws if it is not one that a client may use. */
 function clientStream(streamId: number): number {
   if (streamId % 2 === 0)
     throw new ConnectionError(ErrorCode.protocolError, `invalid client stream id ${streamId}`);

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.js';
 
 const WINDOW_MS = 1000;
 
-/** Counts events and tells when there were too many in a second. Reads the clock once in `max` events. */
+/** Limits events to `max` per second. It reads the clock only once every `max` events. */
 export class FloodGuard {
   readonly #clock: Clock;
   readonly #max: number;
@@ -15,7 +15,7 @@ export class FloodGuard {
     this.#since = clock.now();
   }
 
-  /** Counts one. False when it is one too many. */
+  /** Counts an event. Returns false if it exceeds the limit. */
   allows(): boolean {
     if (++this.#count <= this.#max) return true;
     const now = this.#clock.now();

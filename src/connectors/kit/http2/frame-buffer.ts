@@ -7,30 +7,30 @@ const SPARE_BLOCKS_MAX = 64;
 const spareBlocks: Buffer[] = [];
 
 /**
- * What a connection sends: gathered while a turn of the event loop runs, then written at once. Blocks come from a common
- * store and go back when the system has taken them, so that a connection at rest holds none.
+ * A connection's output. Frames are collected during an event-loop tick and then written together. The blocks come from
+ * a shared pool and return to it once they are written, so an idle connection holds none.
  */
 export class FrameBuffer {
   readonly #socket: Socket;
-  readonly #onTaken: () => void;
-  /** Blocks without room, and how far each is used; then the one that is being filled. */
+  readonly #onWritten: () => void;
+  /** The full blocks and the bytes used in each. `#block` is the one being filled. */
   #full: Buffer[] = [];
   #fullBytes: number[] = [];
   #block: Buffer | undefined;
   #at = 0;
   #scheduled = false;
-  /** One write at a time: what comes meanwhile fills blocks instead of starting new ones. */
+  /** Only one write is in flight at a time, so that output added meanwhile fills whole blocks. */
   #writing = false;
   #closing = false;
   #pendingBytes = 0;
 
-  /** `onTaken` is called each time the system took something. */
-  constructor(socket: Socket, onTaken: () => void) {
+  /** `onWritten` is called after each completed write. */
+  constructor(socket: Socket, onWritten: () => void) {
     this.#socket = socket;
-    this.#onTaken = onTaken;
+    this.#onWritten = onWritten;
   }
 
-  /** Bytes appended and not taken by the system. */
+  /** The bytes that were appended and are not yet written. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
@@ -53,8 +53,8 @@ export class FrameBuffer {
   }
 
   /**
-   * Room for `length` bytes in one piece (64 KiB at most), to be filled by the caller at once. The room
-   * counts as appended, and ends at `end`.
+   * Reserves `length` contiguous bytes (at most 64 KiB) in the returned block. They end at `end` and count as appended,
+   * so the caller must fill them immediately.
    */
   reserve(length: number): Buffer {
     let block = this.#block;
@@ -65,12 +65,12 @@ export class FrameBuffer {
     return block;
   }
 
-  /** Where the room of the last `reserve` ends. */
+  /** The offset at which the last reservation ends. */
   get end(): number {
     return this.#at;
   }
 
-  /** Writes what was gathered, unless a write is under way: then as soon as that is done. */
+  /** Writes the collected frames now or, if a write is in flight, when that completes. */
   flush(): void {
     this.#scheduled = false;
     const block = this.#block;
@@ -110,7 +110,7 @@ export class FrameBuffer {
       if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(block);
       if (!isLast) return;
       this.#writing = false;
-      this.#onTaken();
+      this.#onWritten();
       this.flush();
       if (this.#closing && !this.#isWriting()) this.#socket.end();
     });
@@ -138,6 +138,6 @@ export class FrameBuffer {
   }
 }
 
-function flush(outbox: FrameBuffer): void {
-  outbox.flush();
+function flush(output: FrameBuffer): void {
+  output.flush();
 }

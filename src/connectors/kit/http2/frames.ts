@@ -1,21 +1,22 @@
 import { ConnectionError, ErrorCode, Flag, FRAME_HEAD_BYTES, FrameType } from './protocol.js';
 
-/** What a parser finds, in order. Whatever these throw comes out of `push`. */
+/** Receives the parsed frames in order. An exception from a method propagates out of `push`. */
 export interface FrameSink {
   /**
-   * A piece of a DATA frame, as soon as it is there. `flowBytes` is what it takes of the windows (padding counts); `isEnd` is
-   * true on the last piece of a frame with END_STREAM. The view is valid during the call; keeping it keeps the whole read.
+   * Receives part of a DATA frame as soon as it arrives. `flowBytes` is its flow-control size, including padding.
+   * `isEnd` is true for the last part of a frame with END_STREAM. `piece` is a view that is valid during the call;
+   * keeping it retains the whole chunk.
    */
   data(streamId: number, piece: Buffer, flowBytes: number, isEnd: boolean): void;
-  /** A whole frame of any other kind, unknown ones too. The same holds for `payload`. */
+  /** Receives a complete frame of any other type, including unknown ones. `payload` is a view, like `piece`. */
   frame(type: number, flags: number, streamId: number, payload: Buffer): void;
 }
 
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Cuts what a peer sends into frames (RFC 9113, section 4.1), however the bytes are cut up. Holds one frame at most, and
- * nothing of a DATA frame without padding. Throws ConnectionError on a frame above the limit or a wrongly padded one.
+ * Splits a peer's bytes into frames (RFC 9113, section 4.1), wherever the chunks end. It buffers at most one frame, and
+ * never an unpadded DATA frame. Throws ConnectionError for a frame that is too large or wrongly padded.
  */
 export class FrameParser {
   readonly #sink: FrameSink;
@@ -25,9 +26,9 @@ export class FrameParser {
   #type = 0;
   #flags = 0;
   #streamId = 0;
-  /** Of a DATA frame: what is still to come. */
+  /** The bytes remaining in the current DATA frame. */
   #dataLeft = 0;
-  /** Of another frame that came in part. */
+  /** The buffer for any other frame that has arrived only in part. */
   #payload: Buffer | undefined;
   #payloadBytes = 0;
 
@@ -155,7 +156,7 @@ export interface FrameHead {
   readonly streamId: number;
 }
 
-/** Writes a frame's head at a place; returns where its payload begins. */
+/** Writes a frame header at `at` and returns the offset of its payload. */
 export function writeFrameHead(to: Buffer, at: number, head: FrameHead, length: number): number {
   to[at] = length >>> 16;
   to[at + 1] = length >>> 8;
@@ -165,7 +166,7 @@ export function writeFrameHead(to: Buffer, at: number, head: FrameHead, length: 
   return writeUint32(to, at + 5, head.streamId);
 }
 
-/** Writes four bytes; returns the place after them. */
+/** Writes four bytes and returns the offset after them. */
 export function writeUint32(to: Buffer, at: number, value: number): number {
   to[at] = value >>> 24;
   to[at + 1] = value >>> 16;

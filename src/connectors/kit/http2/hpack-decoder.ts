@@ -11,15 +11,14 @@ export interface HeaderList {
 
 /** Integers in a block need no more than this; a longer one is an attack. */
 const INTEGER_BITS_MAX = 28;
-/** Blocks worth remembering. */
+/** The largest block that is cached for comparison with the next one. */
 const REMEMBERED_BLOCK_BYTES_MAX = 1024;
 
 /**
- * Header decompression (RFC 7541), one for each connection. Throws ConnectionError (COMPRESSION_ERROR) when a block is
- * broken; the table is out of step then, and the connection must end.
- *
- * A client's calls are alike, so their blocks are too: a block equal to the last one, when neither changed the table, gives
- * the same list object. Callers may remember by it what they made of the list.
+ * Decompresses one connection's headers (RFC 7541). Throws ConnectionError (COMPRESSION_ERROR) for an invalid block,
+ * after which the table is out of sync and the connection must end. A client's calls usually have identical blocks. If
+ * a block equals the previous one and does not change the table, the same list object is returned, so callers can cache
+ * by its identity.
  */
 export class HpackDecoder {
   readonly #table: HeaderTable;

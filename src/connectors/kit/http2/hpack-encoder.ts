@@ -1,6 +1,6 @@
 /**
- * Header compression (RFC 7541) as a server with few fields needs it: literals that no table remembers, so that blocks do
- * not depend on each other and can be made once.
+ * Header compression (RFC 7541) for a server that sends few fields. It never uses the dynamic table, so blocks are
+ * independent of each other and can be encoded in advance.
  */
 
 const STATIC_INDEX: Readonly<Record<string, number>> = {
@@ -23,7 +23,7 @@ export function withTableSizeUpdate(block: Uint8Array): Buffer {
   return Buffer.concat([integer(0, 5, 0x20), block]);
 }
 
-/** A block of the fields given, in order. Names in lower case; values one byte a character. */
+/** Encodes the fields in order. Names must be in lower case, and values in Latin-1. */
 export function encodeHeaders(fields: readonly (readonly [name: string, value: string])[]): Buffer {
   const parts: Buffer[] = [];
   for (const [name, value] of fields) {
@@ -45,7 +45,7 @@ function literal(text: string): Buffer {
   return Buffer.concat([integer(bytes.length, 7, 0), bytes]);
 }
 
-/** Section 5.1: a number in what a first byte leaves of itself, and in the bytes that follow. */
+/** Encodes an integer with a prefix of `prefixBits` (section 5.1). `first` holds the first byte's other bits. */
 export function integer(value: number, prefixBits: number, first: number): Buffer {
   const mask = (1 << prefixBits) - 1;
   if (value < mask) return Buffer.from([first | value]);

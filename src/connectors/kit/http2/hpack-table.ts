@@ -19,7 +19,7 @@ const STATIC_COUNT = STATIC_FIELDS.length / 2;
 /** What RFC 7541, section 4.1 adds to the length of a field. */
 export const FIELD_OVERHEAD_BYTES = 32;
 
-/** The fields a header block can point at: the static ones, then those that blocks before have added, newest first. */
+/** The fields that a header block can refer to: the static table, then the dynamic table with the newest entry first. */
 export class HeaderTable {
   /** Ring of names and values, alternately. */
   #fields: string[] = [];
@@ -70,7 +70,7 @@ export class HeaderTable {
       this.#first += 2;
       this.#size -= name.length + value.length + FIELD_OVERHEAD_BYTES;
     }
-    // What was dropped is cut off now and then, not each time.
+    // Evicted entries are removed from the array in batches.
     if (this.#first >= 64 && this.#first * 2 >= this.#fields.length) {
       this.#fields = this.#fields.slice(this.#first);
       this.#first = 0;

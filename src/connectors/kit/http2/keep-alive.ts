@@ -1,43 +1,44 @@
 import type { Http2Limits } from './limits.js';
 
-/** Looks come about once a second: when they are so far apart, the process stood still. */
-const STANDSTILL_MS = 5_000;
+/** Ticks come about once a second, so a gap this long means that the process was stalled. */
+const STALL_MS = 5_000;
 
-/** Whether a peer is there: it is, as long as it sends anything. Costs one assignment a read. */
+/** Detects dead peers. Any input counts as a sign of life, which costs one assignment per read. */
 export class KeepAlive {
   readonly #limits: Http2Limits;
-  #heardAt: number;
-  #askedAt: number | undefined;
-  #isHeard = false;
+  #activeAt: number;
+  #pingedAt: number | undefined;
+  #wasActive = false;
   #tickedAt: number;
 
   constructor(limits: Http2Limits, now: number) {
     this.#limits = limits;
-    this.#heardAt = now;
+    this.#activeAt = now;
     this.#tickedAt = now;
   }
 
-  heard(): void {
-    this.#isHeard = true;
+  onActivity(): void {
+    this.#wasActive = true;
   }
 
-  /** What to do now. `late`: the handshake took too long, which no byte that is sent makes better. */
-  tick(now: number, isGreeted: boolean): 'nothing' | 'ask' | 'gone' | 'late' {
-    const stoodStill = now - this.#tickedAt >= STANDSTILL_MS;
+  /** Decides what the connection does next. The handshake timeout applies even while the peer sends bytes. */
+  tick(now: number, hasSettings: boolean): 'nothing' | 'ping' | 'dead' | 'handshake-timeout' {
+    const wasStalled = now - this.#tickedAt >= STALL_MS;
     this.#tickedAt = now;
-    // What the peer sent meanwhile was not read yet.
-    if (stoodStill) return 'nothing';
-    if (!isGreeted) return now - this.#heardAt > this.#limits.handshakeMs ? 'late' : 'nothing';
-    if (this.#isHeard) {
-      this.#isHeard = false;
-      this.#heardAt = now;
-      this.#askedAt = undefined;
+    // Input that arrived during the stall has not been read yet.
+    if (wasStalled) return 'nothing';
+    if (!hasSettings)
+      return now - this.#activeAt > this.#limits.handshakeMs ? 'handshake-timeout' : 'nothing';
+    if (this.#wasActive) {
+      this.#wasActive = false;
+      this.#activeAt = now;
+      this.#pingedAt = undefined;
     }
-    if (this.#askedAt !== undefined) {
-      return now - this.#askedAt > this.#limits.keepaliveTimeoutMs ? 'gone' : 'nothing';
+    if (this.#pingedAt !== undefined) {
+      return now - this.#pingedAt > this.#limits.keepaliveTimeoutMs ? 'dead' : 'nothing';
     }
-    if (now - this.#heardAt < this.#limits.keepaliveMs) return 'nothing';
-    this.#askedAt = now;
-    return 'ask';
+    if (now - this.#activeAt < this.#limits.keepaliveMs) return 'nothing';
+    this.#pingedAt = now;
+    return 'ping';
   }
 }

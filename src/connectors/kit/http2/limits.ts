@@ -1,4 +1,4 @@
-/** Bounds of one HTTP/2 connection. */
+/** The limits of one HTTP/2 connection. */
 export interface Http2Limits {
   /** Largest frame payload taken (SETTINGS_MAX_FRAME_SIZE). */
   readonly frameBytesMax: number;
@@ -7,31 +7,31 @@ export interface Http2Limits {
   readonly continuationsMax: number;
   /** Size of a decoded header list as RFC 9113, section 6.5.2 counts it. */
   readonly headerListBytesMax: number;
-  /** Our side of the compression table. */
+  /** The size of the HPACK table for decoding requests. */
   readonly headerTableBytes: number;
-  /** Calls at once; further ones are refused and may be tried again. */
+  /** Concurrent streams. Further ones are refused, and the client may retry them. */
   readonly streamsMax: number;
-  /** Bytes a peer may send ahead on one stream, and on the connection, before they are taken. */
+  /** The flow-control windows: the unconsumed bytes that a peer may have on one stream and on the connection. */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
-  /** Frames a second that ask for work and carry nothing: PING, SETTINGS, PRIORITY, empty DATA, frames of closed streams. */
+  /** Frames per second that cost work but carry no data: PING, SETTINGS, PRIORITY and empty DATA. */
   readonly controlFramesPerSecondMax: number;
-  /** Streams a second that the peer opens and resets, or that break the protocol. */
+  /** Streams per second that the peer resets, or that are refused or reset for a protocol error. */
   readonly resetsPerSecondMax: number;
-  /** Bytes given to the socket and not sent yet; above it nothing is read, and DATA waits in its stream. */
+  /** Unsent output of the connection. Above this, reading pauses and DATA waits in its stream. */
   readonly socketPendingBytesMax: number;
-  /** Bytes that wait in one stream for the peer's windows; above it `write` says no. */
+  /** Bytes that wait in one stream for flow-control credit. Above this, `write` returns false. */
   readonly streamPendingBytesMax: number;
-  /** The same of all streams together; above it new streams are refused. */
+  /** The same for all streams together. Above this, new streams are refused. */
   readonly connectionPendingBytesMax: number;
   /** Time for the preface and the first SETTINGS. */
   readonly handshakeMs: number;
-  /** A silent peer is asked whether it is there, and cut when it does not answer in time. */
+  /** A peer that is silent for `keepaliveMs` gets a PING, and is disconnected if it stays silent for the timeout. */
   readonly keepaliveMs: number;
   readonly keepaliveTimeoutMs: number;
   /** Time for the peer to close after our last GOAWAY. */
   readonly lingerMs: number;
-  /** Time for the answer that ends the first step of a drain. */
+  /** How long a drain waits for the PING acknowledgement before it sends the final GOAWAY. */
   readonly drainRoundTripMs: number;
 }
 

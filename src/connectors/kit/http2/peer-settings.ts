@@ -13,7 +13,10 @@ const SETTING_BYTES = 6;
 /** The initial value of SETTINGS_HEADER_TABLE_SIZE. */
 const DEFAULT_HEADER_TABLE_BYTES = 4096;
 
-/** The settings that affect this server. The frames it sends are never larger than every peer must accept. */
+/**
+ * The peer's settings that affect this server. MAX_FRAME_SIZE does not, because it sends only frames of the default
+ * size.
+ */
 export interface PeerSettings {
   /** The new initial window of streams, or undefined if it is unchanged. */
   readonly windowBytes: number | undefined;

@@ -1,6 +1,6 @@
 import { PREFACE } from './protocol.js';
 
-/** What the first bytes of a connection are. `rest` is what follows the preface. */
+/** The protocol that a connection's first bytes indicate. `rest` holds the bytes after the preface. */
 export type Greeting =
   | { readonly kind: 'unknown-yet' }
   | { readonly kind: 'http2'; readonly rest: Buffer }

@@ -53,15 +53,15 @@ export const ErrorCode = {
   enhanceYourCalm: 11,
 } as const;
 
-/** Flow-control windows begin with this and never exceed that (section 6.9). */
+/** The initial and the largest size of a flow-control window (section 6.9). */
 export const DEFAULT_WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX = 0x7fff_ffff;
 
-/** A peer may always send frames of this size, and may allow up to the second. */
+/** The frame size that every peer must accept, and the largest that a peer may allow. */
 export const DEFAULT_FRAME_BYTES = 16_384;
 export const FRAME_BYTES_MAX = 0xff_ffff;
 
-/** What ends a whole connection, with the code for its GOAWAY. */
+/** An error that ends the whole connection. `code` is sent in the GOAWAY frame. */
 export class ConnectionError extends Error {
   readonly code: number;
 

@@ -1,6 +1,9 @@
 const KEPT_MAX = 256;
 
-/** The last few streams that we reset: frames that the peer sent before it knew are no problem of its. */
+/**
+ * The streams that this server reset recently. Frames that the peer sent on them before it knew are not protocol
+ * errors.
+ */
 export class RecentIds {
   readonly #ids = new Set<number>();
 

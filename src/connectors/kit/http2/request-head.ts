@@ -7,7 +7,7 @@ export interface RequestHead {
   readonly authority: string;
   /** All but the pseudo fields: names and values, alternately. */
   readonly fields: readonly string[];
-  /** Bytes of the body when the peer said it, else undefined. */
+  /** The value of `content-length`, if present. */
   readonly contentLength: number | undefined;
   /** Over the limit: some fields are missing. */
   readonly isTooLarge: boolean;
@@ -27,7 +27,7 @@ const NAME = /^[!-9;-@[-~]+$/;
 // Nul, line feed and carriage return.
 const BAD_VALUE = /[\0\n\r]/;
 
-/** The request that a header list asks for; undefined when it is malformed. */
+/** Validates a request's header list. Returns undefined if it is malformed. */
 export function requestHead(list: HeaderList): RequestHead | undefined {
   const pseudo: (string | undefined)[] = [];
   const { fields } = list;
@@ -65,7 +65,7 @@ export function requestHead(list: HeaderList): RequestHead | undefined {
   };
 }
 
-/** Whether fields may stand in a trailer section: no pseudo fields, nothing of HTTP/1.1. */
+/** Whether all fields are valid regular ones: no pseudo fields, and no connection-specific fields of HTTP/1.1. */
 export function areRegular(fields: readonly string[]): boolean {
   for (let at = 0; at < fields.length; at += 2) {
     const name = fields[at] ?? '';

@@ -11,33 +11,33 @@ import {
   WINDOW_BYTES_MAX,
 } from './protocol.js';
 
-/** Who serves a stream. */
+/** The handler of one stream. */
 export interface StreamServer {
   /** Receives a piece of the body, as a view that is valid during the call. Return `flowBytes` with `stream.consumed`. */
   onData(piece: Buffer, flowBytes: number): void;
-  /** The peer sends nothing more. */
+  /** The peer has half-closed the stream. */
   onEnd(): void;
   /**
-   * The stream is over, and nothing can be sent any more. `code` tells why when the answer is not complete: the peer reset the
-   * stream, broke the protocol, or is gone. Called once.
+   * Called once when the stream has ended. If the response is incomplete, `code` says why: the peer reset the stream,
+   * violated the protocol or disconnected.
    */
   onOver(code: number | undefined): void;
-  /** What waited is sent: there is room again. Called only after `write` said no. */
+  /** The buffered data was sent. Called only after `write` has returned false. */
   onRoom(): void;
 }
 
 /** What streams of one connection share. */
 export interface StreamPort {
   readonly limits: Http2Limits;
-  readonly outbox: FrameBuffer;
-  /** What the peer gives to new streams, and what is left of the whole connection's window. */
+  readonly output: FrameBuffer;
+  /** The peer's initial window for streams, and the remaining send window of the connection. */
   initialSendWindow: number;
   sendWindow: number;
   /** Bytes that wait in all streams. */
   pendingBytes: number;
   /** The peer lowered its header table size, so the next header block must start with a size update (RFC 7541, section 4.2). */
   owesTableSizeUpdate: boolean;
-  /** Streams that have something to send and cannot. */
+  /** Streams whose data waits for flow-control credit or for the socket. */
   readonly blocked: Set<Http2Stream>;
   consumed(bytes: number): void;
   /** The stream is over on our side. */
@@ -57,18 +57,18 @@ export class Http2Stream {
   server: StreamServer | undefined;
   /** The peer has sent its last byte. */
   remoteEnded = false;
-  /** What the peer said its body has, less what came. */
+  /** The declared `content-length` minus the bytes received. */
   bodyBytesLeft: number | undefined;
   /** Nothing can be sent any more. */
   isOver = false;
   #sendWindowChange = 0;
-  /** What the peer may still send, and what was consumed and not told it. */
+  /** The bytes that the peer may still send. `#unannounced` were consumed but not yet returned in a WINDOW_UPDATE. */
   #receiveWindow: number;
   #unannounced = 0;
   #unconsumed = 0;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  #wasRefused = false;
+  #needsDrain = false;
   #trailers: Uint8Array | undefined;
 
   constructor(id: number, port: StreamPort) {
@@ -85,18 +85,18 @@ export class Http2Stream {
   }
 
   /**
-   * Sends `head` and `body` in order as the body of the answer. `accepted` is called when the last of it was handed to the
-   * connection within the peer's windows, perhaps before this returns; not when the stream ends before. False when the
-   * stream holds its fill: `onRoom` follows. `head` may be used again at once, and so may `body` when it is lent: what of it
-   * cannot be sent at once is copied. Else it must not change.
+   * Sends `head` and then `body` as response data. `accepted` is called once flow control has let the last byte
+   * through, possibly before this returns, and never if the stream ends first. Returns false if the stream's buffer is
+   * full; `onRoom` then follows. `head` may be reused immediately. So may `body` if `isLent` is set, because its unsent
+   * part is then copied. Otherwise `body` must not change.
    */
   write(head: Uint8Array, body: Uint8Array, accepted?: () => void, isLent = false): boolean {
     if (this.isOver) return false;
     const port = this.#port;
     const length = head.length + body.length;
     if (this.#waiting.length === 0 && length <= DEFAULT_FRAME_BYTES && length <= this.#sendable()) {
-      const block = port.outbox.reserve(FRAME_HEAD_BYTES + length);
-      const at = port.outbox.end - length;
+      const block = port.output.reserve(FRAME_HEAD_BYTES + length);
+      const at = port.output.end - length;
       writeFrameHead(
         block,
         at - FRAME_HEAD_BYTES,
@@ -122,25 +122,25 @@ export class Http2Stream {
       waiting.at = 0;
     }
     const isFull = this.#waitingBytes > port.limits.streamPendingBytesMax;
-    if (isFull) this.#wasRefused = true;
+    if (isFull) this.#needsDrain = true;
     return !isFull;
   }
 
-  /** Ends the answer with trailers, or without when they are empty, after all that waits. */
+  /** Ends the response after the buffered data, with trailers unless they are empty. */
   finish(trailers: Uint8Array): void {
     if (this.isOver || this.#trailers !== undefined) return;
     this.#trailers = trailers;
     if (this.#waiting.length === 0) this.#sendTrailers(trailers);
   }
 
-  /** Ends the stream on the spot. What waits is dropped. */
+  /** Resets the stream immediately and drops its buffered data. */
   reset(code: number): void {
     if (this.isOver) return;
-    this.#port.outbox.append(encodeRstStream(this.id, code));
+    this.#port.output.append(encodeRstStream(this.id, code));
     this.#over(code, true);
   }
 
-  /** Gives a part of the receive windows back to the peer. */
+  /** Returns flow-control credit to the peer. */
   consumed(bytes: number): void {
     // The credit for unconsumed bytes is returned when the stream ends.
     if (bytes === 0 || this.isOver) return;
@@ -150,18 +150,18 @@ export class Http2Stream {
     this.#unannounced += bytes;
     if (this.remoteEnded || this.#unannounced * 2 < port.limits.streamWindowBytes) return;
     this.#receiveWindow += this.#unannounced;
-    port.outbox.append(encodeWindowUpdate(this.id, this.#unannounced));
+    port.output.append(encodeWindowUpdate(this.id, this.#unannounced));
     this.#unannounced = 0;
   }
 
-  /** Takes DATA from the peer. False when it is more than it may send. */
+  /** Accounts for received DATA. Returns false if it exceeds the stream's window. */
   received(bytes: number): boolean {
     this.#receiveWindow -= bytes;
     this.#unconsumed += bytes;
     return this.#receiveWindow >= 0;
   }
 
-  /** The peer lets us send more. False when that is more than a window can be. */
+  /** Applies a WINDOW_UPDATE. Returns false if the window would exceed its maximum. */
   widen(bytes: number): boolean {
     this.#sendWindowChange += bytes;
     if (this.#port.initialSendWindow + this.#sendWindowChange > WINDOW_BYTES_MAX) return false;
@@ -175,21 +175,21 @@ export class Http2Stream {
     this.#over(code, false);
   }
 
-  /** Sends one frame of what waits. False when there is none, or no window for it. */
+  /** Sends one frame of buffered data. Returns false if there is none, the window is closed, or the stream has ended. */
   pump(): boolean {
     const [next] = this.#waiting;
     if (next === undefined) return false;
     const port = this.#port;
     const length = Math.min(next.bytes.length - next.at, DEFAULT_FRAME_BYTES, this.#sendable());
     if (length <= 0 && next.bytes.length > 0) return false;
-    const block = port.outbox.reserve(FRAME_HEAD_BYTES);
+    const block = port.output.reserve(FRAME_HEAD_BYTES);
     writeFrameHead(
       block,
-      port.outbox.end - FRAME_HEAD_BYTES,
+      port.output.end - FRAME_HEAD_BYTES,
       { type: FrameType.data, flags: 0, streamId: this.id },
       length,
     );
-    port.outbox.append(next.bytes.subarray(next.at, next.at + length));
+    port.output.append(next.bytes.subarray(next.at, next.at + length));
     next.at += length;
     this.#sendWindowChange -= length;
     port.sendWindow -= length;
@@ -205,16 +205,16 @@ export class Http2Stream {
     if (this.isOver || this.#waiting.length > 0) return;
     this.#port.blocked.delete(this);
     if (this.#trailers !== undefined) this.#sendTrailers(this.#trailers);
-    else if (this.#wasRefused) {
-      this.#wasRefused = false;
+    else if (this.#needsDrain) {
+      this.#needsDrain = false;
       this.server?.onRoom();
     }
   }
 
-  /** Bytes that the windows and the socket take now. */
+  /** The bytes that flow control and the socket allow to be sent now. */
   #sendable(): number {
     const port = this.#port;
-    if (port.outbox.pendingBytes > port.limits.socketPendingBytesMax) return 0;
+    if (port.output.pendingBytes > port.limits.socketPendingBytesMax) return 0;
     return Math.min(port.initialSendWindow + this.#sendWindowChange, port.sendWindow);
   }
 
@@ -239,16 +239,16 @@ export class Http2Stream {
   }
 
   #sendPart(type: number, flags: number, part: Uint8Array): void {
-    const { outbox } = this.#port;
-    const block = outbox.reserve(FRAME_HEAD_BYTES + part.length);
-    const at = outbox.end - part.length;
+    const { output } = this.#port;
+    const block = output.reserve(FRAME_HEAD_BYTES + part.length);
+    const at = output.end - part.length;
     writeFrameHead(block, at - FRAME_HEAD_BYTES, { type, flags, streamId: this.id }, part.length);
     block.set(part, at);
   }
 
   /** The answer is complete. A peer that still sends is told to stop (RFC 9113, section 8.1). */
   #finished(): void {
-    if (!this.remoteEnded) this.#port.outbox.append(encodeRstStream(this.id, ErrorCode.noError));
+    if (!this.remoteEnded) this.#port.output.append(encodeRstStream(this.id, ErrorCode.noError));
     this.#over(undefined, !this.remoteEnded);
   }
 

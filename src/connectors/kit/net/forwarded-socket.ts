@@ -1,36 +1,36 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
-/** What carries the bytes of one connection between two nodes, in order. */
+/** Carries the bytes of one connection between two nodes, in order. */
 export interface Carrier {
-  /** Resolves when the other node has room for it. */
+  /** Resolves when the other node has room for the chunk. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Undefined: the other side has ended. */
+  /** Resolves to undefined when the other side has ended. */
   read(): Promise<Uint8Array | undefined>;
-  /** Nothing more is written. */
+  /** Ends the writing direction. */
   end(): void;
-  /** Both directions end at once; the other side hears of a failure. */
+  /** Ends both directions immediately. The other side sees an error. */
   abort(): void;
 }
 
-/** A connection as the node sees it that accepted it. */
+/** A connection's details on the node that accepted it. */
 export interface ConnectionOrigin {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** The client came by TLS, which ended at that node. */
+  /** The client used TLS, which that node terminated. */
   readonly secure: boolean;
-  /** The name in the client's certificate that was checked there. */
+  /** The name in the client certificate that that node verified. */
   readonly certificateName?: string | undefined;
 }
 
-/** Bytes handed to the carrier at once; larger writes go in pieces. */
+/** The largest chunk passed to the carrier. Larger writes are split. */
 const PIECE_BYTES_MAX = 128 << 10;
-/** What the other side may still send to who has ended and left. */
-const UNHEARD_BYTES_MAX = 1 << 20;
+/** The most bytes that are read and discarded after this side has ended and closed. */
+const DISCARDED_BYTES_MAX = 1 << 20;
 
-/** A client's connection that another node accepted: a connector serves it as it serves a socket of its own. */
+/** A client connection that another node accepted. A connector serves it like a local socket. */
 export class ForwardedSocket extends Duplex {
   readonly remoteAddress: string;
   readonly remotePort: number;
@@ -42,13 +42,13 @@ export class ForwardedSocket extends Duplex {
   bytesWritten = 0;
   readonly #carrier: Carrier;
   #isReading = false;
-  /** More is wanted; a push may ask for it before it returns. */
-  #isAsked = false;
-  #sawEnd = false;
-  #saidEnd = false;
+  /** The reader wants more data. `push` may call `_read`, and so set this, before it returns. */
+  #wantsData = false;
+  #hasReadEnd = false;
+  #hasWrittenEnd = false;
 
   constructor(carrier: Carrier, origin: ConnectionOrigin) {
-    // As a server's sockets: who says that he writes no more is answered in kind.
+    // Like a `net.Server` socket, it ends its own side when the peer ends.
     super({ allowHalfOpen: false });
     this.#carrier = carrier;
     this.remoteAddress = origin.remoteAddress;
@@ -59,33 +59,33 @@ export class ForwardedSocket extends Duplex {
     this.certificateName = origin.certificateName;
   }
 
-  /** For those who ask for a socket: everything that this house uses of one is here. */
+  /** This object as a `Socket`. It implements only the members that Polymq uses. */
   get asSocket(): Socket {
     return this as unknown as Socket;
   }
 
   override _read(): void {
-    this.#isAsked = true;
+    this.#wantsData = true;
     if (!this.#isReading) void this.#fill();
   }
 
   async #fill(): Promise<void> {
     this.#isReading = true;
     try {
-      while (this.#isAsked) {
+      while (this.#wantsData) {
         const chunk = await this.#carrier.read();
         if (chunk === undefined) {
-          this.#sawEnd = true;
+          this.#hasReadEnd = true;
           this.push(null);
           return;
         }
         if (this.destroyed) {
-          await this.#leave();
+          await this.#discardUntilEnd();
           return;
         }
         this.bytesRead += chunk.byteLength;
-        this.#isAsked = false;
-        if (this.push(chunk)) this.#isAsked = true;
+        this.#wantsData = false;
+        if (this.push(chunk)) this.#wantsData = true;
       }
     } catch (error) {
       this.destroy(error instanceof Error ? error : new Error(String(error)));
@@ -114,28 +114,28 @@ export class ForwardedSocket extends Duplex {
   }
 
   override _final(done: (error?: Error | null) => void): void {
-    this.#saidEnd = true;
+    this.#hasWrittenEnd = true;
     this.#carrier.end();
     done();
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
-    if (!this.#saidEnd) this.#carrier.abort();
-    else if (!this.#sawEnd && !this.#isReading) void this.#leave();
+    if (!this.#hasWrittenEnd) this.#carrier.abort();
+    else if (!this.#hasReadEnd && !this.#isReading) void this.#discardUntilEnd();
     done(error);
   }
 
-  /** All was said, and the other side is about to read it: a failure now could overtake what it has not read. */
-  async #leave(): Promise<void> {
+  /** Discards input until the other side ends. An abort now could overtake data that the other side has not read yet. */
+  async #discardUntilEnd(): Promise<void> {
     try {
-      for (let bytes = 0; bytes < UNHEARD_BYTES_MAX;) {
+      for (let bytes = 0; bytes < DISCARDED_BYTES_MAX;) {
         const chunk = await this.#carrier.read();
         if (chunk === undefined) return;
         bytes += chunk.byteLength;
       }
       this.#carrier.abort();
     } catch {
-      // The other side is gone, too.
+      // The other side has closed too.
     }
   }
 
@@ -149,7 +149,7 @@ export class ForwardedSocket extends Duplex {
     return this.destroy();
   }
 
-  // The connection itself is another node's: what is set here would change nothing.
+  // The real socket is on another node, so these options have no effect.
   setNoDelay(): this {
     return this;
   }

@@ -5,7 +5,7 @@ import type { TlsSource } from './tls-gate.js';
 /** The errors of a port that another program has, or that the system has reserved. */
 const PORT_TAKEN: ReadonlySet<string | undefined> = new Set(['EADDRINUSE', 'EACCES']);
 
-/** What it takes to open a connector's port without its code. */
+/** What is needed to open a connector's port without loading its code. */
 export interface ListenerPlan {
   /** The name of the connector's address. */
   readonly name: string;

@@ -10,26 +10,26 @@ import { bind } from './bind.js';
 import { peerAddress, type ClientConnection } from './client-connection.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 
-/** Emitted on an admitted socket whose way is about to end: its peer is drained, and nobody else. */
+/** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
 export const LEAVING = Symbol('leaving');
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection {
-  /** Tells the peer to go and lets what runs end; the socket closes when that is done. */
+  /** Asks the peer to disconnect, and closes the socket once the work in progress has finished. */
   drain(): void;
   /** Closes the socket at once. */
   destroy(): void;
-  /** What the list of connections shows of it. */
+  /** The details for the list of connections. */
   describe?(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>>;
 }
 
 export interface TcpListenerOptions {
   readonly host: string;
-  /** 0 = a free one. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** Further ports that serve the same. */
+  /** Additional ports that serve the same protocol. */
   readonly extraPorts?: readonly number[] | undefined;
-  /** Open sockets; more are closed as they come. 0 = no bound. */
+  /** The limit on open sockets; further ones are closed immediately. 0 means no limit. */
   readonly connectionsMax: number;
   /** The setting that `connectionsMax` comes from, if any. */
   readonly connectionsSetting?: string | undefined;
@@ -73,7 +73,7 @@ export class TcpListener {
     return this.#peers.size;
   }
 
-  /** The open connections. Closing one cuts its socket. */
+  /** The open connections. Closing one destroys its socket. */
   *list(protocol: string): Iterable<ClientConnection> {
     for (const [socket, peer] of this.#peers) {
       const accepted = this.#accepted.get(socket);
@@ -113,7 +113,7 @@ export class TcpListener {
     return address;
   }
 
-  /** Serves a connection that another node accepted, behind its TLS, and drains it on `LEAVING`. */
+  /** Serves a connection that another node accepted and decrypted, and drains it on `LEAVING`. */
   admit(socket: Socket): void {
     this.serve(socket);
     (socket as EventEmitter).once(LEAVING, () => this.#peers.get(socket)?.drain());
@@ -121,17 +121,17 @@ export class TcpListener {
 
   /** Like `admit`, but ignores `LEAVING`. */
   serve(socket: Socket): void {
-    if (this.#isFull()) this.#turnAway(socket);
+    if (this.#isFull()) this.#refuse(socket);
     else this.#open(socket);
   }
 
-  /** Gives the port back; connections stay. */
+  /** Closes the port. Open connections stay open. */
   unbind(): void {
     for (const server of this.#servers) server.close();
     this.#servers = [];
   }
 
-  /** Accepts nothing new, drains every peer and resolves when all are gone, at the latest after `graceMs`. */
+  /** Stops accepting, drains every connection, and resolves when all are closed or after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
     this.#stopAccepting();
     if (this.#peers.size === 0) return;
@@ -155,7 +155,7 @@ export class TcpListener {
   }
 
   #onConnection(socket: Socket): void {
-    if (this.#isFull()) this.#turnAway(socket);
+    if (this.#isFull()) this.#refuse(socket);
     else if (this.#gate !== undefined) this.#gate.admit(socket);
     else this.#open(socket);
   }
@@ -169,14 +169,14 @@ export class TcpListener {
     return true;
   }
 
-  #turnAway(socket: Socket): void {
+  #refuse(socket: Socket): void {
     this.refusedConnections++;
     socket.destroy();
   }
 
   #open(socket: Socket): void {
     if (this.#draining) {
-      this.#turnAway(socket);
+      this.#refuse(socket);
       return;
     }
     const connectedAt = realTime(this.#options.clock).now();

@@ -9,20 +9,20 @@ import { ForwardedSocket } from './forwarded-socket.js';
 export interface TlsCredentials {
   readonly certificate: string;
   readonly key: string;
-  /** Whose client certificates are believed; undefined: clients are not asked for one. */
+  /** The CA for client certificates. If undefined, clients are not asked for a certificate. */
   readonly authority: string | undefined;
 }
 
 /** The TLS settings of all listeners. */
 export interface TlsSource {
   readonly credentials: TlsCredentials;
-  /** With an authority: clients without a certificate of it are refused. */
+  /** With a CA and `required`, clients without a certificate from that CA are refused. */
   readonly clientCertificate: 'required' | 'optional';
   /** Clients that do not begin with a TLS handshake are served, too. */
   readonly allowPlain: boolean;
   /** The name in a client's certificate is its client id. */
   readonly certificateIdentity: boolean;
-  /** Called when the credentials were replaced. Returns how to stop that. */
+  /** Calls `changed` when the credentials are replaced. Returns an unsubscribe function. */
   onChange(changed: () => void): () => void;
 }
 
@@ -32,11 +32,11 @@ export interface TlsGateOptions {
   readonly protocols: readonly string[];
   readonly clock: Clock;
   readonly log: Log;
-  /** Takes over a socket behind its handshake, or a plain one where these are allowed. */
+  /** Receives a socket after its handshake, or an unencrypted one if those are allowed. */
   readonly admitted: (socket: Socket) => void;
 }
 
-/** A peer that has not shaken hands by then is cut off. */
+/** A peer that has not completed the handshake in this time is disconnected. */
 const HANDSHAKE_MS = 10_000;
 /** ContentType handshake: how every TLS connection begins (RFC 8446, section 5.1). */
 const TLS_HANDSHAKE = 0x16;
@@ -49,13 +49,13 @@ const REFUSALS = new Map<string | undefined, readonly [string, string]>([
   ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', ['SECURITY_CLIENT_CERT', 'the client has no certificate']],
 ]);
 
-/** Stands before a listener: sockets go in as they were accepted and come out decrypted. */
+/** Terminates TLS for a listener: it takes accepted sockets and passes on decrypted ones. */
 export class TlsGate {
   readonly #options: TlsGateOptions;
   readonly #server: TlsServer;
-  /** Sockets in their handshake, by their remote end: behind it they are other objects. */
+  /** The sockets in their handshake. The key is the remote address, because the decrypted socket is a different object. */
   readonly #pending = new Map<string, Socket>();
-  readonly #forget: () => void;
+  readonly #unsubscribe: () => void;
   /** Handshakes that failed. */
   refused = 0;
 
@@ -81,10 +81,10 @@ export class TlsGate {
       if (refusal !== undefined) logRefusal(options, ...refusal);
       socket.destroy();
     });
-    this.#forget = source.onChange(() => this.#server.setSecureContext(contextOf(source.credentials)));
+    this.#unsubscribe = source.onChange(() => this.#server.setSecureContext(contextOf(source.credentials)));
   }
 
-  /** Sockets that have not shaken hands yet. */
+  /** The number of sockets that have not completed the handshake. */
   get pending(): number {
     return this.#pending.size;
   }
@@ -95,20 +95,20 @@ export class TlsGate {
     socket.once('close', () => {
       if (this.#pending.get(remote) === socket) this.#pending.delete(remote);
     });
-    // Resets are everyday life; the close that follows is what counts.
+    // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);
-    if (this.#options.source.allowPlain) this.#look(socket);
+    if (this.#options.source.allowPlain) this.#detectTls(socket);
     else this.#server.emit('connection', socket);
   }
 
-  /** Cuts those that are shaking hands. */
+  /** Destroys the sockets that have not completed the handshake. */
   stop(): void {
-    this.#forget();
+    this.#unsubscribe();
     for (const socket of this.#pending.values()) socket.destroy();
   }
 
-  /** The first byte tells. */
-  #look(socket: Socket): void {
+  /** Tells TLS from plain text by the first byte. */
+  #detectTls(socket: Socket): void {
     const timer: Timer = this.#options.clock.after(HANDSHAKE_MS, () => socket.destroy());
     socket.once('close', () => timer.cancel());
     socket.once('data', (chunk: Buffer) => {
@@ -120,7 +120,7 @@ export class TlsGate {
         return;
       }
       this.#pending.delete(remoteOf(socket));
-      // From the next turn on; whoever takes it over may hold it back still.
+      // Data flows only from the next tick on, so the receiver can still pause the socket.
       socket.resume();
       this.#options.admitted(socket);
     });
@@ -135,7 +135,7 @@ function contextOf({ certificate, key, authority }: TlsCredentials) {
   return { cert: certificate, key, ca: authority };
 }
 
-/** The same for a port where nobody speaks in the clear. */
+/** The same settings for a port that accepts only TLS. */
 export function withoutPlain(source: TlsSource): TlsSource {
   return {
     get credentials() {
@@ -153,7 +153,7 @@ export function isSecure(socket: Socket): boolean {
   return socket instanceof TLSSocket || (socket instanceof ForwardedSocket && socket.secure);
 }
 
-/** The common name in a client's certificate; undefined when there is none that was checked. */
+/** The common name in the client's verified certificate. Undefined if there is none, or certificate identity is off. */
 export function peerNameOf(socket: Socket, source: TlsSource | undefined): string | undefined {
   if (source?.certificateIdentity !== true) return undefined;
   if (socket instanceof ForwardedSocket) return socket.certificateName;
