@@ -1,0 +1,74 @@
+import { ErrorCode, KafkaError } from '../../errors.js';
+import { invalidRecord, type Compression } from '../header.js';
+
+/** Up to this length, a loop is faster than a call into the runtime. */
+const LOOP_COPY_BYTES_MAX = 40;
+/** Batches up to this size are decompressed without an allocation. */
+const SCRATCH_BYTES = 2 ** 20;
+let scratch: Buffer | undefined;
+
+/** Not `CORRUPT_MESSAGE`, which clients retry: the CRC has shown that these are the bytes that the producer meant. */
+export function undecodable(compression: Compression, problem: string): KafkaError {
+  return invalidRecord(`Cannot decompress the ${compression} record batch: ${problem}.`);
+}
+
+export function tooLarge(bytesMax: number): KafkaError {
+  return new KafkaError(
+    ErrorCode.MESSAGE_TOO_LARGE,
+    `The record batch has more than ${bytesMax} bytes when decompressed. Send smaller batches.`,
+  );
+}
+
+/** The bounded output of LZ4 and Snappy, which both consist of literals and repeats. All instances share their first buffer. */
+export class Output {
+  length = 0;
+  #bytes = (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES));
+  /** The buffer's size or the limit, whichever is smaller. */
+  #capacity: number;
+  readonly #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+    this.#capacity = Math.min(bytesMax, SCRATCH_BYTES);
+  }
+
+  /** Valid until the next instance is written to. */
+  view(): Buffer {
+    return this.#bytes.subarray(0, this.length);
+  }
+
+  /** The caller has checked that the input has these bytes. */
+  literal(input: Buffer, start: number, count: number): void {
+    const at = this.#reserve(count);
+    const bytes = this.#bytes;
+    if (count > LOOP_COPY_BYTES_MAX)
+      bytes.set(new Uint8Array(input.buffer, input.byteOffset + start, count), at);
+    else for (let index = 0; index < count; index++) bytes[at + index] = input[start + index] as number;
+  }
+
+  /** Appends `count` bytes from `distance` back, which the caller has checked. The two ranges may overlap. */
+  repeat(distance: number, count: number): void {
+    let at = this.#reserve(count);
+    const bytes = this.#bytes;
+    const from = at - distance;
+    const end = at + count;
+    if (count <= LOOP_COPY_BYTES_MAX) for (; at < end; at++) bytes[at] = bytes[at - distance] as number;
+    // Each copy doubles the stretch that the next one can take.
+    else for (; at < end; at += at - from) bytes.copyWithin(at, from, from + Math.min(at - from, end - at));
+  }
+
+  #reserve(count: number): number {
+    const at = this.length;
+    if (at + count > this.#capacity) this.#grow(at + count);
+    this.length = at + count;
+    return at;
+  }
+
+  #grow(needed: number): void {
+    if (needed > this.#bytesMax) throw tooLarge(this.#bytesMax);
+    this.#capacity = Math.min(Math.max(needed, this.#capacity * 2), this.#bytesMax);
+    const larger = Buffer.allocUnsafeSlow(this.#capacity);
+    larger.set(this.view());
+    this.#bytes = larger;
+  }
+}

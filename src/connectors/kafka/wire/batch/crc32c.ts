@@ -1,0 +1,35 @@
+const POLYNOMIAL = 0x82f63b78;
+
+/** Eight tables of 256 entries. Table n gives the effect of a byte that n more bytes follow. */
+const TABLES = new Int32Array(8 * 256);
+for (let byte = 0; byte < 256; byte++) {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
+  TABLES[byte] = crc;
+}
+const entry = (index: number): number => TABLES[index] as number;
+for (let at = 256; at < TABLES.length; at++)
+  TABLES[at] = (entry(at - 256) >>> 8) ^ entry(entry(at - 256) & 0xff);
+
+/** The CRC-32C of the bytes from `start` on, computed eight bytes at a time. */
+export function crc32c(bytes: Uint8Array, start = 0): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const tables = TABLES;
+  let crc = -1;
+  let at = start;
+  for (const last = bytes.length - 8; at <= last; at += 8) {
+    const low = crc ^ view.getInt32(at, true);
+    const high = view.getInt32(at + 4, true);
+    crc =
+      (tables[0x700 + (low & 0xff)] as number) ^
+      (tables[0x600 + ((low >>> 8) & 0xff)] as number) ^
+      (tables[0x500 + ((low >>> 16) & 0xff)] as number) ^
+      (tables[0x400 + (low >>> 24)] as number) ^
+      (tables[0x300 + (high & 0xff)] as number) ^
+      (tables[0x200 + ((high >>> 8) & 0xff)] as number) ^
+      (tables[0x100 + ((high >>> 16) & 0xff)] as number) ^
+      (tables[high >>> 24] as number);
+  }
+  for (; at < bytes.length; at++) crc = entry((crc ^ view.getUint8(at)) & 0xff) ^ (crc >>> 8);
+  return ~crc >>> 0;
+}

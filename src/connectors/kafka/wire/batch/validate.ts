@@ -1,0 +1,114 @@
+import { asBuffer } from '../bytes.js';
+import { ErrorCode, KafkaError } from '../errors.js';
+import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
+import {
+  BATCH_HEADER_BYTES,
+  hasValidCrc,
+  invalidRecord,
+  NO_PRODUCER_ID,
+  NO_TIMESTAMP,
+  readBatchHeader,
+  type BatchHeader,
+} from './header.js';
+import { RecordCursor } from './record-cursor.js';
+
+export interface BatchRules {
+  /** The topic's `max.message.bytes`. */
+  readonly batchBytesMax?: number;
+  readonly decompressedBytesMax?: number;
+  /** True for a compacted topic. */
+  readonly requiresKeys?: boolean;
+  /** The range that the topic accepts for producers' timestamps. A record without a timestamp always passes. */
+  readonly timestampMin?: number;
+  readonly timestampMax?: number;
+}
+
+export interface ValidBatch {
+  readonly header: BatchHeader;
+  /** Taken from the records, because the header may be wrong. `setMaxTimestamp` corrects it. */
+  readonly maxTimestamp: number;
+  /** The first record with that timestamp. */
+  readonly maxTimestampOffsetDelta: number;
+  readonly decompressedBytes: number;
+}
+
+/** One record breaks a rule of the topic. A Produce response names it in `recordErrors`. */
+export class RecordError extends KafkaError {
+  override readonly name = 'RecordError';
+  readonly batchIndex: number;
+
+  constructor(code: number, batchIndex: number, problem: string) {
+    super(code, `Record ${batchIndex} of the batch ${problem}.`);
+    this.batchIndex = batchIndex;
+  }
+}
+
+/** The checks are in Kafka's order, which decides the error when several fail. */
+function checkHeader(batch: Uint8Array, header: BatchHeader, batchBytesMax: number): void {
+  const { batchBytes, baseOffset, recordCount, lastOffsetDelta } = header;
+  if (batchBytes !== batch.length)
+    throw invalidRecord(
+      `A partition's records must be exactly one batch, but they have ${batch.length} bytes and the batch declares ${batchBytes}.`,
+    );
+  if (baseOffset !== 0)
+    throw invalidRecord(`The base offset of a produced batch must be 0, but it is ${baseOffset}.`);
+  if (batchBytes > batchBytesMax)
+    throw new KafkaError(
+      ErrorCode.MESSAGE_TOO_LARGE,
+      `The record batch has ${batchBytes} bytes, and max.message.bytes allows ${batchBytesMax}.`,
+    );
+  if (!hasValidCrc(batch))
+    throw new KafkaError(ErrorCode.CORRUPT_MESSAGE, 'The record batch does not match its CRC.');
+  if (recordCount <= 0 || recordCount !== lastOffsetDelta + 1)
+    throw invalidRecord(
+      `The record batch declares ${recordCount} records and ${lastOffsetDelta + 1} offsets. Both must be the same positive number.`,
+    );
+  if (header.isControl) throw invalidRecord('Clients may not write control batches.');
+  if (header.producerId > NO_PRODUCER_ID && header.baseSequence < 0)
+    throw invalidRecord(
+      `The record batch has a producer id and the negative sequence number ${header.baseSequence}.`,
+    );
+  if (header.isLogAppendTime)
+    throw new KafkaError(
+      ErrorCode.INVALID_TIMESTAMP,
+      'A producer may not set the timestamp type to LogAppendTime.',
+    );
+}
+
+/**
+ * Checks the `records` of one partition in a Produce request, which must be exactly one batch. Throws a `KafkaError` for the
+ * response, and changes nothing.
+ */
+export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}): ValidBatch {
+  if (batch === null || batch.length === 0) throw invalidRecord("The partition's records hold no batch.");
+  const { requiresKeys = false, timestampMin = -Infinity, timestampMax = Infinity } = rules;
+  const header = readBatchHeader(batch);
+  checkHeader(batch, header, rules.batchBytesMax ?? Infinity);
+  const payload = asBuffer(batch).subarray(BATCH_HEADER_BYTES);
+  const bytes = decompress(
+    header.compression,
+    payload,
+    rules.decompressedBytesMax ?? DECOMPRESSED_BYTES_MAX,
+    'borrow',
+  );
+  const cursor = new RecordCursor(bytes, header.recordCount);
+  let maxTimestamp = NO_TIMESTAMP;
+  let maxTimestampOffsetDelta = 0;
+  while (cursor.next()) {
+    const { index } = cursor;
+    if (cursor.offsetDelta !== index)
+      throw new RecordError(ErrorCode.INVALID_RECORD, index, `has the offset delta ${cursor.offsetDelta}`);
+    if (requiresKeys && cursor.keyLength < 0)
+      throw new RecordError(ErrorCode.INVALID_RECORD, index, 'has no key, which a compacted topic requires');
+    const timestamp = header.baseTimestamp + cursor.timestampDelta;
+    if ((timestamp < timestampMin || timestamp > timestampMax) && timestamp !== NO_TIMESTAMP) {
+      const problem = `has the timestamp ${timestamp}, outside the topic's range of ${timestampMin} to ${timestampMax}`;
+      throw new RecordError(ErrorCode.INVALID_TIMESTAMP, index, problem);
+    }
+    if (timestamp > maxTimestamp) {
+      maxTimestamp = timestamp;
+      maxTimestampOffsetDelta = index;
+    }
+  }
+  return { header, maxTimestamp, maxTimestampOffsetDelta, decompressedBytes: bytes.length };
+}
