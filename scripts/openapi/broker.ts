@@ -71,7 +71,10 @@ export const CONNECTIONS: Topic = {
       id: 'listConnections',
       summary: 'List connections',
       access: 'administrator',
-      query: query(listQuery, { search: 'Text in the peer, the user, the name or a consumed channel.' }),
+      query: query(listQuery, {
+        id: 'Only this connection. The list is empty if it has closed.',
+        search: 'Text in the peer, the user, the name, the library or a consumed channel.',
+      }),
       responses: {
         200: ['One page.', 'ConnectionList'],
       },

@@ -1,16 +1,24 @@
 import { containsIgnoringCase } from '../base/text-search.js';
 import { inSlices } from '../base/slices.js';
-import type { ClientConnection } from '../connectors/kit/net/client-connection.js';
+import { connectionId, type ClientConnection } from '../connectors/kit/net/client-connection.js';
 import type { Connector } from '../connectors/kit/connector.js';
 import { BrokerError } from '../core/errors.js';
 import type { Peers } from './peers.js';
 import type { Json } from './api/responses/json.js';
 import type { ProtocolCatalog } from './protocols.js';
+import { nextTurn } from '../base/turn.js';
+import type { Broker } from '../core/broker-api.js';
+import type { ChannelName } from '../core/channel-name.js';
+import { receiversOf } from './receivers.js';
 
 const SERVICE = 'connections';
+/** Most queues whose consumers one page looks up. */
+const QUEUES_MAX = 200;
 
 export interface ConnectionQuery {
-  /** Matches the peer, the user, the name and the consumed channels. */
+  /** Only this connection. */
+  readonly id?: string | undefined;
+  /** Matches the peer, the user, the name, the library and the consumed channels. */
   readonly search: string;
   /** Words that `ProtocolCatalog` knows, separated by commas. Nodes ask each other for one listener at a time. */
   readonly protocol?: string | undefined;
@@ -21,6 +29,12 @@ export interface ConnectionQuery {
 type ConnectionJson = Json<'Connection'>;
 type ConnectionPage = Pick<Json<'ConnectionList'>, 'connections' | 'total'>;
 
+interface Parts {
+  readonly connectors: readonly Connector[];
+  readonly protocols: ProtocolCatalog;
+  readonly broker: Broker;
+}
+
 type Question = { readonly list: ConnectionQuery } | { readonly close: string; readonly reason: string };
 
 /** The client connections of all connectors on all nodes. An id is `PROTOCOL-NUMBER`, followed in a cluster by `@NODE`. */
@@ -28,9 +42,11 @@ export class Connections {
   readonly #connectors: readonly Connector[];
   readonly #catalog: ProtocolCatalog;
   readonly #peers: Peers | undefined;
+  readonly #broker: Broker;
 
-  constructor(connectors: readonly Connector[], catalog: ProtocolCatalog, peers: Peers | undefined) {
-    this.#catalog = catalog;
+  constructor({ connectors, protocols, broker }: Parts, peers: Peers | undefined) {
+    this.#broker = broker;
+    this.#catalog = protocols;
     this.#connectors = connectors;
     this.#peers = peers;
     peers?.serve(SERVICE, (given) => {
@@ -51,7 +67,11 @@ export class Connections {
       Promise.all(queries.flatMap((list) => this.#peers?.askAll(SERVICE, { list }) ?? [])),
     ]);
     const pages = [...own, ...(others.flatMap(({ answers }) => answers) as ConnectionPage[])];
-    const all = pages.flatMap(({ connections }) => connections).sort(byAge);
+    // A node of an earlier release ignores `id`.
+    const all = pages
+      .flatMap(({ connections }) => connections)
+      .filter(({ id }) => id === (query.id ?? id))
+      .sort(byAge);
     // An unknown word matches nothing. It is not an error, because released clients may send any.
     const unknown = words?.filter((word) => this.#catalog.select(word) === undefined) ?? [];
     const warnings = [
@@ -59,8 +79,8 @@ export class Connections {
       ...new Set(others.flatMap((one) => one.warnings ?? [])),
     ];
     return {
-      connections: all.slice(query.offset, query.offset + query.max),
-      total: pages.reduce((sum, { total }) => sum + total, 0),
+      connections: await this.#withReceivers(all.slice(query.offset, query.offset + query.max)),
+      total: query.id === undefined ? pages.reduce((sum, { total }) => sum + total, 0) : all.length,
       unreachableNodes: Math.max(0, ...others.map(({ unreachable }) => unreachable)),
       ...(warnings.length > 0 && { warnings }),
     };
@@ -76,13 +96,28 @@ export class Connections {
     if (closed !== true) throw new BrokerError('not-found', `There is no open connection '${id}'.`);
   }
 
-  async #listOwn({ search, protocol, offset, max }: ConnectionQuery): Promise<ConnectionPage> {
+  /** The queues know their consumers, also when those are connected to another node. */
+  async #withReceivers(connections: readonly ConnectionJson[]): Promise<ConnectionJson[]> {
+    const channels = [...new Set(connections.flatMap(({ consumes }) => consumes))].slice(0, QUEUES_MAX);
+    const byId = new Map<string | undefined, Json<'Receiver'>[]>();
+    const lists: Promise<Json<'Receiver'>[] | undefined>[] = [];
+    for (const channel of channels) {
+      await nextTurn();
+      lists.push(receiversOf(this.#broker, channel as ChannelName).catch(() => undefined));
+    }
+    for (const { connection, ...receiver } of (await Promise.all(lists)).flatMap((list) => list ?? []))
+      byId.set(connection?.id, [...(byId.get(connection?.id) ?? []), receiver]);
+    return connections.map((one) => ({ ...one, receivers: byId.get(one.id) }));
+  }
+
+  async #listOwn({ id, search, protocol, offset, max }: ConnectionQuery): Promise<ConnectionPage> {
     const hasText = containsIgnoringCase(search);
     const node = this.#peers && { node: this.#peers.self };
     const found: ConnectionJson[] = [];
     await inSlices(this.#all(), (connection) => {
+      if (id !== undefined && this.#idOf(connection) !== id) return;
       const { close: _, ...json } = connection;
-      const words = [json.peer, json.user, json.name, ...json.consumes].join(' ');
+      const words = [json.peer, json.user, json.name, json.library, ...json.consumes].join(' ');
       if ((protocol ?? json.protocol) === json.protocol && hasText(words))
         found.push({ ...json, id: this.#idOf(connection), ...node });
     });
@@ -103,7 +138,7 @@ export class Connections {
   }
 
   #idOf({ protocol, id }: ClientConnection): string {
-    return `${protocol}-${id}${this.#peers === undefined ? '' : `@${this.#peers.self}`}`;
+    return connectionId(protocol, id, this.#peers?.self);
   }
 }
 

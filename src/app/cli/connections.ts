@@ -5,9 +5,21 @@ import type { Terminal } from './output.js';
 import { duration, printRows } from './resource-output.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { Warnings, warningsField } from './warnings.js';
+import { loadOf } from './receiver-text.js';
+import { oneLine } from './table.js';
 
 const connection = v.looseObject(
-  fieldsOf(responses.Connection, 'id', 'peer', 'user', 'name', 'connectedAt', 'consumes'),
+  fieldsOf(
+    responses.Connection,
+    'id',
+    'peer',
+    'user',
+    'name',
+    'library',
+    'connectedAt',
+    'consumes',
+    'receivers',
+  ),
 );
 const listAnswer = v.object({
   connections: v.array(connection),
@@ -15,19 +27,30 @@ const listAnswer = v.object({
   ...warningsField,
 });
 
+function consumesOf({ consumes, receivers = [] }: v.InferOutput<typeof connection>): string {
+  const texts = consumes.map((channel) => {
+    const loads = receivers.filter((one) => one.channel === channel).map(loadOf);
+    return loads.length === 0 ? channel : `${channel} (${loads.join('; ')})`;
+  });
+  return texts.join(', ');
+}
+
 /** `polymq connections list|close`, for administrators. */
 export function connectionsCommand(program: Command, terminal: Terminal): void {
   const group = program
     .command('connections')
     .description('list or close the client connections of a running broker');
   const list = addApi(group.command('list [search]', { isDefault: true }), terminal)
-    .description('list connections, optionally only those whose peer, user, name or queues contain [search]')
+    .description(
+      'list connections, optionally only those whose peer, user, name, library or queues contain [search]',
+    )
     .option('--protocol <protocols>', 'only these protocols, separated by commas')
+    .option('--id <id>', 'only the connection with this id, as a trace names it')
     .option('--offset <count>', 'skip this many connections', '0')
     .option('--json', 'print one JSON object per line')
     .action(async (search?: string) => {
-      const { protocol, offset } = list.opts<Record<string, string | undefined>>();
-      const path = withQuery('connections', { search, protocol, offset, max: '1000' });
+      const { id, protocol, offset } = list.opts<Record<string, string | undefined>>();
+      const path = withQuery('connections', { id, search, protocol, offset, max: '1000' });
       const { connections, total, unreachableNodes, warnings } = await new ApiClient(list).get(
         listAnswer,
         path,
@@ -38,8 +61,11 @@ export function connectionsCommand(program: Command, terminal: Terminal): void {
         { heading: 'USER', value: (row) => row.user ?? '' },
         { heading: 'NAME', value: (row) => row.name ?? '' },
         { heading: 'AGE', value: (row) => duration(Math.max(0, terminal.clock.now() - row.connectedAt)) },
-        { heading: 'CONSUMES', value: (row) => row.consumes.join(', ') },
+        { heading: 'CONSUMES', value: (row) => consumesOf(row) },
+        { heading: 'LIBRARY', value: (row) => oneLine(row.library ?? '') },
       ]);
+      if (id !== undefined && total === 0 && unreachableNodes === 0)
+        terminal.error('polymq: that connection is not open.\n');
       const end = Number(offset) + connections.length;
       if (end < total)
         terminal.error(

@@ -4,12 +4,20 @@ import { addApi, ApiClient, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { fieldsOf, responses } from './response-fields.js';
-import { countOf, oneLine, table } from './table.js';
+import { countOf, oneLine, table, type Column } from './table.js';
 import { Warnings, warningsField, warnOfNamesakes } from './warnings.js';
+import { escapeLine } from '../../base/terminal-text.js';
 
 export const message = v.looseObject(fieldsOf(responses.LogEvent, 'id', 'body', 'bodyEncoding', 'sequence'));
 const queueMessages = v.object({
-  messages: v.array(v.looseObject({ ...message.entries, enqueuedAt: v.number(), receiveCount: v.number() })),
+  messages: v.array(
+    v.looseObject({
+      ...message.entries,
+      enqueuedAt: v.number(),
+      receiveCount: v.number(),
+      blocked: v.optional(responses.WaitReason),
+    }),
+  ),
 });
 const purged = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
 const stats = v.object(fieldsOf(responses.QueueStats, 'ready', 'delayed', 'inFlight'));
@@ -61,15 +69,27 @@ function peekCommand(program: Command, terminal: Terminal): void {
         for (const one of messages) terminal.out(`${JSON.stringify(one)}\n`);
         return;
       }
+      // The messages of a group share their reason, so it is printed for the first one.
+      const blocked = new Map<string, { readonly id: string }>();
+      for (const one of messages) {
+        const cause = one.blocked?.sentence;
+        if (cause !== undefined && !blocked.has(cause)) blocked.set(cause, one);
+      }
+      const state: Column<(typeof messages)[number]> = {
+        heading: 'STATE',
+        value: (row) => (row.blocked ? 'blocked' : 'ready'),
+      };
       terminal.out(
         table(messages, [
           { heading: 'SEQUENCE', value: (row) => row.sequence },
           { heading: 'ENQUEUED', value: (row) => new Date(row.enqueuedAt).toISOString() },
           { heading: 'RECEIVED', value: (row) => row.receiveCount },
           { heading: 'ID', value: (row) => row.id },
+          ...(blocked.size > 0 ? [state] : []),
           { heading: 'BODY', value: (row) => oneLine(row.body) },
         ]),
       );
+      for (const [sentence, { id }] of blocked) terminal.out(`${escapeLine(`${id} waits: ${sentence}`)}\n`);
     });
 }
 

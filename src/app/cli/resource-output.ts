@@ -4,6 +4,8 @@ import { escapeLine } from '../../base/terminal-text.js';
 import { isTable } from '../../connectors/kit/schemas/read.js';
 import type { Terminal } from './output.js';
 import { table, type Column } from './table.js';
+import { receiverLine } from './receiver-text.js';
+import { fieldsOf, responses } from './response-fields.js';
 
 const statsShape = v.record(v.string(), v.number());
 const names = { kind: v.string(), id: v.string(), type: v.string(), name: v.string() };
@@ -24,6 +26,7 @@ export const detail = v.looseObject({
   ...summary.entries,
   related: v.array(v.looseObject({ ...names, relation: v.string(), direction: v.string() })),
   consumers: v.array(v.looseObject({ name: v.string(), kind: v.string() })),
+  ...fieldsOf(responses.ResourceDetail, 'receivers'),
   problems,
 });
 
@@ -113,7 +116,7 @@ export function printDetail(
       const other = `${one.type} ${one.name}${one['missing'] === true ? ' (missing)' : ''}`;
       return one.direction === 'out' ? `${one.relation}: ${other}` : `${one.relation} of ${other}`;
     }),
-    Consumers: consumers.map((one) => `${one.kind} ${one.name}`),
+    Consumers: resource.receivers?.map(receiverLine) ?? consumers.map((one) => `${one.kind} ${one.name}`),
     Problems: resource.problems.map(({ message }) => message),
   };
   for (const [heading, lines] of Object.entries(sections))

@@ -30,7 +30,7 @@ export function startAdministration(parts: Parts): Administration {
   void own.start();
   return {
     resourceAdmin: { service, history },
-    connections: new Connections(parts.connectors, parts.protocols, peers),
+    connections: new Connections(parts, peers),
     stop() {
       own.stop();
       service.stop();

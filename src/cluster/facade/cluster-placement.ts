@@ -26,6 +26,7 @@ const RETRY_MS = 10;
 const [ACCEPTED, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
 
 export interface ClusterPlacementParts {
+  readonly node: string;
   readonly access: CatalogAccess;
   readonly broker: ClusterBroker;
   readonly own: OwnPartitions;
@@ -40,6 +41,7 @@ export interface ClusterPlacementParts {
 export class ClusterPlacement implements Placement {
   /** Whether this node's connectors have started the work that only the controller's leader does. */
   leads = false;
+  readonly node: string;
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
@@ -47,6 +49,7 @@ export class ClusterPlacement implements Placement {
 
   constructor(parts: ClusterPlacementParts) {
     this.#parts = parts;
+    this.node = parts.node;
     this.#unserve = [
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),

@@ -64,3 +64,35 @@ it('names the leader to upgrade when it answers the hidden call as a plain peek'
     askTake({ call, member: { id: 'n1', about: { host: 'db-2' } } } as unknown as Attachment, request),
   ).rejects.toThrow('Node n1 on db-2 runs an older version');
 });
+
+it('inspects a queue on another node, with the connections and prefetch of its remote receivers', async () => {
+  const cluster = new MemoryCluster({ partitions: 2 });
+  onTestFinished(() => cluster.stop());
+  await cluster.join();
+  const { broker } = await cluster.join('gateway');
+  const channel = named('q');
+  await broker.change([{ do: 'create-queue', channel }]);
+  await broker.send(['a', 'b', 'c'].map((id) => message('q', id, { id })));
+  const connection = { id: 'test-1@gateway', address: '192.0.2.7:4000' };
+  const who = { channel, consumer: 'worker', connection, dispatchMode: { kind: 'lease', leaseMs: 0 } } as const;
+  await broker.receive({ ...who, max: 1, waitMs: 0 });
+  await new Promise((onDeliveries, onCancel) => broker.consume({ ...who, credit: 1, onDeliveries, onCancel }));
+  expect(await broker.inspect({ channel, ids: ['a', 'gone'], withReceivers: true })).toMatchObject({
+    waits: [{ id: 'a', code: 'in-flight', consumer: 'worker', connection }],
+    receivers: [
+      { kind: 'consumer', connection, prefetch: 1, unacknowledged: 1 },
+      { kind: 'poller', connection, unacknowledged: 1 },
+    ],
+  });
+});
+
+it('does not ask a leader that announces nothing to inspect a queue, and names it', async () => {
+  const cluster = new MemoryCluster({ partitions: 2 });
+  onTestFinished(() => cluster.stop());
+  (await cluster.join()).announce = (about) => about;
+  const { broker } = await cluster.join('gateway');
+  const channel = named('q');
+  await broker.change([{ do: 'create-queue', channel }]);
+  await expect(broker.inspect({ channel })).rejects.toThrow('runs an older version');
+  expect(await broker.peek(channel, 1)).toEqual([]);
+});

@@ -101,6 +101,7 @@ export class AwsConnector implements ListeningConnector {
     const guard = browserGuard(context, { kindOfGet: kindOfAwsGet });
     const localStack = config.localstackEnable ? new LocalStack(context, config) : undefined;
     this.#listener = new HttpListener({
+      name: { listener: NAME, node: context.placement?.node },
       host,
       port: config.port,
       connectionsSetting: 'CONNECTORS_AWS_CONNECTIONS_MAX',

@@ -22,6 +22,7 @@ import type { TopicRegistry } from './sns/topics/topic-registry.js';
 import type { Triggers } from './triggers/triggers.js';
 import type { Signing } from './webhooks/signing.js';
 import type { Webhooks } from './webhooks/webhooks.js';
+import type { ConsumerConnection } from '../../core/ports/observer.js';
 
 /** Plain counters, read at scrape time. */
 export interface AwsCounters {
@@ -83,6 +84,8 @@ export interface Call {
   readonly origin: string;
   /** The request's path, which may name a queue. */
   readonly path: string;
+  /** Absent for a call from this process. */
+  readonly connection?: ConsumerConnection | undefined;
   /** Returns a header's value. `name` must be in lower case. */
   header(name: string): string | undefined;
   /** Runs `work` with a signal that fires when the client disconnects or the connector drains. */

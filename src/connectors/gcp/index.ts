@@ -149,6 +149,7 @@ class GcpConnector implements ListeningConnector {
       log,
     });
     this.#listener = createGrpcListener({
+      name: { listener: this.name, node: context.placement?.node },
       host,
       port: config.port,
       extraPorts: config.extraPorts.match(/\d+/g)?.map(Number),

@@ -1,5 +1,8 @@
+import type { CallMetadata } from '../kit/grpc/handlers.js';
+
 /** The client that waits for a unary operation. */
 export interface Caller {
+  readonly metadata?: CallMetadata;
   /** Fires when the client cancels, so that nobody will read the response. */
   on(event: 'cancelled', listener: () => void): unknown;
   off(event: 'cancelled', listener: () => void): unknown;

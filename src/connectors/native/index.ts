@@ -116,6 +116,7 @@ class NativeConnector implements ListeningConnector {
   async #startGrpc(api: NativeApi): Promise<Address> {
     const { clock, log, host, tls, bodies, identity } = this.#context;
     const listener = createGrpcListener({
+      name: { listener: 'native-grpc', node: this.#context.placement?.node },
       host,
       port: this.#config.port,
       maxReceiveBytes: this.#config.bodyLimit + ENVELOPE_BYTES,
@@ -135,6 +136,7 @@ class NativeConnector implements ListeningConnector {
     const { ownBroker: broker, clock, log, host, tls, version, bodies, identity } = this.#context;
     const announced = (): Promise<void> | undefined => broker.live.announced();
     this.#rest = new RestApi({
+      name: { listener: 'native-rest', node: this.#context.placement?.node },
       api,
       announced,
       bodies,

@@ -34,6 +34,8 @@ export interface TargetHandlers {
  * any node, so this is only for a connector's in-memory state about a channel, and for leader-only reads.
  */
 export interface Placement {
+  /** This node's id. */
+  readonly node: string;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
   isHere(site: RoutingTarget): boolean;
   /**

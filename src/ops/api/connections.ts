@@ -10,6 +10,7 @@ const CONNECTIONS_PER_ANSWER_MAX = 1000;
 
 const text = v.string('may be given only once');
 export const listQuery = v.object({
+  id: v.optional(text),
   search: v.optional(text, ''),
   protocol: v.optional(text),
   offset: v.optional(wholeInQuery(0), '0'),

@@ -74,14 +74,16 @@ function readRoutes(app: FastifyInstance, context: Context): void {
   app.get<OfChannel>('/api/v1/queues/:channel/browse', async (request): Promise<Json<'BrowsePage'>> => {
     const reader = await readerOf(context, request);
     const { messages, total, cursor } = await reader.browse(readBody(browseQuery, request.query));
-    return { messages: messages.map((one) => shownJson(reader, one, false)), total, cursor };
+    return { messages: await listJson(reader, messages, false), total, cursor };
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel/messages/:ref', async (request): Promise<Json<'Message'>> => {
     const reader = await readerOf(context, request);
     const { ref } = readBody(v.object({ ref: refShape }), request.params);
-    for await (const [message] of reader.byRefs([ref]))
-      if (message !== undefined) return shownJson(reader, message, true);
+    for await (const found of reader.byRefs([ref])) {
+      const [message] = await listJson(reader, found, true);
+      if (message !== undefined) return message;
+    }
     throw new BrokerError(
       'not-found',
       `Message ${refText(ref)} is no longer in its place in '${request.params.channel}'. It was consumed, requeued or removed.`,
@@ -92,8 +94,20 @@ function readRoutes(app: FastifyInstance, context: Context): void {
     const reader = await readerOf(context, request);
     const { filter, whole: isWhole, ...rest } = readBody(searchBody, request.body);
     const step = await reader.search(filter, rest);
-    return { ...step, messages: step.messages.map((one) => shownJson(reader, one, isWhole)) };
+    return { ...step, messages: await listJson(reader, step.messages, isWhole) };
   });
+}
+
+async function listJson(
+  reader: QueueReader,
+  messages: readonly ReadMessage[],
+  isWhole: boolean,
+): Promise<Json<'Message'>[]> {
+  const blocked = await reader.blockedOf(messages);
+  return messages.map((one) => ({
+    ...shownJson(reader, one, isWhole),
+    blocked: blocked.get(one.browsed.sequence),
+  }));
 }
 
 function takeRoutes(app: FastifyInstance, context: Context): void {

@@ -22,6 +22,7 @@ import { moveToQueue, moveToTopic } from './move.js';
 import { Resources, withWarnings, type ResourceSource } from './resources.js';
 import { rejectTopicOptions, sendToTopic } from './topics.js';
 import type { Json } from './responses/json.js';
+import { blockedAmong } from '../messages/blocked.js';
 
 /** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
@@ -101,14 +102,15 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     const channel = await existing(context, request, request.params.channel);
     const { max } = readBody(peekQuery, request.query);
     const messages = await clients.brokerOf(request).peek(channel, max);
-    return {
-      messages: messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
-        ...messageJson(message),
-        sequence,
-        enqueuedAt,
-        receiveCount,
-      })),
-    };
+    // The bodies are read before the next await, after which the journal may reuse their memory.
+    const shown = messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
+      ...messageJson(message),
+      sequence,
+      enqueuedAt,
+      receiveCount,
+    }));
+    const blocked = await blockedAmong(clients.clientOf(request), channel, messages);
+    return { messages: shown.map((one) => ({ ...one, blocked: blocked.get(one.sequence) })) };
   });
 }
 

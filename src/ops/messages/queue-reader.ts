@@ -19,6 +19,8 @@ import type { Resources } from '../api/resources.js';
 import { matcherOf, type Filter } from './filter.js';
 import type { Pausable } from './json-scan.js';
 import { cursorText, type Cursor } from './refs.js';
+import type { Json } from '../api/responses/json.js';
+import { blockedAmong } from './blocked.js';
 
 /** Most messages and bytes that one step reads. A step reads at least one message, whatever its size. */
 const STEP_MESSAGES_MAX = 2000;
@@ -140,6 +142,12 @@ export class QueueReader {
       yield messages.map((browsed) => this.#shown(browsed));
       left = left.filter(({ sequence }) => sequence > last);
     }
+  }
+
+  /** By sequence, why the ready ones of these messages are held back by their groups. */
+  blockedOf(messages: readonly ReadMessage[]): Promise<ReadonlyMap<number, Json<'WaitReason'>>> {
+    const ready = messages.flatMap(({ browsed }) => (browsed.state === 'ready' ? [browsed] : []));
+    return blockedAmong(this.client, this.#name, ready);
   }
 
   #read(select: BrowseRequest['select'], max: number): Promise<BrowsePage> {

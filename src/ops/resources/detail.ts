@@ -4,6 +4,8 @@ import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { missingTarget, Problems } from './problems.js';
 import { routingOf, type ResourceView } from './view.js';
+import { receiversOf } from '../receivers.js';
+import { visibleConnection } from '../trace/waiting.js';
 
 /** Most related resources in a detail. */
 const RELATED_MAX = 1_000;
@@ -41,6 +43,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
   }));
   const { broker } = view.client;
   const aliases = role === 'route' ? [] : broker.aliases(broker.resolve(channel)).map(({ alias }) => alias);
+  const receivers = role === 'queue' ? await receiversOf(view.parts.broker, channel) : undefined;
   return {
     ...view.summaryOf(resource),
     subscriptions: subscriberKinds.length > 0 ? counts.subscriptions : undefined,
@@ -50,6 +53,10 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     aliases: aliases.filter((alias) => alias !== channel),
     consumers:
       (role === 'queue' ? view.parts.broker.queueStats(channel, true)?.activity?.receivers : undefined) ?? [],
+    receivers: receivers?.map((one) => ({
+      ...one,
+      connection: visibleConnection(one.connection, view.client),
+    })),
     problems:
       view.descriptionOf(kind).edge === undefined
         ? problems.at(graph.nodeOf(resource), view.statsOf(resource))

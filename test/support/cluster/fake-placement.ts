@@ -67,6 +67,7 @@ export class FakeSites {
   placementOf(node: string): Placement {
     const isHere = (): boolean => this.#owner === node;
     return {
+      node,
       isHere,
       owns: isHere,
       watch: (seen) => {

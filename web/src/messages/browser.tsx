@@ -13,6 +13,7 @@ import { filterOf, SearchForm } from './search-form.js';
 import { SelectionBar } from './selection-bar.js';
 import type { Selection } from './selection.js';
 import { useScan, type Scan, type Scope } from './use-scan.js';
+import { ConnectionLink } from '../ui/connection-link.js';
 
 const STATES = [
   ['ready', 'Ready', 'ready'],
@@ -34,6 +35,30 @@ const PLAIN_COLUMNS: readonly Column<Message>[] = [
   { title: 'Size', look: 'number minor', show: (message) => bytes(message.bytes) },
   { title: 'Deliveries', look: 'number', show: ({ deliveryCount }) => count(deliveryCount) },
 ];
+
+const STATE_COLUMN: Column<Message> = {
+  title: 'State',
+  look: 'text',
+  show: ({ blocked }) =>
+    blocked === undefined ? (
+      <span class="badge">ready</span>
+    ) : (
+      <div>
+        <span class="badge warning">blocked</span> <small>{blocked.sentence}</small>
+        {blocked.blockingMessageId !== undefined && (
+          <div>
+            <a href={linkTo('trace', blocked.blockingMessageId)}>Blocking message</a>
+            {blocked.connection && (
+              <>
+                {' '}
+                · <ConnectionLink connection={blocked.connection} />
+              </>
+            )}
+          </div>
+        )}
+      </div>
+    ),
+};
 
 /** A queue's messages. Looking at them changes nothing. */
 export function MessageBrowser({
@@ -130,6 +155,7 @@ function MessageTable(props: {
       look: 'main',
       show: ({ body, ref }) => <BodyButton body={body} open={() => setParams({ message: ref })} />,
     },
+    ...(messages.some(({ blocked }) => blocked) ? [STATE_COLUMN] : []),
     ...(messages.some(({ deadLetter }) => deadLetter) ? DEAD_LETTER_COLUMNS : PLAIN_COLUMNS),
     messages[0]?.state === 'delayed'
       ? { title: 'Due', show: ({ delayedUntil }) => moment(delayedUntil) }

@@ -3,64 +3,72 @@ import { api } from '../api/client.js';
 import type { Pairs } from '../api/types.js';
 import { bytes, moment, plural } from '../lib/format.js';
 import { knownProtocols } from '../lib/protocols.js';
-import { query } from '../lib/route.js';
+import { linkTo, query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { FormDialog } from '../ui/dialog.js';
 import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader, Mark } from '../ui/layout.js';
+import { Card, Facts, PageHeader, Mark } from '../ui/layout.js';
 import { Alert, Await, Empty, notify } from '../ui/states.js';
 import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
 import { ChannelLink } from '../ui/channel-link.js';
+import type { Connection, ConnectionList } from '../api/gen/responses.js';
+import { ReceiverLoad } from '../ui/receiver-load.js';
 
 const CHANNELS_SHOWN = 3;
 
-interface Connection {
-  readonly id: string;
-  readonly protocol: string;
-  readonly node?: string;
-  readonly peer: string;
-  readonly user?: string;
-  readonly name?: string;
-  readonly connectedAt: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  readonly consumes: readonly string[];
+function Consumes({
+  of: { consumes, receivers = [] },
+  max,
+}: {
+  readonly of: Connection;
+  readonly max: number;
+}) {
+  return (
+    <>
+      {consumes.slice(0, max).map((channel) => (
+        <div key={channel}>
+          <ChannelLink channel={channel} />
+          {receivers
+            .filter((one) => one.channel === channel)
+            .map((one, index) => (
+              <div key={index} title={one.name}>
+                <small>
+                  <ReceiverLoad of={one} />
+                </small>
+              </div>
+            ))}
+        </div>
+      ))}
+      {consumes.length > max && `and ${consumes.length - max} more`}
+    </>
+  );
 }
 
-interface Connections {
-  readonly connections: readonly Connection[];
-  readonly total: number;
-  readonly unreachableNodes: number;
+function Protocol({ of: { protocol } }: { readonly of: Connection }) {
+  const listener = knownProtocols().listeners.find(({ name }) => name === protocol);
+  return <Mark of={{ protocol: listener?.protocol ?? '' }}>{listener?.title ?? protocol}</Mark>;
 }
 
 const COLUMNS: readonly Column<Connection>[] = [
   {
     title: 'Client',
     look: 'main',
-    show: ({ name, peer, user, node }) => (
+    show: ({ id, name, peer, user, node, library }) => (
       <>
-        {name ?? peer} <small>{[name && peer, user, node && `on ${node}`].filter(Boolean).join(' · ')}</small>
+        <a href={linkTo('connections', id)}>{name ?? peer}</a>{' '}
+        <small>
+          {[name && peer, user, node && `on ${node}`, library?.split(' ').slice(0, 2).join(' ')]
+            .filter(Boolean)
+            .join(' · ')}
+        </small>
       </>
     ),
   },
-  {
-    title: 'Protocol',
-    show: ({ protocol }) => {
-      const listener = knownProtocols().listeners.find(({ name }) => name === protocol);
-      return <Mark of={{ protocol: listener?.protocol ?? '' }}>{listener?.title ?? protocol}</Mark>;
-    },
-  },
+  { title: 'Protocol', show: (connection) => <Protocol of={connection} /> },
   {
     title: 'Consumes',
     look: 'text',
-    show: ({ consumes }) => [
-      ...consumes.slice(0, CHANNELS_SHOWN).map((channel) => (
-        <div key={channel}>
-          <ChannelLink channel={channel} />
-        </div>
-      )),
-      consumes.length > CHANNELS_SHOWN && `and ${consumes.length - CHANNELS_SHOWN} more`,
-    ],
+    show: (connection) => <Consumes of={connection} max={CHANNELS_SHOWN} />,
   },
   { title: 'Since', show: ({ connectedAt }) => moment(connectedAt) },
   { title: 'Received', look: 'number minor', show: ({ bytesIn }) => bytes(bytesIn) },
@@ -83,47 +91,129 @@ function closeColumn(ask: (connection: Connection) => void): Column<Connection> 
   };
 }
 
-export function ConnectionsPage({ params: { search = '', page } }: { readonly params: Pairs }) {
+function OneConnection({ of, close }: { readonly of: Connection; readonly close: () => void }) {
+  return (
+    <Card
+      title={of.name ?? of.peer}
+      aside={
+        <button class="small" onClick={close}>
+          Close
+        </button>
+      }
+    >
+      <Facts
+        entries={[
+          ['Protocol', <Protocol of={of} />],
+          ['Address', of.peer],
+          ['User', of.user],
+          ['Client library', of.library],
+          ['Node', of.node],
+          ['Since', moment(of.connectedAt)],
+          ['Received', bytes(of.bytesIn)],
+          ['Sent', bytes(of.bytesOut)],
+          ['Consumes', of.consumes.length === 0 ? undefined : <Consumes of={of} max={Infinity} />],
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Missing({ id, isCertain }: { readonly id: string; readonly isCertain: boolean }) {
+  return (
+    <Card>
+      <Empty icon="plug" title={isCertain ? 'This connection has closed' : 'This connection was not found'}>
+        <p>
+          {isCertain ? `There is no open connection ${id}.` : 'It may be on a node that did not answer.'} Its
+          client may have connected again: see <a href="#/connections">all connections</a>.
+        </p>
+      </Empty>
+    </Card>
+  );
+}
+
+function List(props: {
+  readonly list: ConnectionList;
+  readonly search: string;
+  readonly offset: number;
+  readonly ask: (connection: Connection) => void;
+}) {
+  const {
+    list: { connections, total, unreachableNodes },
+    search,
+    offset,
+    ask,
+  } = props;
+  return (
+    <>
+      {unreachableNodes > 0 && (
+        <Alert>{plural(unreachableNodes, 'node')} did not answer, so the list is incomplete.</Alert>
+      )}
+      {total === 0 ? (
+        <Empty icon="plug" title={search === '' ? 'No connections' : 'No matches'}>
+          <p>
+            Point a client at one of the <a href="#/">endpoints</a>.
+          </p>
+        </Empty>
+      ) : (
+        <Table
+          label="Connections"
+          columns={[...COLUMNS, closeColumn(ask)]}
+          rows={connections}
+          keyOf={({ id }) => id}
+        />
+      )}
+      <Pager offset={offset} total={total} />
+    </>
+  );
+}
+
+/** All connections, or only the one with `id`. */
+export function ConnectionsPage({
+  id,
+  params: { search = '', page },
+}: {
+  readonly id: string;
+  readonly params: Pairs;
+}) {
   const offset = offsetOf(page);
-  const list = useApi<Connections>(`connections${query({ search, offset, max: PAGE_SIZE })}`);
+  const list = useApi<ConnectionList>(
+    `connections${query(id === '' ? { search, offset, max: PAGE_SIZE } : { id })}`,
+  );
   const [closing, setClosing] = useState<Connection>();
-  const disconnect = async ({ id, peer }: Connection): Promise<void> => {
-    await api(`connections/${encodeURIComponent(id)}`, { method: 'DELETE' });
-    notify(`Closed the connection from ${peer}.`);
+  const disconnect = async (connection: Connection): Promise<void> => {
+    await api(`connections/${encodeURIComponent(connection.id)}`, { method: 'DELETE' });
+    notify(`Closed the connection from ${connection.peer}.`);
     list.refresh();
   };
   return (
     <>
-      <PageHeader title="Connections" about="The clients that are connected now." />
-      <Card>
-        <div class="toolbar">
-          <SearchBox label="Search connections" value={search} />
-        </div>
-        <Await of={list}>
-          {({ connections, total, unreachableNodes }) => (
-            <>
-              {unreachableNodes > 0 && (
-                <Alert>{plural(unreachableNodes, 'node')} did not answer, so the list is incomplete.</Alert>
-              )}
-              {total === 0 ? (
-                <Empty icon="plug" title={search === '' ? 'No connections' : 'No matches'}>
-                  <p>
-                    Point a client at one of the <a href="#/">endpoints</a>.
-                  </p>
-                </Empty>
+      {id === '' ? (
+        <>
+          <PageHeader title="Connections" about="The clients that are connected now." />
+          <Card>
+            <div class="toolbar">
+              <SearchBox label="Search connections" value={search} />
+            </div>
+            <Await of={list}>
+              {(data) => <List list={data} search={search} offset={offset} ask={setClosing} />}
+            </Await>
+          </Card>
+        </>
+      ) : (
+        <>
+          <PageHeader title={`Connection ${id}`} />
+          <Await of={list}>
+            {({ connections, unreachableNodes }) => {
+              const one = connections.find((other) => other.id === id);
+              return one ? (
+                <OneConnection of={one} close={() => setClosing(one)} />
               ) : (
-                <Table
-                  label="Connections"
-                  columns={[...COLUMNS, closeColumn(setClosing)]}
-                  rows={connections}
-                  keyOf={({ id }) => id}
-                />
-              )}
-              <Pager offset={offset} total={total} />
-            </>
-          )}
-        </Await>
-      </Card>
+                <Missing id={id} isCertain={unreachableNodes === 0} />
+              );
+            }}
+          </Await>
+        </>
+      )}
       {closing && (
         <FormDialog
           title="Close this connection?"

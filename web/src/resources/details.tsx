@@ -10,6 +10,9 @@ import { Copyable, JsonText } from '../ui/code.js';
 import { Card, Facts, TypeMark } from '../ui/layout.js';
 import { keyOf, labelOf } from './form-values.js';
 import { listOf } from './lists.js';
+import type { Receiver } from '../api/gen/responses.js';
+import { ConnectionLink } from '../ui/connection-link.js';
+import { ReceiverLoad } from '../ui/receiver-load.js';
 
 const HISTORY_MS = 5_000;
 
@@ -165,16 +168,32 @@ function Link({ link }: { readonly link: Related }) {
   );
 }
 
-function Consumers({ resource: { consumers, stats } }: { readonly resource: ResourceDetail }) {
+function ReceiverFacts({ of }: { readonly of: Receiver }) {
+  const { name, connection } = of;
+  return (
+    <>
+      <div>{connection ? <ConnectionLink connection={connection} /> : name || 'Unnamed'}</div>
+      <div>
+        <ReceiverLoad of={of} />
+      </div>
+      {connection && <small>{[name, connection.library].filter(Boolean).join(' · ')}</small>}
+    </>
+  );
+}
+
+function Consumers({ resource: { consumers, receivers, stats } }: { readonly resource: ResourceDetail }) {
+  // A node of an earlier release reports only the names.
+  const entries =
+    receivers?.map(
+      (one) => [one.kind === 'poller' ? 'Poller' : 'Consumer', <ReceiverFacts of={one} />] as const,
+    ) ??
+    consumers.map(
+      ({ kind, name }) => [kind === 'receive' ? 'Long poll' : 'Consumer', name || 'Unnamed'] as const,
+    );
   return (
     <Card title="Consumers" aside={<a href="#/connections">Connections</a>}>
-      <Facts
-        entries={consumers.map(({ kind, name }) => [
-          kind === 'receive' ? 'Long poll' : 'Consumer',
-          name === '' ? 'Unnamed' : name,
-        ])}
-      />
-      {consumers.length === 0 && (
+      <Facts entries={entries} />
+      {entries.length === 0 && (
         <p class="card-text">
           No consumer is waiting for messages.
           {stats.idleMs !== undefined && (

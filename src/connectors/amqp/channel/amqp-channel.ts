@@ -129,6 +129,8 @@ export class AmqpChannel implements AckedChannel {
     const common = {
       channel: queue.channel,
       consumer: consumer.options.tag,
+      connection: this.host.connection,
+      profile: consumer.profile,
       credit,
       creditBytes: AMQP_LIMITS.consumerWindowBytes,
       onDeliveries: (deliveries: readonly Delivery[]) => this.#onDeliveries(consumer, deliveries),
@@ -197,6 +199,12 @@ export class AmqpChannel implements AckedChannel {
     // (measured on RabbitMQ).
     if (!noAck) consumer.run(Math.min(own, room));
     else if (room > 0) consumer.run(prefetch);
+  }
+
+  pauseReason(): string | undefined {
+    if (!this.flowing) return 'its channel was stopped with channel.flow';
+    if (this.#sharedRoom() > 0) return undefined;
+    return `its channel is at its shared prefetch limit of ${this.#sharedPrefetch}`;
   }
 
   #sharedRoom(): number {

@@ -16,6 +16,7 @@ import type { AmqpChannel } from './amqp-channel.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -49,6 +50,8 @@ export interface ChannelHost {
   /** Bytes the socket has not taken yet. */
   readonly bufferedBytes: number;
   readonly connectionId: number;
+  /** How traces name the connection. Absent for clients inside the broker. */
+  readonly connection?: ConsumerConnection;
   readonly frameMax: number;
   readonly identity: Identity;
   readonly access: AccessPolicy;

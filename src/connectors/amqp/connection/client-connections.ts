@@ -2,6 +2,7 @@ import { peerAddress, type ClientConnection } from '../../kit/net/client-connect
 import { fieldToJson } from '../mapping/json-headers.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';
+import { channelsOf } from '../../kit/net/consumer-connection.js';
 
 /** The connections that have completed their handshake, for the admin API. */
 export function* clientConnections({ connections }: ConnectionContext): Iterable<ClientConnection> {
@@ -17,10 +18,16 @@ export function* clientConnections({ connections }: ConnectionContext): Iterable
       peer: peerAddress(info.peerHost, info.peerPort),
       user: identity.user,
       name: name && String(fieldToJson(name)),
+      library: info.session.connection.library,
       connectedAt: info.connectedAt,
       bytesIn: info.bytesRead,
       bytesOut: info.bytesWritten,
-      consumes: [...new Set(consumers.map(({ options }) => options.queue.channel))],
+      consumes: [
+        ...new Set([
+          ...consumers.map(({ options }) => options.queue.channel),
+          ...channelsOf(info.session.connection),
+        ]),
+      ],
       close: (reason) => connection.closeConnection(new ReplyError(320, reason), undefined),
     };
   }

@@ -27,6 +27,7 @@ import { Outbound } from './outbound.js';
 import type { PeerSocket } from './peer-socket.js';
 import { ProtocolHeader } from './protocol-header.js';
 import { ReadGate } from './read-gate.js';
+import { peerAddress } from '../../kit/net/client-connection.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -120,6 +121,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
         reason: error.replyText,
       });
     this.closeConnection(error, undefined);
+  }
+
+  get address(): string {
+    return peerAddress(this.#ends.peerHost, this.#ends.peerPort);
   }
 
   /** What is known of an open connection; undefined before connection.open. */

@@ -33,11 +33,17 @@ import type { ReadGate } from './read-gate.js';
 import { Settlements } from './settlements.js';
 import { FaultyPublisher } from './faulty-publisher.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import { connectionId } from '../../kit/net/client-connection.js';
+import { describeConnection } from '../../kit/net/consumer-connection.js';
+import { clientTextsOf } from './client-texts.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
   readonly context: ConnectionContext;
   readonly connectionId: number;
+  /** The client's address and port. */
+  readonly address: string;
   readonly frameMax: number;
   readonly out: Outbound;
   readonly gate: ReadGate;
@@ -72,6 +78,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly clientProperties: FieldTable;
   readonly mechanism: string;
   readonly channelMax: number;
+  readonly connection: ConsumerConnection;
   readonly connectionId: number;
   readonly frameMax: number;
   readonly writer: FrameWriter;
@@ -104,6 +111,8 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.mechanism = session.mechanism;
     this.channelMax = session.channelMax;
     this.connectionId = line.connectionId;
+    const id = connectionId('amqp', line.connectionId, context.placement?.node);
+    this.connection = describeConnection(id, line.address, clientTextsOf(session.clientProperties));
     this.frameMax = line.frameMax;
     this.writer = line.out.writer;
     this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));

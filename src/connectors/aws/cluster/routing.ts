@@ -8,6 +8,7 @@ import { queueChannel } from '../names.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { routeOf, type Route } from './routes.js';
+import { takingFrom } from '../../kit/net/consumer-connection.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {
@@ -55,10 +56,13 @@ export class AwsRouting {
 
   async #forward(
     exchange: HttpExchange,
-    { requestId, call }: AdmittedRequest,
+    { requestId, operation, call }: AdmittedRequest,
     route: Route,
   ): Promise<boolean> {
-    const request = encodeRequest(exchange, { requestId, origin: call.origin });
+    const { target } = route;
+    const takes = operation === 'ReceiveMessage' && typeof target === 'object' && 'queue' in target;
+    const connection = takes ? takingFrom(target.queue, call.connection) : undefined;
+    const request = encodeRequest(exchange, { requestId, origin: call.origin, connection });
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
       this.forwarder.call(route.target, request, signal);
     // A cancelled long poll runs locally, where it returns no messages at once.

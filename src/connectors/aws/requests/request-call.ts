@@ -6,6 +6,8 @@ import type { Input } from './input.js';
 import type { AwsServices, Call } from '../operation.js';
 import { originOf } from '../urls.js';
 import type { OwnPlace } from '../urls.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
 
 /** A client's request: received by this node, or forwarded by another one. */
 export type Exchange = HttpExchange | ForwardedExchange;
@@ -18,7 +20,7 @@ export interface CallHost {
 }
 
 /** The parts of a call that the endpoint has already determined. */
-export type CallParts = Omit<Call, 'origin' | 'header' | 'whileConnected'>;
+export type CallParts = Omit<Call, 'origin' | 'connection' | 'header' | 'whileConnected'>;
 
 /**
  * A running request. It is a class because each object literal with a getter gets its own hidden class in V8, which
@@ -54,6 +56,11 @@ export class RequestCall implements Call {
       header: (name) => exchange.header(name),
       encrypted: isSecure(exchange.socket),
     });
+  }
+
+  get connection(): ConsumerConnection | undefined {
+    const exchange = this.#exchange;
+    return 'forwarded' in exchange ? exchange.forwarded.connection : connectionOfRequest(exchange);
   }
 
   header(name: string): string | undefined {

@@ -4,6 +4,7 @@ import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
 import type { WholeRequest } from '../../kit/http/whole-request.js';
 import { statusOf } from '../errors.js';
 import { replyError } from './responses.js';
+import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
 
 /** An HTTP request as the unary call that it stands for. */
 export class RestCall implements UnaryCall<unknown, unknown> {
@@ -21,7 +22,11 @@ export class RestCall implements UnaryCall<unknown, unknown> {
   }) {
     const { exchange, request, peerName, reply } = parts;
     this.request = request;
-    this.metadata = { peerName, get: (name) => exchange.header(name) };
+    this.metadata = {
+      peerName,
+      connection: () => connectionOfRequest(exchange),
+      get: (name) => exchange.header(name),
+    };
     this.#exchange = exchange;
     this.#reply = reply;
     exchange.onPeerGone(() => {

@@ -1,6 +1,6 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { BrokerError } from '../../../core/errors.js';
-import type { Consumer, Delivery } from '../../../core/queue-types.js';
+import type { Consumer, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
 import type { BidiCall } from '../../kit/grpc/service-calls.js';
 import { GCP_LIMITS } from '../config.js';
 import { resourceNotFound, statusOf, STREAM_CLOSED } from '../errors.js';
@@ -12,6 +12,8 @@ import type { CreditHolder } from './held-deliveries.js';
 import { encodeDeliveries, transformed } from './received.js';
 import type { LiveSubscription, SubscriptionStream } from './subscriptions.js';
 import { reportHanded } from '../messages/message-events.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import { takingFrom } from '../../kit/net/consumer-connection.js';
 
 export type StreamingPullCall = BidiCall<StreamingPullRequestView, Buffer>;
 
@@ -34,6 +36,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   readonly #messagesMax: number;
   readonly #bytesMax: number;
   readonly #closeTimer: Timer;
+  readonly #connection: ConsumerConnection | undefined;
+  readonly #profile: ConsumerProfile;
   #leaseMs: number;
   #consumer: Consumer | undefined;
   /** Delivered and not settled. */
@@ -60,6 +64,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#call = options.call;
     this.#leaseMs = first.streamAckDeadlineSeconds * 1000;
     this.#messagesMax = bound(first.maxOutstandingMessages, services.config.maxOutstandingMessages);
+    this.#connection = takingFrom(subscription.name, options.call.metadata.connection?.());
+    this.#profile = { prefetch: this.#messagesMax };
     this.#bytesMax = bound(first.maxOutstandingBytes, GCP_LIMITS.streamOutstandingBytes);
     this.#closeTimer = realTime(services.clock).after(services.config.streamCloseSeconds * 1000, () =>
       this.end(undefined),
@@ -167,6 +173,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
       creditBytes: this.#creditBytes,
       perSubChannelMax: 1,
       consumer: this.#name,
+      connection: this.#connection,
+      profile: this.#profile,
       isIntermediary: this.#isIntermediary,
       groupBatches: this.#subscription.batchesKeys,
       onDeliveries: (deliveries) => this.#deliver(deliveries),
@@ -234,7 +242,10 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     this.#services.counters.delivered += handed.deliveries.length;
     if (this.#isIntermediary)
       for (const [i, delivery] of handed.deliveries.entries())
-        reportHanded(this.#services, delivery, handed.messages?.[i], { consumer: this.#name });
+        reportHanded(this.#services, delivery, handed.messages?.[i], {
+          consumer: this.#name,
+          connection: this.#connection,
+        });
     for (const response of encodeDeliveries(subscription, handed, subscription.properties())) {
       this.#write(response);
     }

@@ -1,22 +1,13 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { Consumer, ConsumeRequest } from '../../../core/queue-types.js';
+import { withMethods } from './with-methods.js';
 
 type FaultyCalls = Pick<Broker, 'send' | 'append' | 'receive' | 'consume' | 'settle'>;
 
 /** The same broker, except that the test API's faults apply to sends, receives, consumers and acknowledgements. */
 export function withFaults(broker: Broker, faults: Faults): Broker {
-  const methods = new Map<PropertyKey, unknown>(Object.entries(faultyCalls(broker, faults)));
-  return new Proxy(broker, {
-    get(target, name): unknown {
-      const known = methods.get(name);
-      if (known !== undefined) return known;
-      const value: unknown = Reflect.get(target, name);
-      if (typeof value !== 'function') return value;
-      // Methods use private fields, which a proxy does not have.
-      return methods.set(name, value.bind(target)).get(name);
-    },
-  });
+  return withMethods(broker, faultyCalls(broker, faults));
 }
 
 function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {

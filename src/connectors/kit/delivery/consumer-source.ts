@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Consumer, ConsumeRequest, Delivery } from '../../../core/queue-types.js';
+import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
 import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
 import { requeue } from './outcome.js';
 
@@ -45,10 +45,23 @@ export class ConsumerSource implements Source<Delivery> {
   #runningBytes = 0;
   #needsPreparing: boolean;
   #timer: Timer | undefined;
+  readonly #profile: ConsumerProfile;
 
   constructor(options: ConsumerSourceOptions) {
     this.#options = options;
     this.#needsPreparing = options.prepare !== undefined;
+    const { window, clock } = options;
+    const size = (): number => this.#running + Math.max(window.room(this.#running), 0);
+    this.#profile = {
+      get prefetch() {
+        return Math.max(size(), 1);
+      },
+      pause: () => {
+        const until = window.pausedUntil?.() ?? 0;
+        const isPaused = this.#intake !== undefined && until > clock.now();
+        return isPaused ? { reason: 'deliveries back off after a failure', until } : undefined;
+      },
+    };
   }
 
   open(intake: Intake<Delivery>): void {
@@ -122,6 +135,7 @@ export class ConsumerSource implements Source<Delivery> {
         credit: this.#credit,
         ...(bytesMax !== undefined && { creditBytes: Math.max(bytesMax - this.#runningBytes, 1) }),
         isIntermediary: true,
+        profile: this.#profile,
         onDeliveries: (deliveries) => {
           for (const delivery of deliveries) {
             this.#credit--;

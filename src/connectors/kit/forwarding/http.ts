@@ -2,11 +2,14 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { HttpExchange } from '../http/http-listener.js';
 import { Pieces } from '../http1/pieces.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
 
 /** Set by the node that received the request, which has also authenticated it. */
 interface RequestContext {
   readonly requestId: string;
   readonly origin: string;
+  /** An earlier release sends none. */
+  readonly connection?: ConsumerConnection | undefined;
 }
 
 interface RequestHead extends RequestContext {
@@ -47,8 +50,8 @@ export class ForwardedExchange {
 
   constructor(bytes: Uint8Array, cancelled: AbortSignal) {
     const { head, body } = unpack(bytes);
-    const { method, url, headers, requestId, origin } = head as RequestHead;
-    this.forwarded = { requestId, origin };
+    const { method, url, headers, requestId, origin, connection } = head as RequestHead;
+    this.forwarded = { requestId, origin, connection };
     this.method = method;
     this.url = url;
     this.body = body;

@@ -8,6 +8,8 @@ import type { CallMetadata } from './handlers.js';
 import { OK_TRAILERS, RESPONSE_HEADERS, statusOnly, statusTrailers } from './header-blocks.js';
 import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js';
 import type { Route } from './route.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import { connectionOf } from '../net/consumer-connection.js';
 
 /** A scratch buffer for the message prefix. The stream copies it during `write`. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);
@@ -57,6 +59,10 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
 
   get peerName(): string | undefined {
     return this.context.peerName;
+  }
+
+  connection(): ConsumerConnection | undefined {
+    return connectionOf(this.context.socket, () => ({ library: this.get('user-agent') }));
   }
 
   get(name: string): string | undefined {

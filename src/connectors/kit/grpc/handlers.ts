@@ -1,9 +1,12 @@
 import type { GrpcStatus } from './status-codes.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
 
 /** The request's header fields and the caller's certificate name. */
 export interface CallMetadata {
   /** The name in the connection's verified client certificate, if any. */
   readonly peerName?: string | undefined;
+  /** Describes the connection, once for all its calls. */
+  connection?(): ConsumerConnection | undefined;
   /** The first value of a field, by its name in lower case. */
   get(name: string): string | undefined;
 }

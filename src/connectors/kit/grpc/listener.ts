@@ -12,6 +12,7 @@ import type { CredentialCheck } from '../access/identity.js';
 import type { ClientConnection } from '../net/client-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
+import type { ListenerName } from '../net/consumer-connection.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 export const GRPC_LIMITS = {
@@ -24,6 +25,8 @@ export const GRPC_LIMITS = {
 } as const;
 
 export interface GrpcListenerOptions {
+  /** Lets traces name its connections. */
+  readonly name?: ListenerName | undefined;
   readonly host: string;
   /** Additional ports that serve the same services. */
   readonly extraPorts?: readonly number[] | undefined;
@@ -110,6 +113,7 @@ class Listener implements GrpcListener {
     const { host, port, tls } = options;
     const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];
     this.#tcp = new TcpListener({
+      name: options.name,
       host,
       port,
       extraPorts: options.extraPorts,

@@ -7,6 +7,9 @@ import { ANONYMOUS, clientIdOf, watchShown } from '../access/identity.js';
 import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf } from '../net/tls-gate.js';
 import type { Session, SessionContext } from './protocol.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { withMethods } from '../access/with-methods.js';
+import { connectionOf, takingFrom, type ClientTexts } from '../net/consumer-connection.js';
 
 /** With authentication, a connection that has not logged in after this long is closed. */
 export const LOGIN_MS_MAX = 10_000;
@@ -53,7 +56,7 @@ export class HostedConnection implements PeerConnection {
       });
   }
 
-  describe(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>> {
+  describe(): Partial<Pick<ClientConnection, 'user' | 'name' | 'library' | 'consumes'>> {
     return { user: this.#user, ...this.#session?.describe() };
   }
 
@@ -80,6 +83,23 @@ export class HostedConnection implements PeerConnection {
     this.#loginTimer?.cancel();
     this.#unwatchToken?.();
     if (!this.#socket.destroyed) this.#unwatchToken = watchShown(identity, shown, () => this.destroy());
-    return clients.clientOf(this.#user);
+    const client = clients.clientOf(this.#user);
+    const broker = this.#naming(client.broker, client.clientId);
+    const isSame = client.brokerWithoutFaults === client.broker;
+    const brokerWithoutFaults = isSame ? broker : this.#naming(client.brokerWithoutFaults, client.clientId);
+    return { ...client, broker, brokerWithoutFaults };
+  }
+
+  /** The same broker, which names this connection in every receive and consumer. */
+  #naming(broker: Broker, consumer: string): Broker {
+    const textsOf = (): ClientTexts => this.describe();
+    return withMethods(broker, {
+      receive: (request) => {
+        const connection = takingFrom(request.channel, connectionOf(this.#socket, textsOf));
+        return broker.receive({ consumer, ...request, connection });
+      },
+      consume: (request) =>
+        broker.consume({ consumer, ...request, connection: connectionOf(this.#socket, textsOf) }),
+    });
   }
 }

@@ -62,7 +62,10 @@ export class HostedConnector implements Connector {
       const accept = (socket: Socket): HostedConnection =>
         new HostedConnection(context, { listener: name, socket }, this.#opener());
       const options = { host, port, tls, connectionsMax, connectionsSetting, clock, log, accept };
-      this.#listeners.set(name, new TcpListener(options));
+      this.#listeners.set(
+        name,
+        new TcpListener({ ...options, name: { listener: name, node: context.placement?.node } }),
+      );
     }
   }
 

@@ -73,6 +73,6 @@ export interface SessionContext {
 export interface Session extends PeerConnection {
   /** Called once when the connection ends, whichever side ends it. It releases what the session holds, such as its consumers. */
   destroy(): void;
-  /** What the list of connections shows besides the address and the user. */
-  describe(): Pick<ClientConnection, 'name' | 'consumes'>;
+  /** What the list of connections shows besides the address and the user. Traces keep the name and library of its first receive. */
+  describe(): Pick<ClientConnection, 'name' | 'library' | 'consumes'>;
 }

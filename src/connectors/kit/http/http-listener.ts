@@ -3,12 +3,15 @@ import type { ClientConnection } from '../net/client-connection.js';
 import { Http1Server, type Http1ServerOptions } from '../http1/server.js';
 import { TcpListener } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
+import type { ListenerName } from '../net/consumer-connection.js';
 
 export { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
 export type { HttpLimits } from '../http1/limits.js';
 export type { HttpExchange } from '../http1/exchange.js';
 
 export interface HttpListenerOptions extends Http1ServerOptions {
+  /** Lets traces name its connections. */
+  readonly name?: ListenerName | undefined;
   readonly host: string;
   /** 0 = a free one. */
   readonly port: number;
@@ -32,6 +35,7 @@ export class HttpListener {
     const { host, port, limits, clock, log, tls } = options;
     this.#server = new Http1Server(options);
     this.#listener = new TcpListener({
+      name: options.name,
       host,
       port,
       connectionsMax: limits.connectionsMax,

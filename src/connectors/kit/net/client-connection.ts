@@ -10,11 +10,13 @@ export interface ClientConnection {
   readonly user?: string | undefined;
   /** What the client calls the connection. */
   readonly name?: string | undefined;
+  /** The client library. An HTTP or gRPC connection has it once it has asked for messages. */
+  readonly library?: string | undefined;
   /** Unix ms. */
   readonly connectedAt: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** The channels that it consumes, where consumers belong to a connection. */
+  /** The channels that it consumes or has polled. */
   readonly consumes: readonly string[];
   /** Tells the client the reason if the protocol can. */
   readonly close: (reason: string) => void;
@@ -24,4 +26,9 @@ export interface ClientConnection {
 export function peerAddress(address = '', port = 0): string {
   const host = address.replace(/^::ffff:/, '');
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+/** The id in the admin API: `LISTENER-NUMBER`, followed in a cluster with several partitions by `@NODE`. */
+export function connectionId(listener: string, number: number, node: string | undefined): string {
+  return `${listener}-${number}${node === undefined ? '' : `@${node}`}`;
 }

@@ -8,6 +8,7 @@ import { logRefusal } from '../../../base/refusal-log.js';
 import { within } from '../../../base/within.js';
 import { bind } from './bind.js';
 import { peerAddress, type ClientConnection } from './client-connection.js';
+import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
@@ -20,10 +21,12 @@ export interface PeerConnection {
   /** Closes the socket at once. */
   destroy(): void;
   /** The details for the list of connections. */
-  describe?(): Partial<Pick<ClientConnection, 'user' | 'name' | 'consumes'>>;
+  describe?(): Partial<Pick<ClientConnection, 'user' | 'name' | 'library' | 'consumes'>>;
 }
 
 export interface TcpListenerOptions {
+  /** Lets traces name its connections. */
+  readonly name?: ListenerName | undefined;
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -78,14 +81,17 @@ export class TcpListener {
     for (const [socket, peer] of this.#peers) {
       const accepted = this.#accepted.get(socket);
       if (accepted === undefined || socket.destroyed) continue;
+      const known = knownConnectionOf(socket);
+      const described = peer.describe?.();
       yield {
         ...accepted,
         protocol,
         peer: peerAddress(socket.remoteAddress, socket.remotePort),
         bytesIn: socket.bytesRead,
         bytesOut: socket.bytesWritten,
-        consumes: [],
-        ...peer.describe?.(),
+        library: known?.library,
+        ...described,
+        consumes: [...new Set([...(described?.consumes ?? []), ...channelsOf(known)])],
         close: () => peer.destroy(),
       };
     }
@@ -181,6 +187,8 @@ export class TcpListener {
     }
     const connectedAt = realTime(this.#options.clock).now();
     this.#accepted.set(socket, { id: ++this.acceptedConnections, connectedAt });
+    const { name } = this.#options;
+    if (name !== undefined) noteAccepted(socket, name, this.acceptedConnections);
     this.#peers.set(socket, this.#options.accept(socket));
     socket.once('close', () => {
       this.#peers.delete(socket);

@@ -19,6 +19,7 @@ import { channelNamer } from '../queues/channel-namer.js';
 import { decisionOf, settle } from '../queues/downstream-settlement.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { Transaction } from '../queues/transaction.js';
+import { takingFrom } from '../../kit/net/consumer-connection.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
@@ -157,6 +158,7 @@ class DownstreamSession {
       dispatchMode: request.autoAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
       createMissing: true,
       consumer: request.clientId,
+      connection: takingFrom(request.channel, this.#call.metadata.connection?.()),
       signal,
     });
   }

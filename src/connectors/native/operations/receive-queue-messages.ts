@@ -9,6 +9,7 @@ import type { NativeService } from '../service.js';
 import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.js';
 import type { Caller } from '../calls.js';
 import { channelNamer } from '../queues/channel-namer.js';
+import { takingFrom } from '../../kit/net/consumer-connection.js';
 
 /**
  * ReceiveQueueMessages waits for a message and removes messages as they are delivered. With IsPeek,
@@ -66,6 +67,7 @@ async function take(
       dispatchMode: { kind: 'auto' },
       createMissing: true,
       consumer: request.clientId,
+      connection: takingFrom(request.channel, caller.metadata?.connection?.()),
       signal: wait.signal,
     });
     service.counters.messages_delivered += deliveries.length;

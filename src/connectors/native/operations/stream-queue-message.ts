@@ -20,6 +20,7 @@ import { onOver } from '../calls.js';
 import { channelNamer } from '../queues/channel-namer.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { makeMoveTarget } from '../queues/move-target.js';
+import { takingFrom } from '../../kit/net/consumer-connection.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -136,6 +137,7 @@ class StreamSession {
         dispatchMode: { kind: 'lease', leaseMs: visibilityMs },
         createMissing: true,
         consumer: request.clientId,
+        connection: takingFrom(request.channel, this.#call.metadata.connection?.()),
         signal: wait.signal,
       });
       this.#wait = undefined;

@@ -1,5 +1,7 @@
 import type { CallMetadata } from '../../kit/grpc/handlers.js';
 import type { HttpExchange } from '../../kit/http/http-listener.js';
+import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
 
 /** Presents an HTTP request's headers and certificate as gRPC call metadata. */
 export class RestMetadata implements CallMetadata {
@@ -9,6 +11,10 @@ export class RestMetadata implements CallMetadata {
   constructor(exchange: HttpExchange, peerName: string | undefined) {
     this.#exchange = exchange;
     this.peerName = peerName;
+  }
+
+  connection(): ConsumerConnection | undefined {
+    return connectionOfRequest(this.#exchange);
   }
 
   get(name: string): string | undefined {

@@ -26,8 +26,10 @@ import { openApiDocument } from './openapi.js';
 import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
+import type { ListenerName } from '../../kit/net/consumer-connection.js';
 
 export interface RestApiOptions {
+  readonly name: ListenerName;
   readonly api: NativeApi;
   /** See `LiveTraffic.announced`. */
   readonly announced: () => Promise<void> | undefined;
@@ -76,6 +78,7 @@ export class RestApi {
       perMessageDeflate: false,
     };
     this.#listener = new HttpListener({
+      name: options.name,
       host,
       port: config.port,
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: config.bodyLimit },

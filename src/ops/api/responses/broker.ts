@@ -13,6 +13,7 @@ import {
   time,
   WARNINGS,
 } from './fields.js';
+import { Receiver } from './waiting.js';
 
 export const Error = object({
   error: text(
@@ -86,10 +87,14 @@ export const Connection = object({
   peer: text("The client's address and port."),
   user: v.optional(text()),
   name: v.optional(text('The name that the client gave.')),
+  library: v.optional(
+    text('The client library. An HTTP or gRPC connection has it once it has asked for messages.'),
+  ),
   connectedAt: time(),
   bytesIn: integer(),
   bytesOut: integer(),
-  consumes: list(text(), 'The channels that it consumes.'),
+  consumes: list(text(), 'The channels that it consumes or has polled.'),
+  receivers: v.optional(list(Receiver, 'Its consumers and polls on queues. Absent if there are none.')),
 });
 
 export const ConnectionList = object({

@@ -14,6 +14,7 @@ import {
   time,
   WARNINGS,
 } from './fields.js';
+import { WaitReason } from './waiting.js';
 
 export const RemovedMessages = object(MESSAGE_COUNTS, 'The numbers of messages that were removed.');
 
@@ -27,6 +28,7 @@ export const QueuedMessages = object({
       sequence: integer(),
       enqueuedAt: time(),
       receiveCount: integer(),
+      blocked: v.optional(WaitReason),
       receipt: v.optional(text('Settles a leased message.')),
     }),
   ),

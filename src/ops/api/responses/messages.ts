@@ -1,11 +1,13 @@
 import * as v from 'valibot';
 import { MESSAGE_STATES } from '../../../core/browse-types.js';
 import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
+import { WaitReason } from './waiting.js';
 
 export const Message = object({
   ref: text('Identifies the message while it stays in its place.'),
   messageId: text("The id that the protocol's clients see."),
   state: choice(MESSAGE_STATES),
+  blocked: v.optional(WaitReason),
   ...BODY,
   truncated: v.optional(boolean('`body` is only the beginning.')),
   attributes: map(text(), 'Attributes, headers or tags.'),

@@ -13,6 +13,7 @@ import {
   text,
   time,
 } from './fields.js';
+import { Receiver } from './waiting.js';
 
 const ROLE = choice(
   ['queue', 'topic', 'route'],
@@ -99,6 +100,7 @@ export const ResourceDetail = object({
   relatedTotal: integer('The number of related resources before the list was cut.'),
   aliases: list(text()),
   consumers: list(object({ name: text('Empty if unknown.'), kind: choice(['consumer', 'receive']) })),
+  receivers: v.optional(list(Receiver, "A queue's consumers and pollers. Absent if its node cannot say.")),
   problems: PROBLEMS,
 });
 

@@ -12,16 +12,19 @@ export const ConsumerConnection = object(
   "A consumer's connection. Only administrators see it.",
 );
 
-export const WaitReason = object({
-  code: choice(WAIT_CODES),
-  sentence: text("Why the message waits, as a sentence fragment in its protocol's terms."),
-  blockingMessageId: v.optional(text('The earlier message of its group that it waits for.')),
-  consumer: v.optional(text('The consumer that the sentence names.')),
-  connection: v.optional(ConsumerConnection),
-  until: v.optional(time('When the wait ends by itself.')),
-  ahead: v.optional(integer('The ready messages before it, in its queue or group.')),
-  isStuck: boolean('It will probably stay until somebody acts.'),
-});
+export const WaitReason = object(
+  {
+    code: choice(WAIT_CODES),
+    sentence: text("Why the message waits, as a sentence fragment in its protocol's terms."),
+    blockingMessageId: v.optional(text('The earlier message of its group that it waits for.')),
+    consumer: v.optional(text('The consumer that the sentence names.')),
+    connection: v.optional(ConsumerConnection),
+    until: v.optional(time('When the wait ends by itself.')),
+    ahead: v.optional(integer('The ready messages before it, in its queue or group.')),
+    isStuck: boolean('It will probably stay until somebody acts.'),
+  },
+  'Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back.',
+);
 
 export const Waiting = object(
   { resource: text('The queue or subscription.'), messageId: text(), ...WaitReason.entries },

@@ -108,10 +108,12 @@ export type Connection = {
   /** The client's address and port. */ readonly peer: string;
   readonly user?: string;
   /** The name that the client gave. */ readonly name?: string;
+  /** The client library. An HTTP or gRPC connection has it once it has asked for messages. */ readonly library?: string;
   /** Unix time in milliseconds. */ readonly connectedAt: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** The channels that it consumes. */ readonly consumes: ReadonlyArray<string>;
+  /** The channels that it consumes or has polled. */ readonly consumes: ReadonlyArray<string>;
+  /** Its consumers and polls on queues. Absent if there are none. */ readonly receivers?: ReadonlyArray<Receiver>;
 };
 export type ConnectionList = {
   readonly connections: ReadonlyArray<Connection>;
@@ -260,6 +262,7 @@ export type Message = {
   /** Identifies the message while it stays in its place. */ readonly ref: string;
   /** The id that the protocol's clients see. */ readonly messageId: string;
   readonly state: "ready" | "delayed" | "in-flight";
+  readonly blocked?: WaitReason;
   readonly body: string;
   /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
   /** The size of the whole body. */ readonly bytes: number;
@@ -430,6 +433,7 @@ export type QueuedMessages = {
     readonly sequence: number;
     /** Unix time in milliseconds. */ readonly enqueuedAt: number;
     readonly receiveCount: number;
+    readonly blocked?: WaitReason;
     /** Settles a leased message. */ readonly receipt?: string;
   }>;
 };
@@ -517,6 +521,7 @@ export type ResourceDetail = {
     /** Empty if unknown. */ readonly name: string;
     readonly kind: "consumer" | "receive";
   }>;
+  /** A queue's consumers and pollers. Absent if its node cannot say. */ readonly receivers?: ReadonlyArray<Receiver>;
   /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
 };
 export type ResourceKind = {
@@ -677,7 +682,7 @@ export type UnexpectedMessage = {
   readonly message: string;
   readonly found: FoundMessage;
 };
-export type WaitReason = {
+/** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;

@@ -1,4 +1,4 @@
-import type { Consumer as BrokerConsumer } from '../../../../core/queue-types.js';
+import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.js';
 import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { Queue } from '../../topology/types.js';
@@ -10,6 +10,8 @@ export interface ConsumerChannel {
    * the socket.
    */
   refillCredit(consumer: Consumer): void;
+  /** Why the channel holds back deliveries, if it does. */
+  pauseReason(): string | undefined;
 }
 
 export interface ConsumerOptions {
@@ -48,6 +50,7 @@ export class Consumer {
   readonly channel: ConsumerChannel;
   /** The consumer tag as a short string on the wire. */
   readonly tagBytes: Buffer;
+  readonly profile: ConsumerProfile;
   /** Deliveries that wait for an acknowledgement. */
   unacked = 0;
   /** For a stream, the sequence of the next event to read. */
@@ -63,11 +66,19 @@ export class Consumer {
   /** The body bytes dispatched since credit was last granted. */
   #bytesTaken = 0;
   #due = false;
+  #hasEnded = false;
 
   constructor(options: ConsumerOptions, channel: ConsumerChannel, start: StartDispatch) {
     this.options = options;
     this.channel = channel;
     this.#start = start;
+    this.profile = {
+      prefetch: options.noAck ? 0 : options.prefetch,
+      pause: () => {
+        const reason = this.#hasEnded ? undefined : channel.pauseReason();
+        return reason === undefined ? undefined : { reason };
+      },
+    };
     this.streamSequence = options.streamSequence;
     const tag = Buffer.from(options.tag, 'utf8');
     this.tagBytes = Buffer.concat([Buffer.from([tag.length]), tag]);
@@ -129,6 +140,7 @@ export class Consumer {
 
   /** Ends the consumer permanently. */
   end(): void {
+    this.#hasEnded = true;
     this.stop();
     this.stopWatchingAccess();
     this.stopListening?.();

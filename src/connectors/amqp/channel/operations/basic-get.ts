@@ -6,6 +6,7 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
 import { queueName, requirePermission, usableQueue } from '../checks.js';
 import { recount } from '../remote-queue.js';
+import { takingFrom } from '../../../kit/net/consumer-connection.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts
@@ -21,6 +22,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const [delivery] = await channel.host.clientBroker().receive({
     channel: queue.channel,
     consumer: identity.user,
+    connection: takingFrom(queue.channel, channel.host.connection),
     max: 1,
     waitMs: 0,
     dispatchMode: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },

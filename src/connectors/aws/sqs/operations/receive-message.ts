@@ -18,6 +18,7 @@ import type { Received } from '../receiving/receive-attempts.js';
 import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-message.js';
 import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
+import { takingFrom } from '../../../kit/net/consumer-connection.js';
 
 const WAIT_SECONDS_MAX = QUEUE_ATTRIBUTES.ReceiveMessageWaitTimeSeconds.max;
 /** Limit on the body bytes in one response. Ten messages of the maximum size fit. */
@@ -147,6 +148,7 @@ async function receive(
     maxBytes: ANSWER_BYTES_MAX,
     inFlightMax: config.inFlightMax,
     consumer: call.senderId,
+    connection: takingFrom(queue.channel, call.connection),
     waitMs,
     dispatchMode: { kind: 'lease', leaseMs: leaseMs === 0 ? ZERO_VISIBILITY_LEASE_MS : leaseMs },
   } as const;

@@ -12,6 +12,7 @@ import type { CallEvents } from '../../requests/unary.js';
 import type { PullRequestView } from '../../wire/acknowledge.js';
 import { encodeDeliveries, transformed } from '../received.js';
 import type { LiveSubscription } from '../subscriptions.js';
+import { takingFrom } from '../../../kit/net/consumer-connection.js';
 
 const NO_TRAILER = new Uint8Array(0);
 
@@ -32,6 +33,7 @@ export async function pull(
   live.used(clock.now());
   const receiver = {
     consumer: services.client?.clientId ?? 'Pull',
+    connection: takingFrom(live.name, call.metadata?.connection?.()),
     isIntermediary: hasTransforms(live.info),
   };
   const deliveries = await receive(services, live, { request, receiver }, call).catch((caught: unknown) => {
@@ -42,7 +44,10 @@ export async function pull(
   const handed = changed ?? { deliveries };
   if (receiver.isIntermediary)
     for (const [i, delivery] of handed.deliveries.entries())
-      reportHanded(services, delivery, changed?.messages[i], { consumer: receiver.consumer });
+      reportHanded(services, delivery, changed?.messages[i], {
+        consumer: receiver.consumer,
+        connection: receiver.connection,
+      });
   if (handed.deliveries.length === 0) return Buffer.alloc(0);
   counters.delivered += handed.deliveries.length;
   // Concatenated responses form one valid response, because protobuf appends repeated fields.
@@ -74,7 +79,16 @@ async function receive(
   if (max === 0) {
     const reason = `subscription '${live.id}' has too many unacknowledged messages, so Pull returns none`;
     logRefusal(services, 'CONNECTORS_PUB_SUB_MAX_INFLIGHT_PER_SUBSCRIPTION', reason);
-    return [];
+    // This receive takes nothing. It tells the queue that a client polls at the limit, so that traces can say so.
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+    return services.broker.receive({
+      ...receiver,
+      channel: live.name,
+      max: 1,
+      inFlightMax: 0,
+      waitMs: 0,
+      dispatchMode,
+    });
   }
   const { waitingPulls } = subscriptions;
   if (waitingPulls.size >= config.maxConcurrentPolls) {
@@ -97,6 +111,7 @@ async function receive(
       groupBatches: live.batchesKeys,
       signal: giveUp.signal,
       consumer: receiver.consumer,
+      connection: receiver.connection,
       isIntermediary: receiver.isIntermediary,
     });
   } finally {

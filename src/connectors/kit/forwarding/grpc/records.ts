@@ -1,6 +1,7 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
 import type { GrpcStatus, StatusCode } from '../../grpc/status-codes.js';
 import type { CallMetadata } from '../../grpc/handlers.js';
+import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 
@@ -27,6 +28,8 @@ export interface Head {
   /** The routing target. The field's name is part of the encoding. */
   readonly site: RoutingTarget;
   readonly peerName?: string | undefined;
+  /** For a call that waits for a queue's messages. An earlier release sends none. */
+  readonly connection?: ConsumerConnection | undefined;
   readonly fields: Readonly<Record<string, string | undefined>>;
 }
 
@@ -82,8 +85,12 @@ export function decodeHead(bytes: Buffer): Head {
   return JSON.parse(bytes.toString()) as Head;
 }
 
-export function metadataOf({ peerName, fields }: Head): CallMetadata {
-  return { peerName, get: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined) };
+export function metadataOf({ peerName, connection, fields }: Head): CallMetadata {
+  return {
+    peerName,
+    connection: () => connection,
+    get: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined),
+  };
 }
 
 interface StatusJson {

@@ -9,6 +9,7 @@ import { LeaderServer } from './leader-server.js';
 import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.js';
 import { RecordStream } from './record-stream.js';
 import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader } from './records.js';
+import { takingFrom } from '../../net/consumer-connection.js';
 
 const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
 
@@ -165,7 +166,9 @@ export class Router {
 
   #head({ method, call: { metadata } }: PendingCall, target: RoutingTarget): Buffer {
     const fields = Object.fromEntries(this.#fields.map((name) => [name, metadata.get(name)]));
-    return encodeHead({ path: method.path, site: target, peerName: metadata.peerName, fields });
+    const takes = (method.waits || method.kind === 'bidi') && typeof target === 'object' && 'queue' in target;
+    const connection = takes ? takingFrom(target.queue, metadata.connection?.()) : undefined;
+    return encodeHead({ path: method.path, site: target, peerName: metadata.peerName, connection, fields });
   }
 
   readonly #refusal = (caught: unknown): GrpcStatus => {

@@ -1,0 +1,26 @@
+import type { Client } from '../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { PeekedMessage } from '../../core/queue-types.js';
+import type { Json } from '../api/responses/json.js';
+import { reasonOf } from '../trace/waiting.js';
+
+/** By sequence, why these ready messages are held back by their ordered groups. It is empty if the queue's node cannot say. */
+export async function blockedAmong(
+  client: Client,
+  queue: ChannelName,
+  messages: readonly PeekedMessage[],
+): Promise<ReadonlyMap<number, Json<'WaitReason'>>> {
+  const base = client.broker.baseOf(queue);
+  const ready = messages.flatMap(({ channel, sequence }) =>
+    channel === base ? [] : [{ channel, sequence }],
+  );
+  if (ready.length === 0) return new Map();
+  try {
+    const inspection = await client.broker.inspect({ channel: queue, ready });
+    return new Map(inspection.blocked.map((wait) => [wait.sequence, reasonOf(wait, inspection, client)]));
+  } catch (caught) {
+    if (caught instanceof BrokerError) return new Map();
+    throw caught;
+  }
+}
