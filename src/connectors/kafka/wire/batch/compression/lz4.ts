@@ -30,7 +30,7 @@ function readBlock(input: Buffer, start: number, end: number, output: Output): v
       for (let more = 255; more === 255 && at < end; literals += more) more = input[at++] as number;
     if (literals > end - at) break;
     const isFirst = output.length === blockStart;
-    output.literal(input, at, literals);
+    output.literal(at, literals);
     at += literals;
     if (at === end && (isFirst || literals >= LAST_LITERALS_MIN)) return;
     if (end - at < 2) break;
@@ -63,12 +63,12 @@ export function decompressLz4(input: Buffer, bytesMax: number): Buffer {
   const headerChecksum = (xxhash32(input, 4, at) >>> 8) & 0xff;
   if (input[take(1)] !== headerChecksum) fail('the header does not match its checksum');
 
-  const output = new Output(bytesMax);
+  const output = new Output(input, bytesMax);
   for (let word = uint32(); word !== 0; word = uint32()) {
     const size = word & ~UNCOMPRESSED_BLOCK;
     const start = take(size);
     const before = output.length;
-    if (word >= UNCOMPRESSED_BLOCK) output.literal(input, start, size);
+    if (word >= UNCOMPRESSED_BLOCK) output.literal(start, size);
     else readBlock(input, start, at, output);
     if (Math.max(size, output.length - before) > blockBytesMax)
       fail("a block exceeds the frame's block size");

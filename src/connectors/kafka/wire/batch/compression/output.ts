@@ -2,10 +2,14 @@ import { ErrorCode, KafkaError } from '../../errors.js';
 import { invalidRecord, type Compression } from '../header.js';
 
 /** Up to this length, a loop is faster than a call into the runtime. */
-const LOOP_COPY_BYTES_MAX = 40;
+const LOOP_COPY_BYTES_MAX = 256;
+/** The loops copy this many bytes at a time, so they may write a little beyond their end. */
+const WORD_BYTES = 4;
 /** Batches up to this size are decompressed without an allocation. */
 const SCRATCH_BYTES = 2 ** 20;
 let scratch: Buffer | undefined;
+
+const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** Not `CORRUPT_MESSAGE`, which clients retry: the CRC has shown that these are the bytes that the producer meant. */
 export function undecodable(compression: Compression, problem: string): KafkaError {
@@ -22,12 +26,17 @@ export function tooLarge(bytesMax: number): KafkaError {
 /** The bounded output of LZ4 and Snappy, which both consist of literals and repeats. All instances share their first buffer. */
 export class Output {
   length = 0;
-  #bytes = (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES));
+  #bytes = (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES + WORD_BYTES));
+  #words = viewOf(this.#bytes);
+  readonly #input: Buffer;
+  readonly #inputWords: DataView;
   /** The buffer's size or the limit, whichever is smaller. */
   #capacity: number;
   readonly #bytesMax: number;
 
-  constructor(bytesMax: number) {
+  constructor(input: Buffer, bytesMax: number) {
+    this.#input = input;
+    this.#inputWords = viewOf(input);
     this.#bytesMax = bytesMax;
     this.#capacity = Math.min(bytesMax, SCRATCH_BYTES);
   }
@@ -38,23 +47,30 @@ export class Output {
   }
 
   /** The caller has checked that the input has these bytes. */
-  literal(input: Buffer, start: number, count: number): void {
+  literal(start: number, count: number): void {
     const at = this.#reserve(count);
-    const bytes = this.#bytes;
-    if (count > LOOP_COPY_BYTES_MAX)
-      bytes.set(new Uint8Array(input.buffer, input.byteOffset + start, count), at);
-    else for (let index = 0; index < count; index++) bytes[at + index] = input[start + index] as number;
+    if (count > LOOP_COPY_BYTES_MAX || start + count + WORD_BYTES > this.#input.length) {
+      this.#input.copy(this.#bytes, at, start, start + count);
+      return;
+    }
+    const source = this.#inputWords;
+    const words = this.#words;
+    for (let done = 0; done < count; done += WORD_BYTES)
+      words.setInt32(at + done, source.getInt32(start + done, true), true);
   }
 
   /** Appends `count` bytes from `distance` back, which the caller has checked. The two ranges may overlap. */
   repeat(distance: number, count: number): void {
     let at = this.#reserve(count);
     const bytes = this.#bytes;
-    const from = at - distance;
+    const words = this.#words;
     const end = at + count;
-    if (count <= LOOP_COPY_BYTES_MAX) for (; at < end; at++) bytes[at] = bytes[at - distance] as number;
-    // Each copy doubles the stretch that the next one can take.
-    else for (; at < end; at += at - from) bytes.copyWithin(at, from, from + Math.min(at - from, end - at));
+    if (count > LOOP_COPY_BYTES_MAX) {
+      // Each copy doubles the stretch that the next one can take.
+      const from = at - distance;
+      for (; at < end; at += at - from) bytes.copyWithin(at, from, from + Math.min(at - from, end - at));
+    } else if (distance < WORD_BYTES) for (; at < end; at++) bytes[at] = bytes[at - distance] as number;
+    else for (; at < end; at += WORD_BYTES) words.setInt32(at, words.getInt32(at - distance, true), true);
   }
 
   #reserve(count: number): number {
@@ -67,8 +83,9 @@ export class Output {
   #grow(needed: number): void {
     if (needed > this.#bytesMax) throw tooLarge(this.#bytesMax);
     this.#capacity = Math.min(Math.max(needed, this.#capacity * 2), this.#bytesMax);
-    const larger = Buffer.allocUnsafeSlow(this.#capacity);
+    const larger = Buffer.allocUnsafeSlow(this.#capacity + WORD_BYTES);
     larger.set(this.view());
     this.#bytes = larger;
+    this.#words = viewOf(larger);
   }
 }

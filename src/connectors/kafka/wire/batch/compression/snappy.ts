@@ -11,13 +11,13 @@ function fail(problem: string): never {
   throw undecodable('snappy', problem);
 }
 
-/** `block` is the declared length as a varint, and then literals and copies. */
-function readBlock(block: Buffer, output: Output): void {
-  let at = 0;
+/** A block is the declared length as a varint, and then literals and copies. */
+function readBlock(input: Buffer, blockStart: number, end: number, output: Output): void {
+  let at = blockStart;
   const uint = (bytes: number): number => {
-    if (bytes > block.length - at) fail('a block is cut off');
+    if (bytes > end - at) fail('a block is cut off');
     let value = 0;
-    for (let index = 0; index < bytes; index++) value |= (block[at++] as number) << (8 * index);
+    for (let index = 0; index < bytes; index++) value |= (input[at++] as number) << (8 * index);
     return value >>> 0;
   };
   let declared = 0;
@@ -27,14 +27,14 @@ function readBlock(block: Buffer, output: Output): void {
     declared += (byte & 0x7f) * 128 ** index;
   }
   const start = output.length;
-  while (at < block.length) {
-    const tag = block[at++] as number;
+  while (at < end) {
+    const tag = input[at++] as number;
     const kind = tag & 3;
     const field = tag >>> 2;
     if (kind === 0) {
       const count = 1 + (field < LONG_LITERAL ? field : uint(field - LONG_LITERAL + 1));
-      if (count > block.length - at) fail('a block is cut off');
-      output.literal(block, at, count);
+      if (count > end - at) fail('a block is cut off');
+      output.literal(at, count);
       at += count;
       continue;
     }
@@ -46,16 +46,16 @@ function readBlock(block: Buffer, output: Output): void {
 }
 
 export function decompressSnappy(input: Buffer, bytesMax: number): Buffer {
-  const output = new Output(bytesMax);
+  const output = new Output(input, bytesMax);
   if (input.length < JAVA_HEADER_BYTES || !JAVA_MAGIC.equals(input.subarray(0, JAVA_MAGIC.length))) {
-    readBlock(input, output);
+    readBlock(input, 0, input.length, output);
     return output.view();
   }
   if (input.readInt32BE(JAVA_MAGIC.length) < 1) fail('the version of the stream is invalid');
   for (let at = JAVA_HEADER_BYTES; at < input.length;) {
     const end = input.length - at < 4 ? Infinity : at + 4 + input.readUInt32BE(at);
     if (end > input.length) fail('the stream is cut off');
-    readBlock(input.subarray(at + 4, end), output);
+    readBlock(input, at + 4, end, output);
     at = end;
   }
   return output.view();
