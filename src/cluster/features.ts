@@ -18,6 +18,7 @@ const NODE_FEATURES = [
   'ops.connections',
   'ops.history',
   'ops.trace',
+  'ops.trace-search',
   // Services at a routing target (`Placement`).
   'admin.resources',
   'aws-admin-publish',

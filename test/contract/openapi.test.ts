@@ -193,6 +193,8 @@ async function operations(api: Api, { running, url }: DevBroker): Promise<void> 
   await api('GET /cluster', 404);
   await api('GET /overview', 403, { headers: { origin: 'https://elsewhere.example' } });
   await api('GET /trace', 200, { query: { channel: '*', max: 1000 } });
+  await api('GET /trace', 200, { query: { text: 'e' } });
+  await api('GET /trace', 200, { query: { problems: 'true' } });
   await api('PUT /trace/settings', 200, { body: { enable: true } });
 
   const backup = await api<{ id: string; partitions: { node: string }[] }>('POST /backups', 201);

@@ -5,9 +5,14 @@ import { oneLine } from './table.js';
 export const traceEvent = v.looseObject({
   ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
   ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
-  ...fieldsOf(responses.MessageEvent, 'suggestion'),
+  ...fieldsOf(responses.MessageEvent, 'suggestion', 'connection'),
 });
 
+export const waitingCopy = v.looseObject(
+  fieldsOf(responses.Waiting, 'resource', 'messageId', 'sentence', 'isStuck'),
+);
+
+type Waiting = v.InferOutput<typeof waitingCopy>;
 export type TraceEvent = v.InferOutput<typeof traceEvent>;
 
 /** A message at one resource. */
@@ -21,20 +26,29 @@ interface Copy {
 /** A message that is passed on more often than this is drawn as a new tree. */
 const DEPTH_MAX = 32;
 
-/** Draws a journey: each resource with its events, and below it the resources that got a copy. */
-export function journeyTree(events: readonly TraceEvent[]): string {
+/** Draws a journey: each resource with its events, below it the resources that got a copy, and last why the message waits there. */
+export function journeyTree(events: readonly TraceEvent[], waiting: readonly Waiting[]): string {
   const start = events[0]?.at ?? 0;
-  const draw = ({ resource, messageId, items }: Copy, indent: string): string[] => [
-    oneLine(`${resource}  (message ${messageId})`, Infinity),
-    ...items.flatMap((item, index) => {
-      const isLast = index === items.length - 1;
-      const [head, ...rest] = isCopy(item)
-        ? draw(item, indent + (isLast ? '   ' : '│  '))
-        : [`${item.event}  +${duration(item.at - start)}  ${detailsOf(item)}`.trimEnd()];
-      return [`${indent}${isLast ? '└─' : '├─'} ${head ?? ''}`, ...rest];
-    }),
-  ];
-  return [new Date(start).toISOString(), ...rootsOf(events).flatMap((root) => draw(root, '')), ''].join('\n');
+  const draw = (copy: Copy): string[] => {
+    const branches = [
+      ...copy.items.map((item) =>
+        isCopy(item)
+          ? draw(item)
+          : [`${item.event}  +${duration(item.at - start)}  ${detailsOf(item)}`.trimEnd()],
+      ),
+      ...waiting
+        .filter((wait) => isSameCopy(wait, copy))
+        .map(({ isStuck, sentence }) => [`${isStuck ? 'stuck' : 'waiting'}  ${oneLine(sentence, Infinity)}`]),
+    ];
+    return [
+      oneLine(`${copy.resource}  (message ${copy.messageId})`, Infinity),
+      ...branches.flatMap((lines, index) => {
+        const [first, further] = index === branches.length - 1 ? ['└─ ', '   '] : ['├─ ', '│  '];
+        return lines.map((line, at) => (at === 0 ? first : further) + line);
+      }),
+    ];
+  };
+  return [new Date(start).toISOString(), ...rootsOf(events).flatMap(draw), ''].join('\n');
 }
 
 /** One event in a list of several messages' events. */
@@ -42,6 +56,16 @@ export function eventLine(event: TraceEvent): string {
   const names = oneLine(`${event.resource}  ${event.messageId}`, Infinity);
   const line = `${new Date(event.at).toISOString()}  ${event.event.padEnd(13)}  ${names}  ${detailsOf(event)}`;
   return `${line.trimEnd()}\n`;
+}
+
+/** The events, of which the last of each waiting copy has the reason as `waiting`. */
+export function withWaiting(events: readonly TraceEvent[], waiting: readonly Waiting[]): readonly object[] {
+  const byEvent = new Map(waiting.map((wait) => [events.findLast((event) => isSameCopy(wait, event)), wait]));
+  return events.map((event) => ({ ...event, waiting: byEvent.get(event) }));
+}
+
+function isSameCopy(wait: Waiting, { resource, messageId }: Pick<Copy, 'resource' | 'messageId'>): boolean {
+  return wait.resource === resource && wait.messageId === messageId;
 }
 
 function isCopy(item: TraceEvent | Copy): item is Copy {
@@ -70,6 +94,7 @@ function detailsOf({
   event,
   client,
   consumer,
+  connection,
   target,
   attempt,
   delayMs,
@@ -82,6 +107,7 @@ function detailsOf({
     client && `by ${client}`,
     // A subscription to a queue is known by that queue.
     target === undefined && consumer && `${isDelivery ? 'to' : 'by'} ${consumer}`,
+    isDelivery && connection && connectionText(connection),
     target && `${event === 'dead-lettered' || event === 'moved' ? 'to' : 'for'} ${target}`,
     attempt !== undefined && (event === 'dead-lettered' ? `delivery count ${attempt}` : `attempt ${attempt}`),
     delayMs !== undefined && delayMs > 0 && `delayed by ${duration(delayMs)}`,
@@ -90,6 +116,10 @@ function detailsOf({
     suggestion && `did you mean ${suggestion}?`,
   ];
   return oneLine(details.filter(Boolean).join(', '), Infinity);
+}
+
+function connectionText({ id, name, address, library }: NonNullable<TraceEvent['connection']>): string {
+  return `on connection ${id} (${[name, address, library].filter(Boolean).join(', ')})`;
 }
 
 function duration(ms: number): string {

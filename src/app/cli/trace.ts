@@ -5,17 +5,20 @@ import { addApi, ApiClient } from './api-client.js';
 import { whole } from './message-commands.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { fieldsOf, responses } from './response-fields.js';
-import { eventLine, journeyTree, traceEvent, type TraceEvent } from './trace-tree.js';
-
-const warnings = v.optional(v.array(v.string()), []);
-const traceAnswer = v.object({
-  events: v.array(traceEvent),
-  truncated: v.boolean(),
-  next: v.optional(v.string(), ''),
+import { pairs } from './send-input.js';
+import {
+  isSearch,
+  jsonLine,
+  printFound,
+  traceAnswer,
+  warn,
   warnings,
-});
+  type SearchOptions,
+} from './trace-search.js';
+import { eventLine, type TraceEvent } from './trace-tree.js';
+
 const ruleAnswer = v.object({
-  ...fieldsOf(responses.TraceSettings, 'enable', 'channels', 'sampleRate'),
+  ...fieldsOf(responses.TraceSettings, 'enable', 'channels', 'sampleRate', 'content'),
   warnings,
 });
 
@@ -23,37 +26,53 @@ const LINES = 20;
 const FOLLOW_POLL_MS = 200;
 const FOLLOW_EVENTS_MAX = 10_000;
 
-interface TraceOptions {
-  readonly channel?: string;
-  readonly lines?: number;
+interface TraceOptions extends SearchOptions {
   readonly follow?: boolean;
   readonly enable?: boolean;
   readonly disable?: boolean;
   readonly sampleRate?: number;
-  readonly json?: boolean;
+  readonly content?: boolean;
 }
 
 /** `polymq trace`. */
 export function traceCommand(program: Command, terminal: Terminal): void {
-  const command = addApi(program.command('trace [message-id]'), terminal)
-    .description('show what happened to a message and all its copies, or to the messages of a channel')
-    .option('--channel <name>', 'show the events of this channel; "*" matches any text')
+  const command = addApi(program.command('trace [id-or-text]'), terminal)
+    .description(
+      'find a message by its id or a text in it and show what happened to it, or show the events of a channel',
+    )
+    .option(
+      '--field <path=value>',
+      'find messages whose JSON body has this value, such as order.id=A-101 (repeatable)',
+      pairs,
+    )
+    .option(
+      '--attribute <name=value>',
+      'find messages with this attribute, header or property (repeatable)',
+      pairs,
+    )
+    .option(
+      '--problems',
+      'find only messages that were refused, dropped, dead-lettered, expired or filtered everywhere, or are stuck',
+    )
+    .option('--channel <name>', 'show the events of this channel, or search only there; "*" matches any text')
     .option(
       '-n, --lines <count>',
-      `with --channel: number of past events to print (default: ${LINES})`,
+      `number of messages that a search lists, or of a channel's past events (default: ${LINES})`,
       whole,
     )
     .option('-f, --follow', 'with --channel: keep printing new events until interrupted')
-    .option('--json', 'print one JSON object per event')
+    .option('--json', 'print one JSON object per event, or per message that a search finds')
     .option('--enable', 'turn tracing on, for all channels or for the comma-separated patterns in --channel')
+    .option('--content', 'with --enable: keep bodies and attributes in memory, so that they can be searched')
+    .option('--no-content', 'with --enable: keep no more of them, even if TRACE_CONTENT is set')
     .option('--sample-rate <share>', 'with --enable: the share of messages to trace, from 0 to 1', share)
     .option('--disable', 'turn tracing off')
-    .action(async (messageId: string | undefined) => {
+    .action(async (text: string | undefined) => {
       const options = command.opts<TraceOptions>();
-      const problem = usageProblem(messageId, options);
+      const problem = usageProblem(text, options);
       if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
-      if (messageId !== undefined) await printJourney(api, terminal, messageId, options);
+      if (isSearch(text, options)) await printFound(api, terminal, text, { lines: LINES, ...options });
       else if (options.enable === true || options.disable === true) await setRule(api, terminal, options);
       else await printChannel(api, terminal, options);
     });
@@ -65,28 +84,16 @@ function share(text: string): number {
   throw new InvalidArgumentError('It must be a number from 0 to 1.');
 }
 
-function usageProblem(messageId: string | undefined, options: TraceOptions): string | undefined {
-  const { channel, lines, follow, enable, disable, sampleRate } = options;
-  const listed = enable === true ? undefined : channel;
-  if ([messageId, listed, enable, disable].filter((given) => given !== undefined).length !== 1)
-    return 'Give one of: a message id, --channel NAME, --enable or --disable.';
-  if (listed === undefined && (lines ?? follow) !== undefined)
-    return '--lines and --follow work only with --channel.';
+function usageProblem(text: string | undefined, options: TraceOptions): string | undefined {
+  const { channel, lines, follow, enable, disable, sampleRate, content } = options;
+  const searches = isSearch(text, options);
+  const lists = channel !== undefined && !searches && enable !== true;
+  if ([searches, lists, enable, disable].filter(Boolean).length !== 1 || text === '')
+    return 'Give one of: a message id, a text to search for, --problems, --channel NAME, --enable or --disable.';
+  if ((follow === true && !lists) || (lines !== undefined && !lists && !searches))
+    return '--lines and --follow work only with --channel. A search takes --lines too, but not --follow.';
+  if (content !== undefined && enable !== true) return '--content and --no-content work only with --enable.';
   return sampleRate !== undefined && enable !== true ? '--sample-rate works only with --enable.' : undefined;
-}
-
-async function printJourney(
-  api: ApiClient,
-  terminal: Terminal,
-  id: string,
-  { json }: TraceOptions,
-): Promise<void> {
-  const answer = await api.get(traceAnswer, `trace?messageId=${encodeURIComponent(id)}`);
-  warn(terminal, answer.warnings);
-  if (answer.events.length === 0)
-    throw new CommandFailure(EXIT.empty, [`There are no events for the message ${id}.`]);
-  if (answer.truncated) warn(terminal, ['The journey has too many events, so some are left out.']);
-  terminal.out(json === true ? answer.events.map(jsonLine).join('') : journeyTree(answer.events));
 }
 
 async function printChannel(api: ApiClient, terminal: Terminal, options: TraceOptions): Promise<void> {
@@ -115,21 +122,13 @@ async function printChannel(api: ApiClient, terminal: Terminal, options: TraceOp
 }
 
 async function setRule(api: ApiClient, terminal: Terminal, options: TraceOptions): Promise<void> {
-  const { enable = false, channel, sampleRate } = options;
+  const { enable = false, channel, sampleRate, content } = options;
   const channels = channel?.split(',').map((pattern) => pattern.trim());
-  const rule = await api.put(ruleAnswer, 'trace/settings', { enable, channels, sampleRate });
+  const rule = await api.put(ruleAnswer, 'trace/settings', { enable, channels, sampleRate, content });
   warn(terminal, rule.warnings);
   terminal.out(
     rule.enable
-      ? `Tracing ${rule.sampleRate * 100} % of the messages on ${rule.channels.join(', ')}.\n`
+      ? `Tracing ${rule.sampleRate * 100} % of the messages on ${rule.channels.join(', ')}${rule.content === true ? ', with their content' : ''}.\n`
       : 'Tracing is off.\n',
   );
-}
-
-function jsonLine(event: TraceEvent): string {
-  return `${JSON.stringify(event)}\n`;
-}
-
-function warn(terminal: Terminal, lines: readonly string[]): void {
-  for (const line of lines) terminal.error(`polymq: ${line}\n`);
 }

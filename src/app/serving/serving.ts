@@ -265,6 +265,7 @@ export class Serving {
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
         const open = () => openResources(this.#serves(), config, this.#running);
+        this.traces.decodeWith(async () => (await open()).decoders);
         const protocols = protocolCatalog(config);
         const administration = startAdministration({
           ...this.#serves(),

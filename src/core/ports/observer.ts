@@ -154,6 +154,8 @@ export interface ProtocolView {
   readonly decodedNameOf?: (channel: ChannelName) => string;
   idOf(message: StoredMessage): string;
   contentOf(message: StoredMessage): MessageContent;
+  /** The properties of `contentOf` that a text search skips, such as times and counts, because they would match by accident. */
+  readonly unsearchedProperties?: readonly string[];
   /** Its logs are topics, whose messages reach consumers only through fan-out. */
   readonly hasTopics: boolean;
   /** The protocol's names for a lease and for the limit on deliveries, as they stand in reasons. */
@@ -171,6 +173,7 @@ export const PLAIN_VIEW: ProtocolView = {
   resourceOf: (channel) => (isInternal(channel) ? undefined : channel),
   idOf: ({ id }) => id,
   contentOf: (stored) => ({ ...plainContentOf(stored), stored }),
+  unsearchedProperties: ['clientId'],
   hasTopics: false,
   leaseTerm: 'lease',
   deliveryLimitTerm: 'the maximum receive count',

@@ -135,7 +135,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   channelRoutes(app, clients, options.ids);
   captureRoutes(app, clients, options.connectors);
   await nextTurn();
-  if (options.traces !== undefined) traceRoutes(app, clients, options.traces, options.clock);
+  if (options.traces !== undefined) traceRoutes(app, clients, { ...options, traces: options.traces });
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);
   const streams = new EventStreams(clients, options.clock);

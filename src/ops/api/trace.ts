@@ -3,13 +3,18 @@ import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
 import { tryParseJson } from '../../base/json.js';
 import { filledList, structure } from '../../connectors/kit/schemas/shapes.js';
-import type { Client } from '../../core/access/gatekeeper.js';
+import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { sampleRate } from '../config/trace.js';
+import { TraceSearch, type SearchRequest } from '../trace/search/find.js';
+import { hasConditions } from '../trace/search/matches.js';
+import type { Place } from '../trace/search/question.js';
 import type { TraceRule } from '../trace/selection.js';
 import type { TracedEvent } from '../trace/store.js';
+import type { Tracer } from '../trace/tracer.js';
 import { TRACE_EVENTS_MAX, type Trace, type TraceCursor, type Traces } from '../trace/traces.js';
+import { visibleConnection, waitingOf } from '../trace/waiting.js';
 import { warningsOf } from '../trace/warnings.js';
 import { requireAdministrator } from './administrator.js';
 import type { ApiClients } from './clients.js';
@@ -19,13 +24,22 @@ import type { Json } from './responses/json.js';
 
 /** Most patterns in one rule. */
 const PATTERNS_MAX = 100;
+/** Most searches that one node's clients may run at a time. */
+const SEARCHES_MAX = 16;
+
+const CONTENT_STAYS = 'The trace still keeps bodies and attributes, because the test API needs them.';
 
 const once = v.pipe(v.string('may be given only once'), v.nonEmpty('must not be empty'));
 const pattern = v.pipe(once, v.maxLength(CHANNEL_NAME_BYTES_MAX, 'is longer than any channel name'));
+const pairs = v.optional(v.union([v.string(), v.array(v.string())]));
 
 export const traceQuery = v.object({
   messageId: v.optional(once),
   channel: v.optional(pattern),
+  text: v.optional(once),
+  field: pairs,
+  attribute: pairs,
+  problems: v.optional(v.picklist(['true', 'false'], 'must be true or false')),
   after: v.optional(once),
   max: v.optional(wholeInQuery(1, TRACE_EVENTS_MAX), '100'),
 });
@@ -35,19 +49,44 @@ export const newRule = structure({
   enable: v.boolean(),
   channels: v.optional(filledList(pattern, PATTERNS_MAX), ['*']),
   sampleRate: v.optional(sampleRate, 1),
+  content: v.optional(v.boolean()),
 });
 
-export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: Traces, clock: Clock): void {
+interface TraceParts {
+  readonly traces: Traces;
+  readonly clock: Clock;
+  readonly gate: Gatekeeper;
+}
+
+export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: TraceParts): void {
+  const { traces, clock } = parts;
+  let searches = 0;
   app.get('/api/v1/trace', async (request): Promise<Json<'Trace'>> => {
-    const { messageId, channel, after, max } = readBody(traceQuery, request.query);
+    const { messageId, channel, after, max, text, field, attribute, problems } = readBody(
+      traceQuery,
+      request.query,
+    );
     const client = clients.clientOf(request);
-    if (messageId !== undefined && channel === undefined) {
-      const trace = await traces.journey(messageId);
-      const events = readableInJourney(trace.events, client);
-      return traceJson({ ...trace, events }, client, traces.tracer.rule);
+    const filter = { text, fields: pairsOf('field', field), attributes: pairsOf('attribute', attribute) };
+    const onlyProblems = problems === 'true';
+    const isSearch = onlyProblems || hasConditions(filter);
+    if (isSearch && (messageId ?? after) === undefined) {
+      if (searches === SEARCHES_MAX)
+        throw new BrokerError(
+          'unavailable',
+          `This node is already running ${SEARCHES_MAX} searches of the trace. Try again.`,
+        );
+      const wanted = { filter, onlyProblems, max, channel: channel && realName(channel, client) };
+      searches++;
+      return searchJson(wanted, client, parts).finally(() => searches--);
     }
+    if (isSearch) throw new BrokerError('invalid-argument', 'A search takes neither messageId nor after.');
+    if (messageId !== undefined && channel === undefined) return journeyJson(messageId, client, traces);
     if (channel === undefined || messageId !== undefined)
-      throw new BrokerError('invalid-argument', 'Give either messageId or channel.');
+      throw new BrokerError(
+        'invalid-argument',
+        'Give either messageId or channel, or search with text, field, attribute or problems=true.',
+      );
     const { next, ...trace } = await traces.recent({
       channel: realName(channel, client),
       max,
@@ -58,17 +97,64 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, traces: T
     return { ...traceJson(trace, client, traces.tracer.rule), next: cursor };
   });
 
-  app.get('/api/v1/trace/settings', async () => ruleJson(traces.tracer.rule));
+  app.get('/api/v1/trace/settings', async () => ruleJson(traces.tracer));
 
   app.put('/api/v1/trace/settings', async (request): Promise<Json<'TraceSettings'>> => {
     requireAdministrator(clients.clientOf(request));
-    const { rule, unreachableNodes, nodeWarnings } = await traces.setRule(
-      readBody(newRule, request.body),
-      clock.now(),
-    );
+    const rule = readBody(newRule, request.body);
+    const { unreachableNodes, nodeWarnings } = await traces.setRule(rule, clock.now());
     const warning = `${unreachableNodes} of the cluster's nodes did not answer, and may not have the new settings.`;
-    return withWarnings(ruleJson(rule), unreachableNodes > 0 ? [warning, ...nodeWarnings] : []);
+    return withWarnings(ruleJson(traces.tracer), [
+      ...(unreachableNodes > 0 ? [warning, ...nodeWarnings] : []),
+      ...(rule.content === false && traces.tracer.store.keepsContent ? [CONTENT_STAYS] : []),
+    ]);
   });
+}
+
+async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
+  const trace = await traces.journey(messageId);
+  const events = readableInJourney(trace.events, client);
+  const waiting = await waitingOf(events, client);
+  return {
+    ...traceJson({ ...trace, events }, client, traces.tracer.rule),
+    ...(waiting.length > 0 && { waiting }),
+  };
+}
+
+async function searchJson(
+  wanted: SearchRequest,
+  client: Client,
+  { traces, gate }: TraceParts,
+): Promise<Json<'Trace'>> {
+  const search = new TraceSearch(traces, wanted, {
+    mayRead: gate.enabled ? (place) => mayRead(client, place) : undefined,
+    visibleOf: (journey) => readableInJourney(journey, client),
+    waitingOf: (events) => waitingOf(events, client),
+  });
+  const { found, truncated } = await search.run();
+  const only = found.length === 1 && !truncated ? found[0] : undefined;
+  return withWarnings(
+    {
+      messages: found.map(({ events: _events, waiting: _waiting, ...message }) => message),
+      events: eventsJson(only?.events ?? [], client),
+      waiting: only?.waiting.length === 0 ? undefined : only?.waiting,
+      truncated,
+      forgotten: search.gaps.forgotten,
+    },
+    search.gaps.warnings(traces.tracer, hasConditions(wanted.filter)),
+  );
+}
+
+function pairsOf(parameter: string, given: string | readonly string[] = []): Record<string, string> {
+  const pairs = new Map<string, string>();
+  for (const pair of [given].flat()) {
+    const name = pair.slice(0, Math.max(0, pair.indexOf('=')));
+    if (name === '') throw new BrokerError('invalid-argument', `${parameter}: must be name=value`);
+    if (pairs.has(name))
+      throw new BrokerError('invalid-argument', `${parameter}: ${name} may be given only once`);
+    pairs.set(name, pair.slice(name.length + 1));
+  }
+  return Object.fromEntries(pairs);
 }
 
 /** Events are reported under the channel behind an alias. */
@@ -84,7 +170,7 @@ function cursorOf(text: string | undefined): TraceCursor | undefined {
 }
 
 /** A reason can quote a message, so events need the right to read its resource. */
-function mayRead(client: Client, { resource, resourceKind = 'queue' }: TracedEvent): boolean {
+function mayRead(client: Client, { resource, resourceKind = 'queue' }: Place): boolean {
   return client.may({ kind: resourceKind, access: 'read', channel: resource });
 }
 
@@ -99,17 +185,24 @@ function readableInJourney(events: readonly TracedEvent[], client: Client): read
 
 function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'> {
   const { truncated, forgotten } = trace;
+  return withWarnings(
+    { events: eventsJson(trace.events, client), truncated, forgotten },
+    warningsOf(trace, rule),
+  );
+}
+
+function eventsJson(events: readonly TracedEvent[], client: Client): Json<'Trace'>['events'] {
   const visible = (name: ChannelName | undefined): ChannelName | undefined =>
     name !== undefined && (client.sees('queue', name) || client.sees('log', name)) ? name : undefined;
-  const events = trace.events.map(({ sequence: _sequence, ...event }) => ({
+  return events.map(({ sequence: _sequence, ...event }) => ({
     ...event,
     source: visible(event.source),
     target: visible(event.target),
     suggestion: visible(event.suggestion),
+    connection: visibleConnection(event.connection, client),
   }));
-  return withWarnings({ events, truncated, forgotten }, warningsOf(trace, rule));
 }
 
-function ruleJson({ enable, channels, sampleRate: rate }: TraceRule): Json<'TraceSettings'> {
-  return { enable, channels, sampleRate: rate };
+function ruleJson({ rule: { enable, channels, sampleRate: rate }, store }: Tracer): Json<'TraceSettings'> {
+  return { enable, channels, sampleRate: rate, content: store.keepsContent };
 }

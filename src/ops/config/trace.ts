@@ -19,6 +19,12 @@ export const traceSettings = v.object({
     ),
     true,
   ),
+  content: inDev(
+    switchSetting(
+      'Keep the bodies and attributes of traced messages in memory, so that `polymq trace` can search and preview them. The test API always keeps them.',
+    ),
+    true,
+  ),
   channels: commaListSetting(
     v.string(),
     '*',

@@ -6,7 +6,7 @@ import { TraceStore } from '../trace/store.js';
 import { ChannelPattern, type Naming } from './channel-pattern.js';
 import { MessageSearch } from './message-search.js';
 import { readQuery, waitRequest } from './requests.js';
-import { SharedSlices } from './shared-slices.js';
+import { SharedSlices } from '../../base/shared-slices.js';
 
 afterEach(() => void vi.restoreAllMocks());
 

@@ -15,7 +15,7 @@ import { ExpectationFailed } from './expectation-failed.js';
 import { MessageSearch, type FoundMessage } from './message-search.js';
 import { nearestTo, nearLines } from './nearest.js';
 import { TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
-import { SharedSlices } from './shared-slices.js';
+import { SharedSlices } from '../../base/shared-slices.js';
 
 /** How long the broker must stay idle. Clients may have messages on the way that it cannot see yet. */
 const QUIET_MS = 50;

@@ -9,6 +9,8 @@ export interface TraceRule {
   /** Patterns in which `*` matches any text. */
   readonly channels: readonly string[];
   readonly sampleRate: number;
+  /** Whether bodies and attributes are kept. Absent: as each node is configured. */
+  readonly content?: boolean | undefined;
 }
 
 /** Whether the rule selects every event of the channels that match a pattern. */

@@ -47,6 +47,8 @@ export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] 
   chunk: Chunk | undefined;
   bodyStart: number;
   bodyEnd: number;
+  /** The size of the whole body, of which the chunk may have only the beginning. */
+  bodyBytes: number;
   attributes: Tags;
   properties: PropertyTexts;
   aliased: KeptContent['aliased'];
@@ -85,6 +87,7 @@ export function newSlot(): Slot {
     chunk: undefined,
     bodyStart: 0,
     bodyEnd: 0,
+    bodyBytes: 0,
     attributes: NO_TAGS,
     properties: NO_PROPERTIES,
     aliased: undefined,
@@ -138,6 +141,7 @@ export function eventOf(entry: TraceEntry): TracedEvent {
     reason,
     client,
     consumer,
+    connection: entry.connection,
     attempt,
     status,
     delayMs,

@@ -22,7 +22,7 @@ export type { KeptContent, TraceEntry, TracedEvent };
 export interface TraceStoreOptions {
   readonly eventsMax: number;
   readonly memoryMaxBytes: number;
-  /** Keep bodies and attributes too, which only the test API's waits need. */
+  /** Always keep bodies and attributes, and link each event to its message, as the test API's waits need. */
   readonly keepsContent: boolean;
 }
 
@@ -33,8 +33,13 @@ export interface Forgotten {
   readonly until: number;
 }
 
-/** A body is kept only if it takes at most this share of the store's memory. */
+/** What an event brought of its message. `body` is shorter than `bodyBytes` if the store has cut it. */
+export type OwnContent = KeptContent & { readonly bodyBytes: number };
+
+/** A body is kept whole only if it takes at most this share of the store's memory. */
 const BODY_SHARE_MAX = 1 / 8;
+/** How much is kept of a larger one, within that share. */
+const CUT_BODY_BYTES_MAX = 64 * 1024;
 
 /**
  * The newest message events, in a ring. Recording is frequent and queries are rare, so the slots are reused and there is no index:
@@ -54,12 +59,25 @@ export class TraceStore {
   #base = 0;
   #bytes = 0;
   #forgottenUntil = 0;
+  #keepsContent: boolean;
   /** What the newest event with content gave. It is only compared. */
   #lastContent: MessageContent | undefined;
   #aliasViewsOf: (resource: ChannelName) => readonly ProtocolView[] = () => [];
 
   constructor(options: TraceStoreOptions) {
     this.#options = options;
+    this.#keepsContent = options.keepsContent;
+  }
+
+  /** Whether new events are kept with their content. */
+  get keepsContent(): boolean {
+    return this.#keepsContent;
+  }
+
+  /** Starts or stops keeping content, unless the store always keeps it. What it has kept stays. */
+  requestContent(isWanted: boolean): void {
+    this.#keepsContent = isWanted || this.#options.keepsContent;
+    this.#lastContent = undefined;
   }
 
   /** The sequence that the next event will get. */
@@ -78,7 +96,7 @@ export class TraceStore {
     return events === 0 ? undefined : { events, until: this.#forgottenUntil };
   }
 
-  /** Where the forgotten events happened. It is filled only by a store that keeps content. */
+  /** Where the forgotten events happened. It is filled only by a store that always keeps content. */
   get forgottenIndex(): ForgottenIndex {
     return this.#forgottenIndex;
   }
@@ -90,13 +108,16 @@ export class TraceStore {
 
   add(event: MessageEvent): void {
     const { eventsMax, memoryMaxBytes, keepsContent } = this.#options;
-    const content = keepsContent ? event.content?.() : undefined;
+    const content = this.#keepsContent ? event.content?.() : undefined;
     if (this.#next - this.#first === eventsMax) this.#forgetOldest();
     const slot = (this.#slots[(this.#next - this.#base) % eventsMax] ??= newSlot());
     fill(slot, event, this.#next++);
     this.#bytes += slot.bytes;
-    if (content !== undefined && content.body.length <= memoryMaxBytes * BODY_SHARE_MAX)
-      this.#keep(slot, content);
+    if (content !== undefined) {
+      const bytesMax = memoryMaxBytes * BODY_SHARE_MAX;
+      slot.bodyBytes = content.body.length;
+      this.#keep(slot, slot.bodyBytes <= bytesMax ? content : cut(content, bytesMax));
+    }
     if (keepsContent) this.#links.link(slot, content !== undefined);
     while (this.#bytes > memoryMaxBytes && this.#first < slot.sequence) this.#forgetOldest();
     if (this.#followers.size > 0) for (const follower of this.#followers) follower();
@@ -113,12 +134,21 @@ export class TraceStore {
     return sequence >= this.#first && sequence < this.#next ? this.#slot(sequence) : undefined;
   }
 
-  /** The message of an event, if the store has it. The body is not copied, so it is valid only until the next event is added. */
+  /** The message of an event, if the store has all of it. The body is not copied, so it is valid only until the next event is added. */
   contentOf({ sequence, contentAt }: TraceEntry): KeptContent | undefined {
     const own = this.#slot(sequence);
     const holder = own.chunk === undefined && contentAt >= this.#first ? this.#slot(contentAt) : own;
     const { chunk, bodyStart, bodyEnd, attributes, properties, aliased } = holder;
-    return chunk && { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes, properties, aliased };
+    if (chunk === undefined || bodyEnd - bodyStart < holder.bodyBytes) return undefined;
+    return { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes, properties, aliased };
+  }
+
+  /** The content that the event itself brought, so never that of another channel. The body is a copy. */
+  ownContentAt(sequence: number): OwnContent | undefined {
+    if (this.at(sequence) === undefined) return undefined;
+    const { chunk, bodyStart, bodyEnd, bodyBytes, attributes, properties } = this.#slot(sequence);
+    const body = chunk && Buffer.from(chunk.bytes.subarray(bodyStart, bodyEnd));
+    return body && { body, bodyBytes, attributes, properties };
   }
 
   /** Call it when events may have been missed, so that no later event is taken for one of an earlier message. */
@@ -199,6 +229,10 @@ export class TraceStore {
     }
     slot.bodyStart = slot.bodyEnd - content.body.length;
   }
+}
+
+function cut({ body, attributes, readProperties }: MessageContent, bytesMax: number): MessageContent {
+  return { body: body.subarray(0, Math.min(CUT_BODY_BYTES_MAX, bytesMax)), attributes, readProperties };
 }
 
 function keepAliased(slot: Slot, { stored }: MessageContent, views: readonly ProtocolView[]): void {

@@ -40,6 +40,7 @@ export class Tracer {
   readonly store: TraceStore;
   readonly #events: MessageEvents;
   readonly #node: string;
+  readonly #isContentConfigured: boolean;
   #rule: DatedRule;
   #pastRules: readonly TraceRule[] = [];
   #detach: (() => void) | undefined;
@@ -56,6 +57,7 @@ export class Tracer {
     this.store = new TraceStore({ eventsMax, memoryMaxBytes, keepsContent });
     this.#events = events;
     this.#node = node;
+    this.#isContentConfigured = settings.content;
     this.#rule = { enable, channels, sampleRate, changedAt: 0 };
     this.#attach();
   }
@@ -109,6 +111,7 @@ export class Tracer {
   #attach(): void {
     this.#detach?.();
     this.#detach = undefined;
+    this.store.requestContent(this.#rule.content ?? this.#isContentConfigured);
     if (!this.#rule.enable) return;
     const { store } = this;
     const isSelected = selectionOf(this.#rule);

@@ -7,7 +7,14 @@ import { Tracer } from './tracer.js';
 import { Traces } from './traces.js';
 import { warningsOf } from './warnings.js';
 
-const SETTINGS = { enable: true, channels: '*', sampleRate: 1, eventsMax: 1000, memoryMaxBytes: 10_000_000 };
+const SETTINGS = {
+  enable: true,
+  content: false,
+  channels: '*',
+  sampleRate: 1,
+  eventsMax: 1000,
+  memoryMaxBytes: 10_000_000,
+};
 const everything = { channel: '*', max: 10_000, accepts: () => true };
 
 function node(settings: Partial<typeof SETTINGS> = {}, id = 'a', keepsContent = false) {
@@ -24,7 +31,7 @@ function network(unreachable = 0, warnings: readonly string[] = []): (traces: Tr
   const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
   return (traces) => {
     const peers: Pick<Peers, 'serve' | 'askAll'> = {
-      serve: (_service, answer) => void services.set(traces, answer),
+      serve: (service, answer) => void (service === 'trace' && services.set(traces, answer)),
       askAll: async (_service, question) => ({
         answers: [...services]
           .filter(([other]) => other !== traces)

@@ -1,5 +1,8 @@
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import type { Peers } from '../peers.js';
+import type { PeerAnswers, Peers } from '../peers.js';
+import type { NodeSearch } from './search/node-search.js';
+import type { SearchAnswer, SearchQuestion } from './search/question.js';
 import type { TraceRule } from './selection.js';
 import type { Forgotten, TracedEvent } from './store.js';
 import type { DatedRule, TraceAnswer, TraceQuestion, Tracer } from './tracer.js';
@@ -10,9 +13,13 @@ export const TRACE_EVENTS_MAX = 10_000;
 const ID_CHANGES_MAX = 16;
 
 const SERVICE = 'trace';
+const SEARCH_SERVICE = 'trace-search';
+/** How long a node searches for a request of its own, and for another node, which waits 3 s for the answer. */
+const OWN_SEARCH_MS_MAX = 10_000;
+const PEER_SEARCH_MS_MAX = 2_000;
 
 /** The nodes that did not answer, whose events are missing. */
-interface Gaps {
+export interface Gaps {
   readonly unreachableNodes: number;
   /** One sentence for each of them that is too old to answer. It names the node to upgrade. */
   readonly nodeWarnings: readonly string[];
@@ -33,6 +40,8 @@ export type TraceCursor = Readonly<Record<string, number>>;
 export class Traces {
   readonly tracer: Tracer;
   #peers: Pick<Peers, 'askAll'> | undefined;
+  #search: NodeSearch | undefined;
+  #loadDecoders = async (): Promise<readonly BodyDecoder[]> => [];
 
   constructor(tracer: Tracer) {
     this.tracer = tracer;
@@ -42,7 +51,16 @@ export class Traces {
   async join(peers: Pick<Peers, 'serve' | 'askAll'>): Promise<void> {
     this.#peers = peers;
     peers.serve(SERVICE, (question) => this.tracer.answer(question as TraceQuestion));
+    peers.serve(SEARCH_SERVICE, (question) =>
+      this.#searchHere(question as SearchQuestion, PEER_SEARCH_MS_MAX),
+    );
     await this.#ask({});
+  }
+
+  /** Sets where searches get the connectors' decoders. They are loaded for the first search. */
+  decodeWith(load: () => Promise<readonly BodyDecoder[]>): void {
+    this.#loadDecoders = load;
+    this.#search = undefined;
   }
 
   /** Changes the rule on all nodes. */
@@ -54,13 +72,20 @@ export class Traces {
   }
 
   /** The events of a message, of the messages that it was copied from, and of all their copies. */
-  async journey(messageId: string): Promise<Trace> {
-    const ids = new Set([messageId]);
+  journey(messageId: string): Promise<Trace> {
+    return this.journeys([messageId]);
+  }
+
+  /** The events of several journeys, in one list. */
+  async journeys(messageIds: readonly string[]): Promise<Trace> {
+    const ids = new Set(messageIds);
     for (let round = 0; ; round++) {
       const known = ids.size;
       const { answers, gaps } = await this.#ask({ ids: [...ids], max: TRACE_EVENTS_MAX + 1 });
       const trace = traceOf(answers, TRACE_EVENTS_MAX, gaps);
       for (const { messageId: id, parentId = id } of trace.events) ids.add(id).add(parentId);
+      // Events without an id belong to many messages.
+      ids.delete('');
       if (ids.size === known || trace.truncated) return trace;
       if (round === ID_CHANGES_MAX) return { ...trace, truncated: true };
     }
@@ -87,29 +112,50 @@ export class Traces {
     return { ...traceOf(answers, max, asked.gaps), next: { ...kept, ...next } };
   }
 
+  /** Lets every node search its store. */
+  async search(question: SearchQuestion): Promise<{ answers: SearchAnswer[]; gaps: Gaps }> {
+    const [own, others] = await Promise.all([
+      this.#searchHere(question, OWN_SEARCH_MS_MAX),
+      this.#peers?.askAll(SEARCH_SERVICE, question),
+    ]);
+    return { answers: [own, ...((others?.answers ?? []) as readonly SearchAnswer[])], gaps: gapsOf(others) };
+  }
+
+  async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
+    if (this.#search === undefined) {
+      const [loaded, decoders] = await Promise.all([import('./search/node-search.js'), this.#loadDecoders()]);
+      this.#search ??= new loaded.NodeSearch(this.tracer, decoders);
+    }
+    return this.#search.answer(question, timeMaxMs);
+  }
+
   /** Every question carries this node's rule and every answer the other node's, so the newest rule spreads. */
   async #ask(question: TraceQuestion): Promise<{ answers: TraceAnswer[]; gaps: Gaps }> {
     const { tracer } = this;
     const others = await this.#peers?.askAll(SERVICE, { ...question, rule: tracer.rule });
     const answers = [tracer.answer(question), ...((others?.answers ?? []) as readonly TraceAnswer[])];
     for (const { rule } of answers) tracer.adopt(rule);
-    return {
-      answers,
-      gaps: { unreachableNodes: others?.unreachable ?? 0, nodeWarnings: others?.warnings ?? [] },
-    };
+    return { answers, gaps: gapsOf(others) };
   }
+}
+
+function gapsOf(others: PeerAnswers | undefined): Gaps {
+  return { unreachableNodes: others?.unreachable ?? 0, nodeWarnings: others?.warnings ?? [] };
+}
+
+/** What several nodes have forgotten together. */
+export function forgottenBy(answers: readonly Pick<TraceAnswer, 'forgotten'>[]): Forgotten | undefined {
+  const forgotten = answers.flatMap((answer) => answer.forgotten ?? []);
+  if (forgotten.length === 0) return undefined;
+  return forgotten.reduce((a, b) => ({ events: a.events + b.events, until: Math.max(a.until, b.until) }));
 }
 
 function traceOf(answers: readonly TraceAnswer[], max: number, gaps: Gaps): Trace {
   const events = answers.map((answer) => answer.events).reduce(merged);
-  const forgotten = answers.flatMap((answer) => answer.forgotten ?? []);
   return {
     events: events.slice(-max),
     truncated: events.length > max,
-    forgotten:
-      forgotten.length === 0
-        ? undefined
-        : forgotten.reduce((a, b) => ({ events: a.events + b.events, until: Math.max(a.until, b.until) })),
+    forgotten: forgottenBy(answers),
     ...gaps,
   };
 }

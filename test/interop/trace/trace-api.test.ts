@@ -41,18 +41,19 @@ describe('a broker that traces', () => {
     await sdk.topics.subscribe(topic, queueArn('eu-audit'), { FilterPolicy: '{"region":["eu"]}' });
     const MessageAttributes = { region: { DataType: 'String', StringValue: 'us' } };
     const { MessageId = '' } = await sdk.topics.publish(topic, 'hello', { MessageAttributes });
-    const [copy] = await sdk.queues.receive(QueueUrl, { WaitTimeSeconds: 20 });
+    const [copy] = await sdk.queues.receive(QueueUrl, { WaitTimeSeconds: 20, VisibilityTimeout: 3600 });
 
     const { code, out } = await runCli(server(), ['trace', MessageId]);
     expect(code).toBe(0);
     expect(out).toContain(`\nsns.signups  (message ${MessageId})\n├─ published`);
     expect(out).toMatch(
       new RegExp(
-        `─ sqs.emails  \\(message ${copy?.MessageId}\\)\n.  ├─ enqueued.*\n.  └─ delivered .*attempt 1`,
+        `─ sqs.emails  \\(message ${copy?.MessageId}\\)\n.  ├─ enqueued.*\n.  ├─ delivered .*attempt 1\n.  └─ \\w+  it is in flight`,
       ),
     );
     expect(out).toMatch(/─ filtered .*region.*"us"/);
-    expect((await runCli(server(), ['trace', copy?.MessageId ?? ''])).out).toBe(out);
+    const timeless = (tree: string) => tree.replace(/ in flight.*/, '');
+    expect(timeless((await runCli(server(), ['trace', copy?.MessageId ?? ''])).out)).toBe(timeless(out));
     expect(steps(await trace(server(), 'channel=sqs.eu-audit'))).toEqual([
       expect.stringMatching(/^filtered/),
     ]);

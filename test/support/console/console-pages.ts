@@ -31,6 +31,7 @@ export function consoleViews(failedOrderId: string): readonly ConsoleView[] {
     { name: 'dead-letters', hash: '#/dead-letters', ready: 'td' },
     { name: 'message', hash: deadLetters, click: 'button.preview', ready: 'dialog pre' },
     { name: 'traces', hash: '#/trace?search=payments-dlq', ready: 'td' },
+    { name: 'trace-search', hash: '#/trace?problems=true', ready: '.found-outcome' },
     { name: 'trace', hash: `#/trace/${failedOrderId}`, ready: '.timeline' },
     { name: 'captures', hash: '#/captures', ready: 'td' },
     { name: 'live', hash: '#/live', ready: '.empty' },

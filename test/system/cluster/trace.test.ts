@@ -10,7 +10,7 @@ import { queueArn } from '../../interop/aws/sns-rig.js';
 const QUEUES = ['a', 'b', 'c', 'd', 'e'];
 
 it.skipIf(natsMissing !== undefined)(
-  'turns tracing on for a whole cluster, and shows one journey through every node',
+  'turns tracing on for a whole cluster, and finds and shows one journey through every node',
   async () => {
     const [folder, nats] = [temporaryFolder(), await startNats()];
     const off = { enable: false };
@@ -26,7 +26,7 @@ it.skipIf(natsMissing !== undefined)(
     const cluster = await startForwarded({ config }, folder.path, nats.url);
     const sdk = new SdkClients(cluster);
     try {
-      expect(await runCli(cluster, ['trace', '--enable', '--channel', 'sns.*'])).toMatchObject({
+      expect(await runCli(cluster, ['trace', '--enable', '--content', '--channel', 'sns.*'])).toMatchObject({
         code: 0,
         error: '',
       });
@@ -35,7 +35,7 @@ it.skipIf(natsMissing !== undefined)(
       for (const name of QUEUES)
         await sdk.topics.subscribe(topic, queueArn(name), { RawMessageDelivery: 'true' });
       const { MessageId = '' } = await sdk.topics.publish(topic, 'hello');
-      for (const url of urls) await sdk.queues.receive(url, { WaitTimeSeconds: 20 });
+      for (const url of urls) await sdk.queues.receive(url, { WaitTimeSeconds: 20, VisibilityTimeout: 3600 });
 
       const expected = [
         'published sns.news',
@@ -47,6 +47,13 @@ it.skipIf(natsMissing !== undefined)(
         expect(events.map(({ event, resource }) => `${event} ${resource}`).sort()).toEqual(
           expected.toSorted(),
         );
+        const found = await runCli(node, ['trace', 'HELL', '--json']);
+        expect(JSON.parse(found.out)).toMatchObject({
+          messageId: MessageId,
+          preview: { text: 'hello' },
+          outcome: { reason: expect.stringContaining('in flight') },
+        });
+        expect(found.error).not.toMatch(/did not answer|not kept|does not keep/);
       }
     } finally {
       await sdk.close();

@@ -13,6 +13,10 @@ export type {
   ResourceStats as Stats,
   ResourceSummary as Resource,
   Topology,
+  Trace,
+  TracedMessage,
+  TraceSettings,
+  Waiting,
 } from './gen/responses.js';
 
 export type Pairs = Readonly<Record<string, string>>;

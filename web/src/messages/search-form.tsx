@@ -9,14 +9,19 @@ export function filterOf({ by, name = '', find = '' }: Pairs): MessageFilter | u
   return find === '' ? undefined : { text: find };
 }
 
-export function SearchForm({ params, repeat }: { readonly params: Pairs; readonly repeat: () => void }) {
+export function SearchForm(props: {
+  readonly params: Pairs;
+  readonly repeat?: () => void;
+  readonly placeholder?: string;
+}) {
+  const { params, repeat, placeholder = 'Search for…' } = props;
   const [by, setBy] = useState(params['by'] ?? '');
   const [name, setName] = useState(params['name'] ?? '');
   const [find, setFind] = useState(params['find'] ?? '');
   const submit = (event: Event): void => {
     event.preventDefault();
     const link = linkWith({ by, name: by === '' ? '' : name, find });
-    if (link === location.hash) repeat();
+    if (link === location.hash) repeat?.();
     else location.assign(link);
   };
   return (
@@ -38,7 +43,7 @@ export function SearchForm({ params, repeat }: { readonly params: Pairs; readonl
       <input
         type="search"
         aria-label="Search for"
-        placeholder={by === '' ? 'Search for…' : 'Value'}
+        placeholder={by === '' ? placeholder : 'Value'}
         value={find}
         onInput={(event) => setFind(event.currentTarget.value)}
       />

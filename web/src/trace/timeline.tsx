@@ -1,13 +1,14 @@
-import type { TraceEvent } from '../api/types.js';
+import type { Trace, Waiting } from '../api/types.js';
 import { duration, moment, plural } from '../lib/format.js';
 import { Card, Mark } from '../ui/layout.js';
-import { detailsOf, lanesOf, toneOf, type Lane } from './journey.js';
+import { EventDetails, WaitDetails } from './details.js';
+import { lanesOf, toneOf, type Lane } from './journey.js';
 import { ResourceLink } from './resource-link.js';
 
 const INDENT_LEVELS_MAX = 4;
 
-/** A message's journey: a lane for each resource, with its events on a common time axis. */
-export function Timeline({ events }: { readonly events: readonly TraceEvent[] }) {
+/** A message's journey: a lane for each resource, with its events on a common time axis and then why the message waits there. */
+export function Timeline({ trace: { events, waiting = [] } }: { readonly trace: Trace }) {
   const start = events[0]?.at ?? 0;
   const span = (events.at(-1)?.at ?? 0) - start;
   const lanes = lanesOf(events);
@@ -19,6 +20,9 @@ export function Timeline({ events }: { readonly events: readonly TraceEvent[] })
           <LaneView
             key={`${lane.resource} ${lane.messageId}`}
             lane={lane}
+            waiting={waiting.filter(
+              (wait) => wait.resource === lane.resource && wait.messageId === lane.messageId,
+            )}
             start={start}
             span={Math.max(1, span)}
           />
@@ -30,10 +34,12 @@ export function Timeline({ events }: { readonly events: readonly TraceEvent[] })
 
 function LaneView({
   lane,
+  waiting,
   start,
   span,
 }: {
   readonly lane: Lane;
+  readonly waiting: readonly Waiting[];
   readonly start: number;
   readonly span: number;
 }) {
@@ -54,7 +60,7 @@ function LaneView({
               <span>
                 <span class={`badge ${toneOf(event)}`}>{event.event}</span>
               </span>
-              <span class="details">{detailsOf(event)}</span>
+              <EventDetails event={event} />
               <span class={`track ${toneOf(event)}`} aria-hidden="true">
                 <i style={{ left: share(previous - start), width: share(event.at - previous) }} />
               </span>
@@ -62,6 +68,16 @@ function LaneView({
             </li>
           );
         })}
+        {waiting.map((wait, index) => (
+          <li key={`wait ${index}`} class="wait">
+            <span>
+              <span class={`badge ${wait.isStuck ? 'warning' : 'info'}`}>
+                {wait.isStuck ? 'stuck' : 'waiting'}
+              </span>
+            </span>
+            <WaitDetails wait={wait} />
+          </li>
+        ))}
       </ol>
     </li>
   );

@@ -1,31 +1,21 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { Pairs, TraceEvent } from '../api/types.js';
+import type { Pairs, Trace, TraceEvent } from '../api/types.js';
 import { moment, shorten } from '../lib/format.js';
-import { linkTo, query } from '../lib/route.js';
+import { linkTo, query, setParams } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
-import { FormDialog } from '../ui/dialog.js';
-import { SearchBox, TextField } from '../ui/inputs.js';
+import { SearchForm } from '../messages/search-form.js';
+import { SearchBox } from '../ui/inputs.js';
 import { Card, PageHeader, Mark } from '../ui/layout.js';
-import { Alert, Await, Empty, notify } from '../ui/states.js';
+import { Alert, Await, Empty } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
-import { detailsOf, toneOf } from './journey.js';
+import { EventDetails } from './details.js';
+import { toneOf } from './journey.js';
 import { ResourceLink } from './resource-link.js';
+import { searchOf, SearchResults, Warnings } from './search-results.js';
 import { Timeline } from './timeline.js';
+import { TraceSwitch } from './trace-switch.js';
 
 const ID_CHARACTERS = 14;
-
-interface Trace {
-  readonly events: readonly TraceEvent[];
-  readonly truncated: boolean;
-  readonly warnings?: readonly string[];
-}
-
-interface Settings {
-  readonly enable: boolean;
-  readonly channels: readonly string[];
-  readonly sampleRate: number;
-}
 
 const COLUMNS: readonly Column<TraceEvent>[] = [
   { title: 'Time', show: ({ at }) => moment(at) },
@@ -39,7 +29,7 @@ const COLUMNS: readonly Column<TraceEvent>[] = [
       </Mark>
     ),
   },
-  { title: 'Details', look: 'main', show: (event) => <span class="details">{detailsOf(event)}</span> },
+  { title: 'Details', look: 'main', show: (event) => <EventDetails event={event} /> },
   {
     title: 'Message',
     show: ({ messageId }) =>
@@ -51,53 +41,46 @@ const COLUMNS: readonly Column<TraceEvent>[] = [
   },
 ];
 
-export function TracePage({
-  messageId,
-  params: { search = '' },
-}: {
-  readonly messageId: string;
-  readonly params: Pairs;
-}) {
-  const [id, setId] = useState('');
+export function TracePage({ messageId, params }: { readonly messageId: string; readonly params: Pairs }) {
   if (messageId !== '') return <Journey messageId={messageId} />;
-  const open = (event: Event): void => {
-    event.preventDefault();
-    location.assign(linkTo('trace', id.trim()));
-  };
+  const { search = '' } = params;
+  const channel = search === '' ? undefined : `*${search}*`;
+  const wanted = searchOf(params);
+  const toolbar = (
+    <div class="toolbar trace-toolbar">
+      <SearchForm
+        key={[params['by'], params['name'], params['find']].join()}
+        params={params}
+        placeholder="Order number, text or message id"
+      />
+      <label class="trace-choice">
+        <input
+          type="checkbox"
+          checked={params['problems'] === 'true'}
+          onChange={(event) => setParams({ problems: event.currentTarget.checked ? 'true' : '' })}
+        />
+        Problems only
+      </label>
+      <SearchBox label="Filter by channel name" value={search} />
+    </div>
+  );
+  const path = wanted && `trace${query({ ...wanted, channel })}`;
   return (
     <>
       <PageHeader
         title="Traces"
-        about="Follow a message through every copy, filter, delivery and dead-letter queue."
+        about="Find a message, and follow it through every copy, filter, delivery and dead-letter queue."
       >
         <TraceSwitch />
       </PageHeader>
-      <Card>
-        <div class="toolbar">
-          <SearchBox label="Filter by channel name" value={search} />
-          <form class="message-search" onSubmit={open}>
-            <input
-              aria-label="Message id"
-              placeholder="Message id"
-              required
-              value={id}
-              onInput={(event) => setId(event.currentTarget.value)}
-            />
-            <button>Show trace</button>
-          </form>
-        </div>
-        <RecentEvents channel={search === '' ? '*' : `*${search}*`} />
-      </Card>
-    </>
-  );
-}
-
-function Warnings({ trace }: { readonly trace: Trace }) {
-  return (
-    <>
-      {trace.warnings?.map((warning) => (
-        <Alert key={warning}>{warning}</Alert>
-      ))}
+      <Card>{toolbar}</Card>
+      {path === undefined ? (
+        <Card>
+          <RecentEvents channel={channel ?? '*'} />
+        </Card>
+      ) : (
+        <SearchResults key={path} path={path} text={wanted?.['text']} />
+      )}
     </>
   );
 }
@@ -151,13 +134,14 @@ function Journey({ messageId }: { readonly messageId: string }) {
             <Warnings trace={trace} />
             {trace.truncated && <Alert>The journey has too many events, so some are left out.</Alert>}
             {trace.events.length > 0 ? (
-              <Timeline events={trace.events} />
+              <Timeline trace={trace} />
             ) : (
               <Card>
                 <Empty icon="trace" title="No events for this id">
                   <p>
                     A message has a trace only if tracing was on when it was sent, and the broker has not
-                    restarted since.
+                    restarted since.{' '}
+                    <a href={linkTo('trace', '', { find: messageId })}>Search for this text</a> instead.
                   </p>
                 </Empty>
               </Card>
@@ -165,60 +149,6 @@ function Journey({ messageId }: { readonly messageId: string }) {
           </>
         )}
       </Await>
-    </>
-  );
-}
-
-function TraceSwitch() {
-  const { data, refresh } = useApi<Settings>('trace/settings', 0);
-  const [isOpen, setOpen] = useState(false);
-  const [channels, setChannels] = useState('*');
-  const [share, setShare] = useState('1');
-  if (data === undefined) return null;
-  const title = data.enable ? 'Turn tracing off' : 'Turn tracing on';
-  const submit = async (): Promise<void> => {
-    const rule = {
-      channels: channels.split(',').map((pattern) => pattern.trim()),
-      sampleRate: Number(share),
-    };
-    const body = data.enable ? { enable: false } : { enable: true, ...rule };
-    const { warnings = [] } = await api<Partial<Trace>>('trace/settings', { method: 'PUT', body });
-    notify([`Tracing is ${body.enable ? 'on' : 'off'}.`, ...warnings].join(' '));
-    refresh();
-  };
-  return (
-    <>
-      <button class={data.enable ? undefined : 'primary'} onClick={() => setOpen(true)}>
-        {title}
-      </button>
-      {isOpen && (
-        <FormDialog
-          title={title}
-          button={data.enable ? 'Turn off' : 'Turn on'}
-          submit={submit}
-          close={() => setOpen(false)}
-        >
-          <p>This applies to the whole broker until it restarts.</p>
-          {!data.enable && (
-            <>
-              <TextField
-                label="Channels"
-                help="Names separated by commas. * matches any text."
-                required
-                value={channels}
-                set={setChannels}
-              />
-              <TextField
-                label="Sample rate"
-                help="The share of messages to trace, from 0 to 1."
-                required
-                value={share}
-                set={setShare}
-              />
-            </>
-          )}
-        </FormDialog>
-      )}
     </>
   );
 }

@@ -62,6 +62,7 @@ export interface TestBrokerConfig {
   readonly trace?:
     | {
         readonly enable?: boolean | undefined;
+        readonly content?: boolean | undefined;
         readonly channels?: string | readonly string[] | undefined;
         readonly sampleRate?: number | undefined;
         readonly eventsMax?: number | undefined;

@@ -39,6 +39,7 @@ export const AMQP_VIEW: ProtocolView = {
     const routeOf = (): Route => (parts === undefined ? {} : decodeRoute(parts.route));
     return { ...publishedContent(stored.body, properties, routeOf), stored };
   },
+  unsearchedProperties: ['delivery-mode', 'priority', 'expiration', 'timestamp', 'exchange'],
   deliveryLimitTerm: 'the delivery limit',
 };
 

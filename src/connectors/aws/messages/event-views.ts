@@ -30,6 +30,7 @@ export const SQS_VIEW: ProtocolView = {
     const body = view.hasPlainId ? message.body : Buffer.from(view.body);
     return { body, attributes: attributeTexts(view.attributes?.() ?? []), readProperties, stored: message };
   },
+  unsearchedProperties: ['SenderId', 'SentTimestamp'],
   leaseTerm: 'visibility timeout',
   deliveryLimitTerm: 'maxReceiveCount',
 };

@@ -19,6 +19,7 @@ export const GCP_VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   idOf,
   contentOf: (stored) => ({ ...contentOf({ data: stored.body, fields: messageFields(stored, 0) }), stored }),
+  unsearchedProperties: ['publishTime'],
   hasTopics: true,
   leaseTerm: 'ack deadline',
   deliveryLimitTerm: 'maxDeliveryAttempts',

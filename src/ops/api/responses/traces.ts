@@ -1,6 +1,8 @@
 import * as v from 'valibot';
 import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.js';
+import { OUTCOMES } from '../../trace/search/outcome.js';
 import { boolean, choice, integer, list, number, object, text, time, WARNINGS } from './fields.js';
+import { ConsumerConnection, Waiting } from './waiting.js';
 
 export const MessageEvent = object({
   event: choice(MESSAGE_EVENT_KINDS),
@@ -20,6 +22,7 @@ export const MessageEvent = object({
   reason: v.optional(text()),
   client: v.optional(text('Who published, purged or moved the message.')),
   consumer: v.optional(text('The consumer, or the endpoint of a push.')),
+  connection: v.optional(ConsumerConnection),
   attempt: v.optional(integer('The number of the delivery, from 1.')),
   status: v.optional(integer('The HTTP status that an endpoint answered with.')),
   delayMs: v.optional(number()),
@@ -27,9 +30,41 @@ export const MessageEvent = object({
   traceContext: v.optional(text("The producer's `traceparent` or X-Ray header.")),
 });
 
+export const TracedMessage = object({
+  messageId: text('The id in its first event. `messageId` gets its journey.'),
+  at: time('The time of its first event.'),
+  resource: text('The channel of its first event.'),
+  preview: v.optional(
+    object(
+      {
+        text: text('The beginning of the decoded body, or the part around the match. `…` marks a cut.'),
+        bytes: integer('The size of the whole body.'),
+        encodings: v.optional(list(text(), 'The encodings that were removed, from the outside in.')),
+      },
+      'Absent when the content was not kept.',
+    ),
+  ),
+  outcome: object(
+    {
+      state: choice(OUTCOMES),
+      isProblem: boolean('Whether `problems` selects it.'),
+      resource: text('The channel where it got this state.'),
+      reason: v.optional(text()),
+    },
+    'What became of the message. Of several copies, the one that fared worst counts.',
+  ),
+});
+
 export const Trace = object({
-  events: list(MessageEvent, 'Oldest first.'),
-  truncated: boolean('More events matched than were returned.'),
+  events: list(MessageEvent, 'Oldest first. A search has them only if it found exactly one message.'),
+  waiting: v.optional(
+    list(
+      Waiting,
+      "How a message's journey ends: its copies that are still in a queue, and why. Absent if there are none.",
+    ),
+  ),
+  messages: v.optional(list(TracedMessage, 'The results of a search, newest first.')),
+  truncated: boolean('More events, or in a search more messages, matched than were returned.'),
   forgotten: v.optional(
     object(
       { events: integer(), until: time('The time of the newest forgotten event.') },
@@ -44,5 +79,6 @@ export const TraceSettings = object({
   enable: boolean(),
   channels: list(text()),
   sampleRate: number(),
+  content: v.optional(boolean('Whether bodies and attributes are kept, for searches.')),
   ...WARNINGS,
 });

@@ -173,6 +173,7 @@ export type FaultList = {
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
+  readonly connection?: ConsumerConnection;
   /** The number of the delivery, from 1. */ readonly attempt?: number;
   /** The HTTP status that an endpoint answered with. */ readonly status?: number;
   readonly delayMs?: number;
@@ -299,6 +300,7 @@ export type MessageEvent = {
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
+  readonly connection?: ConsumerConnection;
   /** The number of the delivery, from 1. */ readonly attempt?: number;
   /** The HTTP status that an endpoint answered with. */ readonly status?: number;
   readonly delayMs?: number;
@@ -662,8 +664,10 @@ export type Topology = {
   readonly truncated: boolean;
 };
 export type Trace = {
-  /** Oldest first. */ readonly events: ReadonlyArray<MessageEvent>;
-  /** More events matched than were returned. */ readonly truncated: boolean;
+  /** Oldest first. A search has them only if it found exactly one message. */ readonly events: ReadonlyArray<MessageEvent>;
+  /** How a message's journey ends: its copies that are still in a queue, and why. Absent if there are none. */ readonly waiting?: ReadonlyArray<Waiting>;
+  /** The results of a search, newest first. */ readonly messages?: ReadonlyArray<TracedMessage>;
+  /** More events, or in a search more messages, matched than were returned. */ readonly truncated: boolean;
   /** Present once the trace store has dropped events. */ readonly forgotten?: {
     readonly events: number;
     /** The time of the newest forgotten event. Unix time in milliseconds. */ readonly until: number;
@@ -675,7 +679,24 @@ export type TraceSettings = {
   readonly enable: boolean;
   readonly channels: ReadonlyArray<string>;
   readonly sampleRate: number;
+  /** Whether bodies and attributes are kept, for searches. */ readonly content?: boolean;
   /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
+};
+export type TracedMessage = {
+  /** The id in its first event. `messageId` gets its journey. */ readonly messageId: string;
+  /** The time of its first event. Unix time in milliseconds. */ readonly at: number;
+  /** The channel of its first event. */ readonly resource: string;
+  /** Absent when the content was not kept. */ readonly preview?: {
+    /** The beginning of the decoded body, or the part around the match. `…` marks a cut. */ readonly text: string;
+    /** The size of the whole body. */ readonly bytes: number;
+    /** The encodings that were removed, from the outside in. */ readonly encodings?: ReadonlyArray<string>;
+  };
+  /** What became of the message. Of several copies, the one that fared worst counts. */ readonly outcome: {
+    readonly state: "refused" | "dead-lettered" | "dropped" | "expired" | "stuck" | "waiting" | "delivered" | "purged" | "acked" | "stored" | "moved" | "filtered" | "fault" | "published";
+    /** Whether `problems` selects it. */ readonly isProblem: boolean;
+    /** The channel where it got this state. */ readonly resource: string;
+    readonly reason?: string;
+  };
 };
 export type UnexpectedMessage = {
   readonly error: "unexpected-message";

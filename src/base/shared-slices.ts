@@ -4,7 +4,7 @@ const SLICE_MS = 10;
 /** Does one short step, and returns whether more can be done at once. It must not throw. */
 export type Job = () => boolean;
 
-/** Runs the jobs of all waits within one budget of time for each turn of the event loop. A budget for each would add up. */
+/** Runs any number of jobs within one budget of time for each turn of the event loop. A budget for each would add up. */
 export class SharedSlices {
   /** In the order of their next steps. */
   readonly #due = new Set<Job>();

@@ -1,0 +1,163 @@
+import { nextTurn } from '../../../base/turn.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { matcherOf, type Filter } from '../../messages/filter.js';
+import type { TracedEvent } from '../store.js';
+import type { Traces } from '../traces.js';
+import type { Json } from '../../api/responses/json.js';
+import { Families } from './families.js';
+import { SearchGaps } from './gaps.js';
+import { hasConditions } from './matches.js';
+import { outcomeOf, type Outcome } from './outcome.js';
+import { placeKey, type Hit, type Place, type Preview, type Scope, type SearchQuestion } from './question.js';
+
+/** Most messages that a search returns, and of each kind that a node offers as possible problems. */
+export const FOUND_MAX = 1000;
+/** The journeys of this many messages are read at a time. */
+const BATCH_MESSAGES = 200;
+
+export interface SearchRequest {
+  readonly filter: Filter;
+  readonly onlyProblems: boolean;
+  readonly channel?: string | undefined;
+  readonly max: number;
+}
+
+/** The caller's rights. */
+export interface Reader {
+  /** Absent: it may read everything. */
+  readonly mayRead?: ((place: Place) => boolean) | undefined;
+  /** The events of a journey that it may see. */
+  visibleOf(journey: readonly TracedEvent[]): readonly TracedEvent[];
+  /** Why the copies that are still in a queue wait there. */
+  waitingOf(events: readonly TracedEvent[]): Promise<readonly Json<'Waiting'>[]>;
+}
+
+interface Found {
+  readonly messageId: string;
+  readonly at: number;
+  readonly resource: ChannelName;
+  readonly preview: Preview | undefined;
+  readonly outcome: Outcome;
+  readonly events: readonly TracedEvent[];
+  readonly waiting: readonly Json<'Waiting'>[];
+}
+
+/**
+ * One search of all nodes' traces. The nodes are told where the caller may read and look nowhere else, so that no count, limit or
+ * delay depends on whether a message in another channel matches.
+ */
+export class TraceSearch {
+  readonly gaps = new SearchGaps();
+  readonly #traces: Traces;
+  readonly #request: SearchRequest;
+  readonly #reader: Reader;
+  /** The ids of all journeys that have been looked at. */
+  readonly #seen = new Set<string>();
+  #places: Scope['places'];
+
+  /** Throws `invalid-argument` for a filter that is too large. */
+  constructor(traces: Traces, request: SearchRequest, reader: Reader) {
+    matcherOf(request.filter);
+    this.#traces = traces;
+    this.#request = request;
+    this.#reader = reader;
+  }
+
+  /** The messages, newest first. */
+  async run(): Promise<{ readonly found: readonly Found[]; readonly truncated: boolean }> {
+    const { filter, onlyProblems, channel } = this.#request;
+    const max = Math.min(this.#request.max, FOUND_MAX);
+    this.#places = await this.#readablePlaces();
+    const { hits, hasMore } = await this.#ask(
+      onlyProblems
+        ? { find: 'suspects', channel, max: FOUND_MAX }
+        : { find: 'matches', channel, filter, max },
+    );
+    const found: Found[] = [];
+    for (let at = 0; at < hits.length && found.length <= max; at += BATCH_MESSAGES) {
+      await nextTurn();
+      found.push(...(await this.#examine(hits.slice(at, at + BATCH_MESSAGES), max + 1 - found.length)));
+    }
+    const truncated = found.length > max || (hasMore && !onlyProblems);
+    this.gaps.hasUnexamined = hasMore && !truncated;
+    return { found: found.slice(0, max).sort((a, b) => b.at - a.at), truncated };
+  }
+
+  async #readablePlaces(): Promise<Scope['places']> {
+    const { mayRead } = this.#reader;
+    if (mayRead === undefined) return undefined;
+    const { answers, gaps } = await this.#traces.search({ find: 'places' });
+    this.gaps.note(answers, gaps);
+    return answers.flatMap(({ places = [] }) => places.filter(mayRead).map(placeKey));
+  }
+
+  async #ask(question: SearchQuestion): Promise<{ hits: readonly Hit[]; hasMore: boolean }> {
+    const { answers, gaps } = await this.#traces.search({ ...question, places: this.#places });
+    this.gaps.note(answers, gaps);
+    return {
+      hits: answers.flatMap(({ hits = [] }) => hits).sort((a, b) => b.at - a.at),
+      hasMore: answers.some(({ hasMore }) => hasMore === true),
+    };
+  }
+
+  /** Up to `max` results among these messages, in their order. */
+  async #examine(hits: readonly Hit[], max: number): Promise<readonly Found[]> {
+    const { filter, onlyProblems } = this.#request;
+    const { journeys, families } = await this.#journeysOf(hits);
+    const ids = [...journeys.values()].flat().map(({ messageId }) => messageId);
+    // The match and the problem of one message may be on different nodes.
+    const matches = onlyProblems
+      ? (await this.#ask({ find: 'matches', filter, ids: [...new Set(ids)], max: ids.length })).hits
+      : hits;
+    const previews = new Map<string, Preview | undefined>();
+    for (const { messageId, preview } of matches) {
+      const family = families.of(messageId);
+      previews.set(family, preview ?? previews.get(family));
+    }
+    const candidates = [...journeys]
+      .filter(([family]) => previews.has(family) || !hasConditions(filter))
+      .map(([family, journey]) => ({ family, events: this.#reader.visibleOf(journey) }));
+    const waits = await this.#reader.waitingOf(candidates.flatMap(({ events }) => events));
+    const found = candidates.flatMap(({ family, events }): Found[] => {
+      const [first] = events;
+      if (first === undefined) return [];
+      const waiting = waits.filter(({ messageId }) => families.of(messageId) === family);
+      const outcome = outcomeOf(events, waiting);
+      if (!outcome.isProblem && waiting.some(({ code }) => code === 'unknown'))
+        this.gaps.hasUnknownWaits ||= onlyProblems;
+      const { messageId, at, resource } = first;
+      if (onlyProblems && !outcome.isProblem) return [];
+      return [{ messageId, at, resource, preview: previews.get(family), outcome, events, waiting }];
+    });
+    return found.slice(0, max);
+  }
+
+  /** The journeys that have not been looked at yet, by family, in the order of the hits. */
+  async #journeysOf(
+    hits: readonly Hit[],
+  ): Promise<{ journeys: Map<string, TracedEvent[]>; families: Families }> {
+    const ids = hits.map(({ messageId }) => messageId).filter((id) => !this.#seen.has(id));
+    const events = (await this.#eventsOf(ids)).filter(({ messageId }) => messageId !== '');
+    const families = new Families();
+    for (const event of events) families.link(event);
+    const journeys = new Map(ids.map((id): [string, TracedEvent[]] => [families.of(id), []]));
+    for (const event of events) journeys.get(families.of(event.messageId))?.push(event);
+    return { journeys, families };
+  }
+
+  /** Splits a batch that has too many events for one trace, so that a long journey does not displace the others. */
+  async #eventsOf(messageIds: readonly string[]): Promise<readonly TracedEvent[]> {
+    const ids = messageIds.filter((id) => !this.#seen.has(id));
+    if (ids.length === 0) return [];
+    const trace = await this.#traces.journeys(ids);
+    this.gaps.note([], trace);
+    if (trace.truncated && ids.length > 1) {
+      await nextTurn();
+      const half = Math.ceil(ids.length / 2);
+      return [...(await this.#eventsOf(ids.slice(0, half))), ...(await this.#eventsOf(ids.slice(half)))];
+    }
+    this.gaps.hasCutJourneys ||= trace.truncated;
+    for (const { messageId } of trace.events) this.#seen.add(messageId);
+    return trace.events;
+  }
+}

@@ -1,0 +1,71 @@
+import type { Forgotten } from '../store.js';
+import type { Tracer } from '../tracer.js';
+import { forgottenBy, type Gaps } from '../traces.js';
+import { warningsOf } from '../warnings.js';
+import type { SearchAnswer } from './question.js';
+
+const NO_CONTENT =
+  'The trace does not keep bodies and attributes, so new messages are found only by their ids. ' +
+  'Turn that on with `polymq trace --enable --content`, or start with TRACE_CONTENT=true.';
+
+/** Collects the reasons why a search may have missed messages. */
+export class SearchGaps {
+  forgotten: Forgotten | undefined;
+  /** More messages may have a problem than were examined. */
+  hasUnexamined = false;
+  hasCutJourneys = false;
+  hasUnknownWaits = false;
+  #unreachableNodes = 0;
+  readonly #nodeWarnings = new Set<string>();
+  #unreadUntil: number | undefined;
+  #withoutContent = 0;
+  #cut = 0;
+
+  note(answers: readonly SearchAnswer[], { unreachableNodes, nodeWarnings }: Gaps): void {
+    this.forgotten = forgottenBy(answers) ?? this.forgotten;
+    this.#unreachableNodes = Math.max(this.#unreachableNodes, unreachableNodes);
+    for (const warning of nodeWarnings) this.#nodeWarnings.add(warning);
+    for (const { unreadUntil, withoutContent = 0, cut = 0 } of answers) {
+      if (unreadUntil !== undefined) this.#unreadUntil = Math.max(unreadUntil, this.#unreadUntil ?? 0);
+      this.#withoutContent += withoutContent;
+      this.#cut += cut;
+    }
+  }
+
+  /** `needsContent`: the search has conditions on the messages. */
+  warnings({ rule, store }: Tracer, needsContent: boolean): readonly string[] {
+    const gaps = { unreachableNodes: this.#unreachableNodes, nodeWarnings: [...this.#nodeWarnings] };
+    // Any untraced or forgotten message might have matched, so the warnings are those of an empty trace.
+    const warnings = [
+      ...warningsOf({ events: [], truncated: false, forgotten: this.forgotten, ...gaps }, rule),
+    ];
+    if (needsContent && !store.keepsContent) warnings.push(NO_CONTENT);
+    else if (this.#withoutContent > 0)
+      warnings.push(
+        `The content of ${messages(this.#withoutContent)} was not kept, and could not be searched.`,
+      );
+    if (this.#cut > 0)
+      warnings.push(
+        `Only a part of ${messages(this.#cut)} was searched, because of the body's size. ` +
+          'The trace keeps a body whole up to an eighth of TRACE_MEMORY_MAX_BYTES, and decoding has limits of its own.',
+      );
+    if (this.#unreadUntil !== undefined)
+      warnings.push(
+        `The search reached its limit of time or events, and has not read the events up to ${new Date(this.#unreadUntil).toISOString()}. ` +
+          'Name a channel to read less.',
+      );
+    if (this.hasUnexamined)
+      warnings.push(
+        'Too many messages may have a problem to examine them all. Name a channel to examine fewer.',
+      );
+    if (this.hasCutJourneys)
+      warnings.push('A message has more events than one trace can hold, so its outcome may be wrong.');
+    if (this.hasUnknownWaits)
+      warnings.push('The broker could not tell why some messages wait, so stuck ones may be missing.');
+    return warnings;
+  }
+}
+
+function messages(count: number): string {
+  return count === 1 ? '1 message' : `${count} messages`;
+}

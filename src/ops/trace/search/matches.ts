@@ -1,0 +1,117 @@
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { MessageEventKind } from '../../../core/ports/observer.js';
+import { decodeBody } from '../../messages/decode/decode-body.js';
+import { matcherOf, type Filter } from '../../messages/filter.js';
+import type { Pausable } from '../../messages/json-scan.js';
+import { NO_EVENT } from '../slot.js';
+import type { OwnContent, TraceEntry } from '../store.js';
+import type { Tracer } from '../tracer.js';
+import type { Families } from './families.js';
+import { previewOf } from './preview.js';
+import type { Findings, Hit, SearchQuestion } from './question.js';
+import type { Scan } from './scan.js';
+
+type Question = Extract<SearchQuestion, { find: 'matches' }>;
+
+/** A text of this length also finds the ids that begin with it. Shorter texts, or the middle of a random id, would match by accident. */
+const ID_PREFIX_LENGTH_MIN = 12;
+/** The events that bring a message's content, if it is kept. */
+const WITH_CONTENT: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered', 'refused'];
+
+export function hasConditions({ text = '', fields, attributes }: Filter): boolean {
+  return text !== '' || Object.keys({ ...fields, ...attributes }).length > 0;
+}
+
+/** One search for the messages that match a filter. Its collections go by the id of a message's family. */
+export class Matches {
+  readonly #question: Question;
+  readonly #tracer: Tracer;
+  readonly #families: Families;
+  readonly #decoders: readonly BodyDecoder[];
+  readonly #matches: ReturnType<typeof matcherOf>;
+  /** The conditions that remain for a message whose id is the text. Undefined: there are none. */
+  readonly #matchesRest: ReturnType<typeof matcherOf> | undefined;
+  readonly #hits = new Map<string, Hit>();
+  readonly #withoutContent = new Set<string>();
+  readonly #compared = new Set<string>();
+  readonly #cut = new Set<string>();
+  /** A publish and its copy in a queue are neighbours that share their content. */
+  #lastContentAt = NO_EVENT;
+
+  constructor(question: Question, tracer: Tracer, families: Families, decoders: readonly BodyDecoder[]) {
+    this.#decoders = decoders;
+    this.#question = question;
+    this.#tracer = tracer;
+    this.#families = families;
+    this.#matches = matcherOf(question.filter);
+    const rest = { ...question.filter, text: '' };
+    this.#matchesRest = hasConditions(rest) ? matcherOf(rest) : undefined;
+  }
+
+  *findIn(scan: Scan): Pausable<Findings> {
+    const { ids, max } = this.#question;
+    const wanted = ids && new Set(ids);
+    yield* scan.each((entry) =>
+      wanted?.has(entry.messageId) !== false && scan.isInScope(entry) ? this.#visit(entry) : undefined,
+    );
+    const isOpen = (family: string): boolean => !this.#hits.has(family);
+    return {
+      hits: [...this.#hits.values()].slice(0, max),
+      hasMore: this.#hits.size > max,
+      withoutContent: [...this.#withoutContent].filter((one) => isOpen(one) && !this.#compared.has(one))
+        .length,
+      cut: [...this.#cut].filter(isOpen).length,
+    };
+  }
+
+  #visit({ event, messageId, at, resource, sequence, contentAt }: TraceEntry): Pausable<boolean> | undefined {
+    const family = this.#families.of(messageId);
+    if (this.#hits.get(family)?.preview !== undefined) return undefined;
+    const { text = '' } = this.#question.filter;
+    const isId =
+      text === '' ||
+      messageId === text ||
+      (text.length >= ID_PREFIX_LENGTH_MIN && messageId.startsWith(text));
+    const matches = isId ? this.#matchesRest : this.#matches;
+    if (contentAt !== NO_EVENT && contentAt === this.#lastContentAt && !isId) return undefined;
+    const content = this.#tracer.store.ownContentAt(sequence);
+    if (content === undefined) {
+      if (matches === undefined) this.#hits.set(family, { messageId, at });
+      else if (WITH_CONTENT.includes(event)) this.#withoutContent.add(family);
+      return undefined;
+    }
+    this.#lastContentAt = contentAt;
+    return this.#compare({ messageId, at }, { ...content, resource }, matches);
+  }
+
+  /** Returns whether the search goes on. */
+  *#compare(
+    hit: Hit,
+    content: OwnContent & { readonly resource: ChannelName },
+    matches: ReturnType<typeof matcherOf> | undefined,
+  ): Pausable<boolean> {
+    const family = this.#families.of(hit.messageId);
+    const { body, bodyBytes, attributes, properties, resource } = content;
+    const { unsearchedProperties = [] } = this.#tracer.viewOf(resource);
+    const searchTexts = Object.keys(properties).flatMap((name) =>
+      unsearchedProperties.includes(name) ? [] : properties[name],
+    );
+    const { groupId, routingKey } = properties;
+    const shown = { messageId: '', properties, searchTexts, groupId, routingKey, deadLetter: undefined };
+    this.#compared.add(family);
+    yield;
+    const decoded = decodeBody(content, this.#decoders);
+    // An envelope's own text has ids and times that would match by accident. A guess may have got the body wrong.
+    const readings = decoded.isGuess ? [decoded, { body, attributes }] : [decoded];
+    let isMatch = matches === undefined;
+    for (const reading of readings)
+      isMatch ||=
+        matches !== undefined &&
+        (yield* matches({ ...shown, body: reading.body, attributes: reading.attributes }));
+    if (isMatch)
+      this.#hits.set(family, { ...hit, preview: previewOf(decoded, bodyBytes, this.#question.filter.text) });
+    else if (body.length < bodyBytes || (decoded.isCut && !decoded.isGuess)) this.#cut.add(family);
+    return this.#hits.size <= this.#question.max;
+  }
+}

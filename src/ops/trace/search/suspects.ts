@@ -1,0 +1,40 @@
+import type { Pausable } from '../../messages/json-scan.js';
+import type { Families } from './families.js';
+import { isAside, isFailure, leavesInQueue } from './outcome.js';
+import type { Findings, Hit } from './question.js';
+import type { Scan } from './scan.js';
+
+/**
+ * The messages that may have a problem, as far as one node's events tell. Failures have a limit of their own, so that a backlog
+ * cannot hide them. Of the others, those that have waited longest are the likeliest to be stuck.
+ */
+export function* suspectsIn(scan: Scan, families: Families, max: number): Pausable<Findings> {
+  const failed = new Map<string, Hit>();
+  const filtered = new Map<string, Hit>();
+  const waiting = new Map<string, Hit>();
+  const arrived = new Set<string>();
+  const copies = new Set<string>();
+  yield* scan.each((entry) => {
+    const { event, resource, messageId, at } = entry;
+    if (event === 'published' || !scan.isInScope(entry)) return undefined;
+    const family = families.of(messageId);
+    const isLastOfCopy = isAside(entry) || copies.size < copies.add(`${resource} ${messageId}`).size;
+    const add = (hits: Map<string, Hit>): void =>
+      void (hits.has(family) || hits.set(family, { messageId, at }));
+    if (isFailure(entry)) add(failed);
+    else if (!isLastOfCopy) return undefined;
+    else if (event === 'filtered' || event === 'fault') add(filtered);
+    else {
+      arrived.add(family);
+      if (leavesInQueue(entry)) add(waiting);
+    }
+    return undefined;
+  });
+  const newest = [...failed.values()];
+  const unrouted = [...filtered].flatMap(([family, hit]) => (arrived.has(family) ? [] : hit));
+  const lists = [newest, unrouted, [...waiting.values()].reverse()];
+  return {
+    hits: lists.flatMap((hits) => hits.slice(0, max)),
+    hasMore: lists.some((hits) => hits.length > max),
+  };
+}

@@ -1,0 +1,63 @@
+import type { TraceEvent, Waiting } from '../api/types.js';
+import { linkTo } from '../lib/route.js';
+import { detailsOf } from './journey.js';
+
+/** A delivery also names the consumer's connection. */
+export function EventDetails({ event }: { readonly event: TraceEvent }) {
+  const connection = event.event === 'delivered' ? event.connection : undefined;
+  return (
+    <span class="details">
+      {detailsOf(event)}
+      {connection && (
+        <>
+          {' · '}
+          <a href={connectionLink(connection.id)}>
+            {connection.name === undefined
+              ? connection.address
+              : `${connection.name} at ${connection.address}`}
+          </a>
+          {connection.library && ` · ${connection.library}`}
+        </>
+      )}
+    </span>
+  );
+}
+
+/** Why a message waits. In the sentence, the blocking message links to its trace and the consumer's address to its connection. */
+export function WaitDetails({
+  wait: { sentence, blockingMessageId, connection },
+}: {
+  readonly wait: Waiting;
+}) {
+  const links = [
+    ...(blockingMessageId
+      ? [{ text: `message ${blockingMessageId}`, href: linkTo('trace', blockingMessageId) }]
+      : []),
+    ...(connection
+      ? [
+          {
+            text: `${connection.name === undefined ? '' : `${connection.name} `}at ${connection.address}`,
+            href: connectionLink(connection.id),
+          },
+        ]
+      : []),
+  ];
+  let rest = sentence;
+  const linked = links.flatMap(({ text, href }) => {
+    const at = rest.indexOf(text);
+    if (at < 0) return [];
+    const before = rest.slice(0, at);
+    rest = rest.slice(at + text.length);
+    return [before, <a href={href}>{text}</a>];
+  });
+  return (
+    <span>
+      {linked}
+      {rest}
+    </span>
+  );
+}
+
+function connectionLink(id: string): string {
+  return linkTo('connections', id);
+}
