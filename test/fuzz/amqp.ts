@@ -158,7 +158,7 @@ function parse(pieces: readonly Buffer[], isValid: boolean): Command[] {
         lists.push(list);
         commands.push([channel, encodeMethod('basic.publish', args), list, body]);
       },
-      onOversize: (channel, { args }, size) =>
+      onOversize: (channel, { args }, { size }) =>
         commands.push([channel, encodeMethod('basic.publish', args), size]),
       onError: (caught) => faults.push(caught),
     },

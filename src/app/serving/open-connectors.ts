@@ -20,7 +20,7 @@ export async function openConnector(
   const context: ConnectorContext = {
     ...shared,
     ownBroker: broker,
-    clients: createClients(gate, host.faults),
+    clients: createClients(gate, host),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
     log: host.log.child({ component: name }),
   };

@@ -292,6 +292,7 @@ export class Serving {
           clock,
           ids,
           metrics,
+          events: this.events,
           traces: this.traces,
           backups: this.backups,
           testApi,

@@ -1,5 +1,5 @@
 import { AccessDenied } from '../../core/access/resource.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { grpcStatus, type GrpcErrorTable } from '../kit/grpc/service-calls.js';
 import { status, type GrpcStatus, type StatusCode } from '../kit/grpc/status-codes.js';
 import { nameOfKey } from '../kit/access/namespaces.js';
@@ -44,6 +44,13 @@ export function statusOf(caught: unknown): GrpcStatus {
   if (caught instanceof AccessDenied) return NOT_AUTHORIZED;
   if (caught instanceof BrokerError && caught.kind === 'unauthenticated') return NOT_AUTHENTICATED;
   return caught instanceof StatusError ? caught.status : grpcStatus(caught, GCP_STATUS);
+}
+
+export function brokerErrorOf(caught: unknown): BrokerError {
+  if (!(caught instanceof StatusError)) return BrokerError.from(caught);
+  const kinds = Object.keys(GCP_STATUS) as ErrorKind[];
+  const kind = kinds.find((one) => GCP_STATUS[one] === caught.status.code) ?? 'internal';
+  return new BrokerError(kind, caught.message, { cause: caught });
 }
 
 /**

@@ -32,7 +32,15 @@ import { Features } from './features.js';
 import { MessageIdBlocks } from './messages/message-id-blocks.js';
 import { MessageIds } from './messages/message-ids.js';
 import { IAM_OPERATIONS } from './iam/operations/index.js';
-import { PUBLISHER_OPERATIONS } from './publisher/operations/index.js';
+import {
+  cutPublish,
+  PUBLISH_PATH,
+  publisherOperations,
+  refusedPublish,
+  reportRefusedPublish,
+} from './publisher/refused-publishes.js';
+import { reportUnread } from '../kit/refusals/unread-sends.js';
+import type { PublishRequestView } from './wire/publish.js';
 import { KEY_KIND } from './push/token-signer.js';
 import { AllOperationStats } from './requests/operation-stats.js';
 import { Catalog } from './registry/catalog.js';
@@ -126,8 +134,11 @@ class GcpConnector implements ListeningConnector {
       reopen: STREAM_CLOSED.status,
     });
     this.hooks = gcpHooks(this.#services);
-    this.#services.catalog.open();
-    this.#serve(Publisher, (services) => unaryHandlers(services, 'publisher', PUBLISHER_OPERATIONS));
+    const { catalog } = this.#services;
+    catalog.open();
+    this.#serve(Publisher, (services, client) =>
+      unaryHandlers(services, 'publisher', publisherOperations(client)),
+    );
     this.#serve(Subscriber, (services) => ({
       ...unaryHandlers(services, 'subscriber', SUBSCRIBER_OPERATIONS),
       ...streamHandlers(services, SUBSCRIBER_STREAMS),
@@ -143,6 +154,8 @@ class GcpConnector implements ListeningConnector {
         : undefined,
       maxMessageBytes: config.maxMessageBytes,
       browsers: context,
+      onUnreadPublish: (topic, shown, error) =>
+        reportUnread(context, shown, error, () => refusedPublish(catalog, topic, [])),
       bodies,
       check,
       clock,
@@ -155,6 +168,10 @@ class GcpConnector implements ListeningConnector {
       extraPorts: config.extraPorts.match(/\d+/g)?.map(Number),
       maxReceiveBytes: config.maxMessageBytes + GCP_LIMITS.receiveMarginBytes,
       sizeSetting: 'CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES',
+      onOversize: ({ path, shown, error, beginning }) =>
+        reportUnread(context, shown, error, () =>
+          path === PUBLISH_PATH ? cutPublish(catalog, beginning) : undefined,
+        ),
       bodies,
       check,
       clock,
@@ -169,18 +186,30 @@ class GcpConnector implements ListeningConnector {
   }
 
   /** Adds a service whose handlers are made for each client, to gRPC and to REST. */
-  #serve(service: DescService, handlersOf: (services: GcpServices) => ServiceHandlers): void {
+  #serve(
+    service: DescService,
+    handlersOf: (services: GcpServices, client: ProtocolClient) => ServiceHandlers,
+  ): void {
     const { clients, identity, tls } = this.#context;
-    const { projects } = this.#services.catalog;
+    const { catalog } = this.#services;
+    const { projects } = catalog;
     const definition = defineService(service, HOT_CODECS);
     const own = clientHandlers({
       service: definition,
       clients,
       identity,
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
-      handlersOf: (client) => handlersOf(this.#servicesOfCaller(client)),
+      handlersOf: (client) => handlersOf(this.#servicesOfCaller(client), client),
       refusal: statusOf,
-      check: (client, method, request) => requireAccess({ client, projects }, method, request),
+      check: (client, method, request) => {
+        try {
+          requireAccess({ client, projects }, method, request);
+        } catch (caught) {
+          if (method === 'publish')
+            reportRefusedPublish(client, catalog, request as PublishRequestView, caught);
+          throw caught;
+        }
+      },
     });
     const handlers = this.#routed.wrap({ definition, handlers: own, ...gcpRouting(projects) });
     this.#served.push({ service, definition, handlers });

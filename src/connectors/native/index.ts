@@ -21,6 +21,8 @@ import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
 import { newCounters, type NativeService, type SubscribeToStore } from './service.js';
 import { Sessions } from './sessions.js';
+import { reportUnread } from '../kit/refusals/unread-sends.js';
+import { cutSend } from './refused-sends.js';
 
 export { nativeConfigSchema, type NativeConfig } from './config.js';
 export { restConfigSchema, type RestConfig } from './rest/config.js';
@@ -78,6 +80,7 @@ class NativeConnector implements ListeningConnector {
       broker,
       ownBroker: broker,
       faults: this.#context.faults,
+      events: this.#context.events,
       placement,
       clients,
       identity,
@@ -121,6 +124,10 @@ class NativeConnector implements ListeningConnector {
       port: this.#config.port,
       maxReceiveBytes: this.#config.bodyLimit + ENVELOPE_BYTES,
       sizeSetting: 'GRPC_BODY_LIMIT',
+      onOversize: ({ path, shown, error, beginning }) =>
+        reportUnread(this.#context, shown, error, () =>
+          cutSend(path.slice(path.lastIndexOf('/') + 1), beginning),
+        ),
       bodies,
       check: credentialCheck(identity, nativeStatus),
       clock,
@@ -139,6 +146,8 @@ class NativeConnector implements ListeningConnector {
       name: { listener: 'native-rest', node: this.#context.placement?.node },
       api,
       announced,
+      onUnread: (operation, shown, error) =>
+        reportUnread(this.#context, shown, error, () => cutSend(operation)),
       bodies,
       check: credentialCheck(identity, nativeStatus),
       config,

@@ -1,6 +1,6 @@
-import type { Client } from '../../core/access/gatekeeper.js';
+import type { MessageEvents } from '../../core/ports/observer.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
-import type { Clients } from '../kit/access/clients.js';
+import type { Clients, ProtocolClient } from '../kit/access/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Faults } from '../../core/faults/faults.js';
@@ -49,7 +49,7 @@ export function newCounters(): NativeCounters {
 /** What every operation of the native API works with. */
 export interface NativeService {
   /** The client that is served. */
-  readonly client: Client;
+  readonly client: ProtocolClient;
   /** The broker with the client's access rules applied. */
   readonly broker: Broker;
   /**
@@ -62,6 +62,7 @@ export interface NativeService {
   /** Absent when all channels are on this node. */
   readonly placement?: Placement | undefined;
   readonly clients: Clients;
+  readonly events: MessageEvents;
   readonly identity: Identity;
   /** Whether client certificates identify clients. */
   readonly certificates: boolean;

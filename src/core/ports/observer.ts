@@ -82,7 +82,24 @@ export interface MessageEvent {
    * called only during `observe`, and an observer must copy what it keeps.
    */
   readonly content?: (() => MessageContent) | undefined;
+  /** On `published`: the routes that did not take the message. A trace shows them as `filtered` events. */
+  readonly missed?: MissedRoutes | undefined;
 }
+
+/**
+ * Explains the routes of a publish when asked, for a router that has too many to report for each message. It stays valid when the routes
+ * change, and publishes may share one.
+ */
+export interface MissedRoutes {
+  /** How many routes `read` looks at. */
+  readonly size: number;
+  /** An observer calls it when it keeps this object. Returns the bytes that no earlier call has counted. */
+  retain(): number;
+  /** The closest few routes, and then one without a target that counts the rest. With `isTarget`, only routes to such channels. */
+  read(isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[];
+}
+
+export type MissedRoute = Pick<MessageEvent, 'target' | 'reason'>;
 
 /** A message as the clients of a resource see it. */
 export interface MessageContent {
@@ -143,6 +160,7 @@ export function newEvent(
     publication: undefined,
     queueSlot: undefined,
     content: undefined,
+    missed: undefined,
   };
 }
 
@@ -195,6 +213,8 @@ export type MessageObserver = (event: MessageEvent) => void;
 export class MessageEvents {
   /** Whether any observer is attached. Test it once for each batch, before building events. */
   isObserved = false;
+  /** How often the recorded events have been cleared. What limits the rate of events starts again then. */
+  clearings = 0;
   #observers: readonly MessageObserver[] = [];
   readonly #onError: (error: unknown) => void;
   readonly #views: { readonly owns: (name: ChannelName) => boolean; readonly view: ProtocolView }[] = [];

@@ -39,6 +39,8 @@ import { addTestApi } from '../test-api/routes.js';
 import type { TestApi } from '../test-api/test-api.js';
 import type { Traces } from '../trace/traces.js';
 import type { Json } from './responses/json.js';
+import type { MessageEvents } from '../../core/ports/observer.js';
+import { reportRefusedSends } from './refused-sends.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -63,6 +65,8 @@ export interface AdminOptions extends ApiAccess {
   readonly resourceAdmin?: ResourceAdmin | undefined;
   /** Absent: there are no connection routes. */
   readonly connections?: Connections | undefined;
+  /** Absent: refused sends leave no events. */
+  readonly events?: MessageEvents | undefined;
   /** Absent: there are no trace routes. */
   readonly traces?: Traces | undefined;
   /** Absent: there are no backup routes. */
@@ -106,6 +110,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   await nextTurn();
   const clients = new ApiClients(app, options);
   limitRequestBodies(app, options.bodies);
+  if (options.events !== undefined) reportRefusedSends(app, clients, { ...options, events: options.events });
 
   app.get('/api/v1/cluster', async (request): Promise<Json<'Cluster'>> => {
     if (options.cluster === undefined)

@@ -46,6 +46,11 @@ export class ApiClients {
     return this.clientOf(request).broker;
   }
 
+  /** False for a request whose credentials were refused. */
+  isIdentified(request: FastifyRequest): boolean {
+    return this.#clients.has(request);
+  }
+
   clientOf(request: FastifyRequest): Client {
     const client = this.#clients.get(request);
     if (client === undefined) throw new Error("The request's client has not been identified");

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
+import { globMatcher } from '../../base/glob.js';
 import { tryParseJson } from '../../base/json.js';
 import { filledList, structure } from '../../connectors/kit/schemas/shapes.js';
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
@@ -87,11 +88,18 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
         'invalid-argument',
         'Give either messageId or channel, or search with text, field, attribute or problems=true.',
       );
+    const matches = globMatcher(realName(channel, client));
+    // An event that is found by a name which the client may not see would give that name away.
+    const isOpenlyAt = ({ resource, target, suggestion }: TracedEvent): boolean =>
+      matches(resource) ||
+      [target, suggestion].some(
+        (name) => name !== undefined && (client.sees('queue', name) || client.sees('log', name)),
+      );
     const { next, ...trace } = await traces.recent({
       channel: realName(channel, client),
       max,
       after: cursorOf(after),
-      accepts: (event) => mayRead(client, event),
+      accepts: (event) => mayRead(client, event) && isOpenlyAt(event),
     });
     const cursor = Buffer.from(JSON.stringify(next)).toString('base64url');
     return { ...traceJson(trace, client, traces.tracer.rule), next: cursor };

@@ -5,9 +5,10 @@ import type { Tracer } from '../trace/tracer.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
 import type { MessageSearch } from './message-search.js';
+import type { TracedEvent } from '../trace/store.js';
 
 /** These may be reported at another channel, with the wanted one as their target. */
-const TARGETED: readonly MessageEventKind[] = ['dead-lettered', 'moved', 'filtered', 'dropped'];
+const TARGETED: readonly MessageEventKind[] = ['dead-lettered', 'moved', 'filtered', 'dropped', 'refused'];
 /** Channels that an error lists. */
 const LISTED_MAX = 5;
 
@@ -31,6 +32,9 @@ export function doubtsAbout(
     doubts.push('tracing was off for a while since the last reset');
   else if (!tracer.rules.every((rule) => needed.every((one) => tracesAll(rule, one))))
     doubts.push('only some messages are traced. See TRACE_CHANNELS and TRACE_SAMPLE_RATE');
+  const isSummary = (one: TracedEvent): boolean => one.event === 'refused' && one.messageId === '';
+  if (event === 'refused' && tracer.store.select(isSummary, 1).length > 0)
+    doubts.push('so many sends were refused that some were left out of the trace');
   const isArrival = event === undefined || event === 'published' || event === 'enqueued';
   const stored = isArrival ? untraced.find(search.isChannel) : undefined;
   if (stored !== undefined)

@@ -3,6 +3,7 @@ import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.js';
 import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
 import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
 import { readingsOf } from './message-view.js';
+import { missedEvents } from '../trace/missed-routes.js';
 
 /** How many near messages are reported, and how many events of each. */
 const NEAREST_MAX = 5;
@@ -15,6 +16,8 @@ const ELSEWHERE_BYTES_MAX = 256 * 1024;
 const DECODED_BYTES_MAX = 16 * 1024;
 const EVENTS_PER_STEP = 1000;
 
+const ELSEWHERE = 'it is in another channel';
+const REFUSED = 'its send was refused';
 const NOT_COMPARED = 'its content was not compared';
 
 /** A message that did not match. */
@@ -37,24 +40,46 @@ export function* nearestTo(search: MessageSearch, store: TraceStore): Generator<
     if (entry === undefined || listed.has(sequence)) continue;
     const { resource: channel, messageId } = entry;
     const body = beginningOf(store.contentOf(entry));
-    const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed);
+    const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed, search.isChannel);
     const wanted = search.query.event;
     const hasIt = events.some(
       (one) => one.event === (wanted ?? 'enqueued') && search.isAt({ ...one, sequence }),
     );
-    const lacking = wanted === undefined ? 'it has not arrived' : `it has not been ${wanted} here`;
+    const absence = entry.event === 'refused' ? REFUSED : 'it has not arrived';
+    const lacking = wanted === undefined ? absence : `it has not been ${wanted} here`;
     const all = differences.length > 0 || hasIt ? differences : [lacking];
     nearest.push({ channel, messageId, body, differences: all, events });
   }
   return nearest;
 }
 
+/** A sentence about the nearest refused send whose message meets the conditions, wherever it was sent. */
+export function refusalLines({ query }: MessageSearch, nearest: readonly NearMessage[]): string[] {
+  const refused = nearest
+    .filter(({ differences }) => differences.every((one) => one === ELSEWHERE || one === REFUSED))
+    .map(({ events }) => events.at(-1))
+    .find((last) => last?.event === 'refused');
+  if (refused === undefined || query.event === 'refused') return [];
+  return [
+    `A matching send to ${refused.resource} was refused: ${refused.reason ?? ''}${meant(refused.suggestion)}`,
+  ];
+}
+
+function meant(suggestion: string | undefined): string {
+  return suggestion === undefined ? '' : ` (did you mean ${suggestion}?)`;
+}
+
 export function nearLines({ channel, messageId, body = '', differences, events }: NearMessage): string[] {
   return [
     `- ${messageId} at ${channel}: ${body}`,
     ...differences.map((difference) => `    differs: ${difference}`),
-    ...events.map(({ event, resource, target, reason }) =>
-      [`    ${event} at ${resource}`, target && ` to ${target}`, reason && `: ${reason}`].join(''),
+    ...events.map(({ event, resource, target, reason, suggestion }) =>
+      [
+        `    ${event} at ${resource}`,
+        target && ` to ${target}`,
+        reason && `: ${reason}`,
+        meant(suggestion),
+      ].join(''),
     ),
   ];
 }
@@ -71,12 +96,16 @@ function* candidatesOf(search: MessageSearch, store: TraceStore): Generator<void
     if (entry === undefined) return [...lost, ...wanted, ...here, ...elsewhere];
     const { event, queueSlot, resource, source = resource } = entry;
     const isLost =
-      event === 'dropped' || event === 'filtered' || (event === 'fault' && queueSlot === undefined);
+      event === 'dropped' ||
+      event === 'filtered' ||
+      (event === 'refused' && entry.messageId !== '') ||
+      (event === 'fault' && queueSlot === undefined);
     const isArrival =
       event === 'enqueued' && (source !== resource || store.at(entry.publishedAt) === undefined);
     if (!isLost && !isArrival && event !== 'published') continue;
     const isWanted = search.query.messageId !== undefined && search.hasId(entry.messageId);
-    const list = !search.isAt(entry) ? elsewhere : isLost ? lost : here;
+    const isMeantHere = entry.suggestion !== undefined && search.isChannel(entry.suggestion);
+    const list = !search.isAt(entry) && !isMeantHere ? elsewhere : isLost ? lost : here;
     const into = isWanted ? wanted : list;
     if (into.length < CANDIDATES_MAX) into.push(sequence);
   }
@@ -100,7 +129,7 @@ function* rank(
     const isCompared = bytes <= bytesLeft;
     if (isCompared) bytesLeft -= bytes;
     const differences = [
-      ...(isHere ? [] : ['it is in another channel']),
+      ...(isHere ? [] : [ELSEWHERE]),
       ...(search.hasId(entry.messageId) ? [] : ['it has another id']),
       ...(isCompared ? conditions.differencesOf(content) : [NOT_COMPARED]),
     ];
@@ -121,6 +150,7 @@ function* journeyOf(
   start: TraceEntry,
   store: TraceStore,
   listed: Set<number>,
+  isAwaited: (channel: string) => boolean,
 ): Generator<void, ReportedEvent[]> {
   const first = start.sequence;
   const end = store.next;
@@ -149,7 +179,13 @@ function* journeyOf(
     sequences.add(sequence);
     listed.add(sequence);
     if (queueSlot !== undefined) queueSlots.add(queueSlot);
-    if (events.push(reported(entry)) > NEAREST_EVENTS_MAX) events.shift();
+    events.push(reported(entry));
+    // Of the routes that a publish missed, only those to the awaited channel explain the failure.
+    for (const missed of missedEvents(entry, entry.missed?.read(isAwaited) ?? [])) {
+      const { sequence: _sequence, resourceKind: _kind, ...event } = missed;
+      events.push(event);
+    }
+    events.splice(0, events.length - NEAREST_EVENTS_MAX);
   }
   return events;
 }

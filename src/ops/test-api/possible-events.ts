@@ -7,13 +7,13 @@ import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/obs
 type Events = readonly MessageEventKind[];
 
 const QUEUE_EVENTS: Events = MESSAGE_EVENT_KINDS.filter(
-  (event) => event !== 'published' && event !== 'filtered' && event !== 'refused',
+  (event) => event !== 'published' && event !== 'filtered',
 );
-const ROUTE_EVENTS: Events = ['published', 'dropped', 'fault'];
+const ROUTE_EVENTS: Events = ['published', 'dropped', 'fault', 'refused'];
 const TOPIC_EVENTS: Events = [...ROUTE_EVENTS, 'filtered', 'moved'];
 /** A log does not track what its readers do with a message, and does not report what its retention removes. */
-export const LOG_EVENTS: Events = ['published', 'enqueued', 'delivered', 'moved', 'fault'];
-const REQUEST_EVENTS: Events = ['published', 'dropped', 'delivered', 'acked', 'nacked', 'expired'];
+export const LOG_EVENTS: Events = ['published', 'enqueued', 'delivered', 'moved', 'fault', 'refused'];
+const REQUEST_EVENTS: Events = ['published', 'dropped', 'delivered', 'acked', 'nacked', 'expired', 'refused'];
 
 export const LIVE_EVENTS = {
   events: [...ROUTE_EVENTS, 'delivered'],

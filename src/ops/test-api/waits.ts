@@ -13,7 +13,7 @@ import { shortened, shown } from './differences.js';
 import { doubtsAbout, requireOwnSpelling, whyImpossible } from './doubts.js';
 import { ExpectationFailed } from './expectation-failed.js';
 import { MessageSearch, type FoundMessage } from './message-search.js';
-import { nearestTo, nearLines } from './nearest.js';
+import { nearestTo, nearLines, refusalLines } from './nearest.js';
 import { TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
 import { SharedSlices } from '../../base/shared-slices.js';
 
@@ -51,7 +51,8 @@ export class Waits {
     parts.tracer.store.keepAliasViews((resource) => aliasViewsOf(resource, this.#naming));
     parts.tracer.tap((event) => {
       this.#backlog.observe(event);
-      for (const watcher of this.#watchers) watcher(event.resource);
+      // A client that keeps retrying a refused send moves no message.
+      if (event.event !== 'refused') for (const watcher of this.#watchers) watcher(event.resource);
     });
   }
 
@@ -68,6 +69,7 @@ export class Waits {
       `${what} matched ${describe(query)} within ${query.timeoutMs} ms.`,
       ...(meant === undefined ? [] : [`Nothing is named ${query.channel ?? ''}. Did you mean ${meant}?`]),
       ...(impossible === undefined ? [] : [impossible]),
+      ...refusalLines(search, nearest),
       ...this.#doubts(search, channels).map((doubt) => `Cannot know whether that is all: ${doubt}.`),
       nearest.length === 0
         ? 'No message has been traced since the start or the last reset.'

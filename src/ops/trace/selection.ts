@@ -38,6 +38,8 @@ export function selectionOf({ channels, sampleRate }: TraceRule): (event: Messag
 
   const selected = new RecentIds<true>();
   return (event) => {
+    // Refused sends are limited by their rate, so they are not sampled.
+    if (event.event === 'refused') return [event.resource, event.target, event.suggestion].some(matches);
     const isSelected = selected.get(event.messageId) ?? selected.get(event.parentId) ?? startsTrace(event);
     if (isSelected) selected.set(event.messageId, true);
     return isSelected;

@@ -4,7 +4,7 @@ import type { MessageContent, MessageEvent, PropertyTexts, ProtocolView } from '
 import type { Chunk } from './body-chunks.js';
 
 /** An event as the store gives it out. */
-export type TracedEvent = Omit<MessageEvent, 'content' | 'publication' | 'queueSlot'> & {
+export type TracedEvent = Omit<MessageEvent, 'content' | 'missed' | 'publication' | 'queueSlot'> & {
   /** Rises by one with each event of this store. */
   readonly sequence: number;
 };
@@ -81,6 +81,7 @@ export function newSlot(): Slot {
     traceContext: undefined,
     publication: undefined,
     queueSlot: undefined,
+    missed: undefined,
     sequence: 0,
     publishedAt: NO_EVENT,
     contentAt: NO_EVENT,
@@ -117,11 +118,17 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.traceContext = shortened(event.traceContext);
   slot.publication = event.publication;
   slot.queueSlot = event.queueSlot;
+  slot.missed = event.missed;
   slot.sequence = sequence;
   slot.publishedAt = slot.contentAt = NO_EVENT;
   const texts = slot.messageId.length + lengthOf(slot.parentId) + lengthOf(slot.reason);
   const names = lengthOf(slot.client) + lengthOf(slot.consumer) + lengthOf(slot.traceContext);
-  slot.bytes = EVENT_BYTES + texts + names + (slot.connection === undefined ? 0 : CONNECTION_BYTES);
+  slot.bytes =
+    EVENT_BYTES +
+    texts +
+    names +
+    (slot.connection === undefined ? 0 : CONNECTION_BYTES) +
+    (event.missed?.retain() ?? 0);
 }
 
 /** A copy of the event, without what only the store and its readers need. */

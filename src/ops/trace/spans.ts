@@ -112,6 +112,7 @@ function attributesOf(
     'polymq.parent_message.id': event.parentId,
     'polymq.source': event.source,
     'polymq.target': event.target,
+    'polymq.suggestion': event.suggestion,
     'polymq.attempt': event.attempt,
     'polymq.delay_ms': event.delayMs,
   };

@@ -2,6 +2,7 @@ import { globMatcher } from '../../base/glob.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEvents, MessageObserver, ProtocolView } from '../../core/ports/observer.js';
 import type { TraceSettings } from '../config/trace.js';
+import { selectWithMisses } from './missed-routes.js';
 import { selectionOf, tracesAll, type TraceRule } from './selection.js';
 import { TraceStore, type Forgotten, type TracedEvent } from './store.js';
 
@@ -88,6 +89,7 @@ export class Tracer {
 
   clear(): void {
     this.store.clear();
+    this.#events.clearings++;
     this.#pastRules = [];
   }
 
@@ -103,7 +105,13 @@ export class Tracer {
   answer({ rule, ids, channel, from, max = 0 }: TraceQuestion): TraceAnswer {
     if (rule !== undefined) this.adopt(rule);
     const { store } = this;
-    const events = store.select(matcherOf(ids, channel), max, from?.[this.#node]);
+    const isTarget = channel === undefined ? undefined : globMatcher(channel);
+    const events = selectWithMisses(store, {
+      matches: matcherOf(ids, channel),
+      isTarget,
+      max,
+      from: from?.[this.#node],
+    });
     const { first, next, forgotten } = store;
     return { node: this.#node, rule: this.#rule, events, first, next, forgotten };
   }
@@ -126,7 +134,10 @@ function matcherOf(ids: readonly string[] = [], channel?: string): (event: Trace
   if (channel !== undefined) {
     const matches = globMatcher(channel);
     // A queue's events include why a message that was meant for it did not come.
-    return ({ resource, target }) => matches(resource) || (target !== undefined && matches(target));
+    return ({ resource, target, suggestion }) => {
+      const meant = target ?? suggestion;
+      return matches(resource) || (meant !== undefined && matches(meant));
+    };
   }
   const wanted = new Set(ids);
   return ({ messageId, parentId }) =>

@@ -14,6 +14,8 @@ export interface Driver {
   readonly channelOf: (name: string) => string;
   /** The channel that `send` addresses, if that is a topic or an exchange in front of the queue. */
   readonly entryOf?: (name: string) => string;
+  /** Present if a send to a name that does not exist is not refused. */
+  readonly createsOnSend?: Exception;
   /** Opens a real client that does not retry. */
   connect(target: Target): Client | Promise<Client>;
   /** The part of a configuration file that declares what `Client.create` creates. */

@@ -26,6 +26,7 @@ export const nativeDriver: Driver = {
     unavailable: /UNAVAILABLE|injected/i,
     tooLarge: /^8 RESOURCE_EXHAUSTED/,
   },
+  createsOnSend: { exception: 'As in KubeMQ, the first send creates a queue.' },
   tooLarge: { bytes: 128 * 1024, settings: { GRPC_BODY_LIMIT: '4096' } },
   largeRequest: {
     begin: (port) => beginLargeCall(port, '/kubemq.kubemq/SendQueueMessage'),

@@ -9,15 +9,17 @@ import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
 import { OpenGate } from '../../../src/core/access/gatekeeper.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
+import { SystemIds } from '../../../src/base/ids.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: Broker) {
+  const events = new MessageEvents();
   return {
     ownBroker: broker,
-    clients: createClients(new OpenGate(broker)),
+    clients: createClients(new OpenGate(broker), { events, clock: new SystemClock(), ids: new SystemIds() }),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
     identity: NO_IDENTITY,
-    events: new MessageEvents(),
+    events,
     tls: undefined,
     bodies: new BodyBudget(Infinity, new SystemClock()),
   };

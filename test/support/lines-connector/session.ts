@@ -4,7 +4,8 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { dropsConnection } from '../../../src/core/ports/faults.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import { BOX_KIND, boxChannel, createBox, deleteBox } from './stored.js';
+import { BOX_KIND, boxChannel, createBox, deleteBox, PREFIX } from './stored.js';
+import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.js';
 
 /*
  * Each line is a request, and gets one line as its answer: `OK` with the results, or `ERROR` with a kind and a text.
@@ -31,8 +32,9 @@ export function openSession(context: SessionContext, counters: Counters): Sessio
     let rest = '';
     for await (const chunk of socket.setEncoding('latin1').iterator({ destroyOnReturn: false })) {
       const lines = (rest + (chunk as string)).split('\n');
-      if (lines.some((line) => line.length > LINE_BYTES_MAX)) {
-        socket.end(`ERROR limit A line may have at most ${LINE_BYTES_MAX} bytes\n`).destroySoon();
+      const long = lines.find((line) => line.length > LINE_BYTES_MAX);
+      if (long !== undefined) {
+        socket.end(`${await requests.refuseLong(long)}\n`).destroySoon();
         return;
       }
       rest = lines.pop() ?? '';
@@ -73,6 +75,13 @@ class Requests {
     }
   }
 
+  async refuseLong(line: string): Promise<string> {
+    const error = new BrokerError('limit', `A line may have at most ${LINE_BYTES_MAX} bytes`);
+    const client = this.#client ?? (await this.#logIn({}).catch(() => undefined));
+    if (client !== undefined) reportRefused(client, line.split(' '), error);
+    return `ERROR ${error.kind} ${error.message}`;
+  }
+
   async #run([verb, name = '', word, colour = '']: readonly string[]): Promise<readonly string[]> {
     if (verb === 'LOGIN') {
       this.#client = await this.#logIn({ claimedId: name, token: word });
@@ -88,18 +97,8 @@ class Requests {
         box(client, 'write', name);
         await deleteBox(broker, name);
         return [];
-      case 'PUT': {
-        const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
-        const message = {
-          channel: box(client, 'write', name),
-          clientId,
-          body: Buffer.from(word ?? '', 'latin1'),
-          origin,
-        };
-        const [outcome] = await broker.send([message]);
-        if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
-        return [outcome.id];
-      }
+      case 'PUT':
+        return [await put(client, name, word ?? '', colour)];
       case 'TAKE': {
         const channel = box(client, 'read', name);
         const dispatchMode = { kind: 'lease', leaseMs: LOAN_MS } as const;
@@ -126,6 +125,38 @@ class Requests {
         throw new BrokerError('invalid-argument', 'Unknown request');
     }
   }
+}
+
+async function put(client: ProtocolClient, name: string, word: string, colour: string): Promise<string> {
+  const { broker, clientId } = client;
+  const body = Buffer.from(word, 'latin1');
+  try {
+    const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
+    const [outcome] = await broker.send([{ channel: box(client, 'write', name), clientId, body, origin }]);
+    if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
+    return outcome.id;
+  } catch (caught) {
+    reportRefused(client, ['PUT', name, word, colour], caught);
+    throw caught;
+  }
+}
+
+/** The one call that puts a refused send into the trace. The kit limits the events and finds the box that was meant. */
+function reportRefused(
+  client: ProtocolClient,
+  [verb, name = '', word = '', colour = '']: readonly string[],
+  error: unknown,
+): void {
+  if (verb !== 'PUT') return;
+  client.reportRefused(error, () => ({
+    resource: PREFIX + name,
+    messages: [() => ({ body: Buffer.from(word, 'latin1'), attributes: new Map([['colour', colour]]) })],
+    known: () => ({
+      typed: name,
+      keys: keysOf(client.broker.registry.scan(BOX_KIND, ''), ({ key }) => key),
+      channelOf: boxChannel,
+    }),
+  }));
 }
 
 /** Other protocols may send any bytes, so those that would end a word or a line are percent-encoded. */

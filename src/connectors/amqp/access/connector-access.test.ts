@@ -12,6 +12,8 @@ import { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { createClients } from '../../kit/access/clients.js';
 import { ConnectorAccess } from './connector-access.js';
 import { LocalAccess } from './local-access.js';
+import { SystemIds } from '../../../base/ids.js';
+import { MessageEvents } from '../../../core/ports/observer.js';
 
 const tokens: Identity = {
   required: true,
@@ -30,7 +32,11 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
   return new ConnectorAccess({
     local: new LocalAccess(broker, []),
     identity,
-    clients: createClients(gate),
+    clients: createClients(gate, {
+      events: new MessageEvents(),
+      clock: new ManualClock(),
+      ids: new SystemIds(),
+    }),
     mapping,
   });
 }

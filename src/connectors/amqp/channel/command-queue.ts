@@ -10,7 +10,14 @@ export type Command =
       readonly properties: Buffer;
       readonly body: Buffer;
     }
-  | { readonly kind: 'oversize'; readonly publish: PublishMethod; readonly size: number };
+  | {
+      readonly kind: 'oversize';
+      readonly publish: PublishMethod;
+      readonly size: number;
+      readonly properties: Buffer;
+      /** Only its beginning. */
+      readonly body: Buffer;
+    };
 
 /** The bytes that each waiting command is assumed to take, in addition to its body. */
 const COMMAND_BYTES = 256;
@@ -39,12 +46,13 @@ export class CommandQueue {
     return command;
   }
 
-  clear(): void {
-    this.#waiting.length = 0;
+  /** Returns the commands that will not run. */
+  clear(): readonly Command[] {
     this.bytes = 0;
+    return this.#waiting.splice(0);
   }
 }
 
 function sizeOf(command: Command): number {
-  return COMMAND_BYTES + (command.kind === 'publish' ? command.body.length : 0);
+  return COMMAND_BYTES + (command.kind === 'method' ? 0 : command.body.length);
 }

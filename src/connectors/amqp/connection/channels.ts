@@ -5,13 +5,14 @@ import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { ChannelHost } from '../channel/host.js';
 import { deleteUnused } from '../channel/consuming/auto-delete.js';
 import { replyErrorOf } from '../errors.js';
-import type { PublishMethod } from '../wire/command-reader.js';
+import type { OversizeContent, PublishMethod } from '../wire/command-reader.js';
 import type { Method, MethodName } from '../wire/methods.js';
 import { shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Publisher } from './publisher.js';
+import { reportRefusedPublish, type RefusalHost } from './refused-publishes.js';
 
-export interface ChannelsHost extends ChannelHost {
+export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
   readonly channelMax: number;
   /** Closes the connection. `culprit` is the method that caused the error. */
@@ -24,6 +25,8 @@ export interface ChannelsHost extends ChannelHost {
   /** Called when `waitingBytes` has changed. */
   onWaitingChanged(): void;
 }
+
+const AFTER_ERROR = new ReplyError(406, 'the channel had been closed because of an earlier error');
 
 interface OpenChannel {
   readonly channel: AmqpChannel;
@@ -83,7 +86,10 @@ export class Channels {
 
   onPublish(number: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     const open = this.#forContent(number);
-    if (open === undefined) return;
+    if (open === undefined) {
+      this.#report({ kind: 'publish', publish, properties, body }, AFTER_ERROR);
+      return;
+    }
     if (open.queue.busy || open.queue.length > 0) {
       this.#take(open, { kind: 'publish', publish, properties, body });
       return;
@@ -92,13 +98,15 @@ export class Channels {
     try {
       this.#host.publisher.publish(open.channel, publish, properties, body);
     } catch (caught) {
+      this.#report({ kind: 'publish', publish, properties, body }, caught);
       this.#refuse(open, caught, 'basic.publish');
     }
   }
 
-  onOversize(number: number, publish: PublishMethod, size: number): void {
+  onOversize(number: number, publish: PublishMethod, { size, properties, beginning }: OversizeContent): void {
     const open = this.#forContent(number);
-    if (open !== undefined) this.#take(open, { kind: 'oversize', publish, size });
+    if (open !== undefined)
+      this.#take(open, { kind: 'oversize', publish, size, properties, body: beginning });
   }
 
   /** Ends every channel, requeues unacknowledged messages, and deletes exclusive and unused auto-delete queues. */
@@ -187,8 +195,16 @@ export class Channels {
       const running = this.#run(open, command);
       if (running !== undefined) this.#wait(open, running, name);
     } catch (caught) {
+      this.#report(command, caught);
       this.#refuse(open, caught, name);
     }
+  }
+
+  /** Reports a command that was refused, if it is a publish. */
+  #report(command: Command, caught: unknown): void {
+    if (command.kind === 'method') return;
+    const { publish, properties, body } = command;
+    reportRefusedPublish(this.#host, { route: publish.args, properties, body }, caught);
   }
 
   #run(open: OpenChannel, command: Command): Promise<void> | undefined {
@@ -267,7 +283,7 @@ export class Channels {
     if (error.setting !== undefined) this.#host.logRefusal?.(error.setting, error.message);
     this.#forget(channel.number);
     this.#closing.add(channel.number);
-    queue.clear();
+    for (const command of queue.clear()) this.#report(command, AFTER_ERROR);
     const left = channel.end();
     const { classId, methodId } = culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit);
     this.#host.writer.method(channel.number, 'channel.close', {

@@ -28,6 +28,7 @@ import type { PeerSocket } from './peer-socket.js';
 import { ProtocolHeader } from './protocol-header.js';
 import { ReadGate } from './read-gate.js';
 import { peerAddress } from '../../kit/net/client-connection.js';
+import type { OversizeContent } from '../wire/command-reader.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -306,10 +307,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     }
   }
 
-  onOversize(channel: number, publish: PublishMethod, size: number): void {
+  onOversize(channel: number, publish: PublishMethod, content: OversizeContent): void {
     if (this.#phase === 'closing' || this.#draining) return;
     try {
-      this.#runningChannels().onOversize(channel, publish, size);
+      this.#runningChannels().onOversize(channel, publish, content);
     } catch (caught) {
       this.onError(caught, 'basic.publish');
     }

@@ -37,6 +37,7 @@ import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionId } from '../../kit/net/client-connection.js';
 import { describeConnection } from '../../kit/net/consumer-connection.js';
 import { clientTextsOf } from './client-texts.js';
+import type { Clients } from '../../kit/access/clients.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -63,6 +64,7 @@ export interface SessionLine {
 export class OpenSession implements ChannelsHost, PublisherHost {
   readonly broker: Broker;
   readonly events: MessageEvents;
+  readonly clients: Clients;
   readonly faults: Faults | undefined;
   readonly placement: Placement | undefined;
   readonly clock: Clock;
@@ -95,6 +97,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#line = line;
     this.broker = context.broker;
     this.events = context.events;
+    this.clients = context.clients;
     this.faults = context.faults;
     this.placement = context.placement;
     this.clock = context.clock;

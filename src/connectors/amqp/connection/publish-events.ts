@@ -2,29 +2,24 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage, Provenance } from '../../../core/message.js';
-import { newEvent, type MessageEvents } from '../../../core/ports/observer.js';
-import type { Identity } from '../access/access-policy.js';
+import { newEvent, type MissedRoutes } from '../../../core/ports/observer.js';
 import { channelOf } from '../access/connector-access.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
 import { headersOf, publishedContent } from '../mapping/event-view.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
-import type { Topology } from '../topology/topology.js';
 import { routingTypeOf, type Exchange, type Queue } from '../topology/types.js';
-import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
 import { keysOf } from './publish-router.js';
+import { addresseeOf, knownNames, type RefusalHost } from './refused-publishes.js';
+import { missedBindings } from './missed-bindings.js';
 
 /** The maximum number of characters of a message's headers that are quoted in a drop reason. */
 const HEADERS_CHARS_MAX = 500;
 
-interface Host {
-  readonly events: MessageEvents;
+interface Host extends RefusalHost {
   readonly clock: Clock;
   readonly ids: IdSource;
-  readonly topology: Topology;
-  readonly vhost: Vhost;
-  readonly identity: Identity;
 }
 
 /** One parsed publish. */
@@ -42,6 +37,7 @@ interface Observed {
   readonly id: string;
   /** Undefined for a publish through the default exchange to one queue, which the core reports as sent to that queue. */
   readonly provenance: Provenance | undefined;
+  readonly missed?: MissedRoutes | undefined;
 }
 
 /** Reports the publishes of one connection. The core reports what becomes of their copies. */
@@ -51,28 +47,33 @@ export class PublishEvents {
    * Caches the last exchange's channel, because consecutive publishes mostly use the same exchange.
    */
   #last: { readonly name: string; readonly source: ChannelName } | undefined;
+  /** Caches the last suggestion, because a publisher repeats its mistake. */
+  #meant:
+    | { readonly routingKey: string; readonly version: number; readonly queue: ChannelName | undefined }
+    | undefined;
+  /** The router gives the same list of queues for as long as publishes take the same way. */
+  #routed: { readonly queues: readonly Queue[]; readonly missed: MissedRoutes | undefined } | undefined;
 
   constructor(host: Host) {
     this.#host = host;
   }
 
-  observe(
-    { args }: PublishMethod,
-    { messageId = '' }: PublishProperties,
-    queues: readonly Queue[],
-  ): Observed {
+  observe(publish: PublishMethod, read: PublishProperties, queues: readonly Queue[]): Observed {
+    const { args } = publish;
+    const { messageId = '' } = read;
     const id = messageId === '' ? this.#host.ids.uuid() : messageId;
     if (args.exchange === '' && queues.length === 1 && queues[0]?.type !== 'stream')
       return { id, provenance: undefined };
-    // The default exchange has no name of its own in access rules, so the queue that the key names stands for it.
-    const key = args.routingKey.startsWith(REPLY_QUEUE) ? REPLY_QUEUE : args.routingKey;
-    const name = args.exchange === '' ? key || 'amq.default' : args.exchange;
+    const name = addresseeOf(args);
     if (this.#last?.name !== name) {
       const { topology, vhost } = this.#host;
       this.#last = { name, source: channelOf(topology.mapping, vhost.name, name) };
     }
+    if (this.#routed?.queues !== queues)
+      this.#routed = { queues, missed: missedBindings(this.#host, { publish, read, queues }) };
     return {
       id,
+      missed: this.#routed.missed,
       provenance: { source: this.#last.source, publication: this.#host.events.nextPublication() },
     };
   }
@@ -87,6 +88,7 @@ export class PublishEvents {
     event.client = identity.user;
     event.publication = observed.provenance?.publication;
     event.content = () => publishedContent(body, read.bytes, () => published.publish.args);
+    event.missed = observed.missed;
     events.emit(event);
     if (reached === 'queues') return;
     const shared = { at: event.at, resource, messageId: observed.id, publication: event.publication };
@@ -94,7 +96,8 @@ export class PublishEvents {
       events.report({ ...shared, event: 'delivered', attempt: 1, content: event.content });
     else {
       const returned = published.publish.args.mandatory ? '; returned to the publisher (mandatory)' : '';
-      events.report({ ...shared, event: 'dropped', reason: this.#whyUnroutable(published) + returned });
+      const reason = this.#whyUnroutable(published) + returned;
+      events.report({ ...shared, event: 'dropped', reason, suggestion: this.#queueMeant(published.publish) });
     }
   }
 
@@ -108,6 +111,18 @@ export class PublishEvents {
       const publication = provenance?.publication;
       events.report({ event: 'dropped', at: clock.now(), resource, messageId, target, reason, publication });
     }
+  }
+
+  /** For a publish through the default exchange that reached no queue. */
+  #queueMeant({ args }: PublishMethod): ChannelName | undefined {
+    const { clients, identity, vhost } = this.#host;
+    const { exchange, routingKey } = args;
+    if (exchange !== '' || routingKey.startsWith(REPLY_QUEUE)) return undefined;
+    if (this.#meant?.routingKey !== routingKey || this.#meant.version !== vhost.version) {
+      const queue = clients.clientOf(identity.user).suggest(knownNames(this.#host, args));
+      this.#meant = { routingKey, version: vhost.version, queue };
+    }
+    return this.#meant.queue;
   }
 
   #whyUnroutable({ publish, read }: Published): string {

@@ -3,9 +3,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
 import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
@@ -13,9 +11,7 @@ import type { Transaction } from '../channel/transaction.js';
 import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { forStream } from '../topology/stream-delays.js';
-import type { Topology } from '../topology/topology.js';
 import type { Queue } from '../topology/types.js';
-import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Content, FrameWriter } from '../wire/frame-writer.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
@@ -25,17 +21,15 @@ import { Batch, UNROUTED } from './batch.js';
 import { withoutGone, type Taken } from './gone-queues.js';
 import { PublishEvents, type Published } from './publish-events.js';
 import { keysOf, PublishRouter } from './publish-router.js';
+import { reportRefusedCopies, type RefusalHost } from './refused-publishes.js';
 
-export interface PublisherHost {
+export interface PublisherHost extends RefusalHost {
+  /** Set for a client without a connection, whose caller reports what is refused. */
+  readonly isInProcess?: boolean;
   readonly broker: Broker;
-  readonly events: MessageEvents;
   readonly ids: IdSource;
   readonly clock: Clock;
   readonly config: AmqpConfig;
-  readonly topology: Topology;
-  readonly vhost: Vhost;
-  readonly identity: Identity;
-  readonly access: AccessPolicy;
   readonly replies: DirectReplies;
   readonly writer: FrameWriter;
   flushSoon(): void;
@@ -290,7 +284,7 @@ export class Publisher {
     if (batch.channels.length === 0) return;
     this.#batch = new Batch();
     if (this.blocked) {
-      this.#held.push(batch);
+      this.#addHeld(batch, this.#alarm() ?? 'the broker has no room');
       return;
     }
     this.#send(batch);
@@ -300,7 +294,11 @@ export class Publisher {
   stop(): void {
     this.#stopped = true;
     this.#retry?.cancel();
-    for (const batch of this.#held.splice(0)) this.#done(batch, undefined);
+    for (const batch of this.#held.splice(0)) {
+      const reason = `the connection closed while it was blocked: ${this.#alarm() ?? 'the broker had no room'}`;
+      this.#reportRefused([...batch.messages, ...batch.events], () => new BrokerError('unavailable', reason));
+      this.#done(batch, undefined);
+    }
   }
 
   #send(batch: Batch): void {
@@ -339,7 +337,12 @@ export class Publisher {
   }
 
   #onOutcomes(batch: Batch, outcomes: readonly SendOutcome[]): void {
-    this.#done(batch, withoutGone(this.#host, batch, outcomes));
+    const taken = withoutGone(this.#host, batch, outcomes);
+    this.#reportRefused(batch.messages, (i) => {
+      const outcome = outcomes[i];
+      return outcome?.ok === false && taken[i]?.ok === false ? outcome.error : undefined;
+    });
+    this.#done(batch, taken);
     this.#goOn(batch);
   }
 
@@ -361,14 +364,32 @@ export class Publisher {
       this.#hold(batch, error);
       return;
     }
+    this.#reportRefused([...batch.messages, ...batch.events], () => error);
     if (error.kind !== 'draining') this.#host.onFailure(error);
     this.#done(batch, undefined);
     this.#goOn(batch);
   }
 
+  #reportRefused(
+    copies: readonly OutgoingMessage[],
+    errorOf: (index: number) => BrokerError | undefined,
+  ): void {
+    if (this.#host.events.isObserved && this.#host.isInProcess !== true)
+      reportRefusedCopies(this.#host, copies, errorOf);
+  }
+
+  #addHeld(batch: Batch, cause: string): void {
+    this.#held.push(batch);
+    const error = new BrokerError(
+      'unavailable',
+      `the connection is blocked, and the broker will try this message again: ${cause}`,
+    );
+    this.#reportRefused([...batch.messages, ...batch.events], () => error);
+  }
+
   #hold(batch: Batch, error: BrokerError): void {
     const first = this.#held.length === 0;
-    if (!this.#held.includes(batch)) this.#held.push(batch);
+    if (!this.#held.includes(batch)) this.#addHeld(batch, error.message);
     if (first) this.#host.onBlocked(error.message);
     this.#retry ??= realTime(this.#host.clock).after(AMQP_LIMITS.blockedRetryMs, () => {
       this.#retry = undefined;

@@ -25,6 +25,7 @@ import type { Properties } from '../wire/properties.js';
 import { encodeProperties } from '../wire/properties.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { Clients } from '../../kit/access/clients.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -48,6 +49,7 @@ export interface PublishOutcome {
 export class InProcessClient implements ChannelHost, PublisherHost {
   readonly broker: Broker;
   readonly events: MessageEvents;
+  readonly clients: Clients;
   readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -59,6 +61,8 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly identity: Identity;
   readonly vhost: Vhost;
   readonly writer = new FrameWriter();
+  /** Its callers report the publishes that it refuses. */
+  readonly isInProcess = true;
   readonly bufferedBytes = 0;
   /** No connection has this id, so the client owns no exclusive queue. */
   readonly connectionId = 0;
@@ -73,6 +77,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     this.#context = context;
     this.broker = context.broker;
     this.events = context.events;
+    this.clients = context.clients;
     this.placement = context.placement;
     this.clock = context.clock;
     this.ids = context.ids;

@@ -1,4 +1,4 @@
-import type { Origin, StoredMessage } from '../../../core/message.js';
+import type { Origin, OutgoingMessage } from '../../../core/message.js';
 
 /** The protocol name of our origin bytes, and of the translator for them. */
 export const ORIGIN_PROTOCOL = 'amqp';
@@ -76,7 +76,7 @@ function splitWithBcc(bytes: Uint8Array): MessageParts | undefined {
 }
 
 /** The parts of a message that was published over AMQP; undefined for messages of other protocols. */
-export function partsOf(message: StoredMessage): MessageParts | undefined {
+export function partsOf(message: Pick<OutgoingMessage, 'origin'>): MessageParts | undefined {
   const origin = message.origin;
   return origin?.protocol === ORIGIN_PROTOCOL ? splitOrigin(origin.bytes) : undefined;
 }

@@ -98,6 +98,12 @@ const INDEXES: Readonly<Record<RoutingType, () => BindingIndex>> = {
   'x-consistent-hash': () => new HashIndex(),
 };
 
+/** The bindings of one exchange at one moment. It never changes. */
+export interface BindingList {
+  readonly bindings: readonly Binding[];
+  readonly leadsToExchange: boolean;
+}
+
 /** The bindings whose source is one exchange. */
 export class BindingTable {
   readonly #all = new Set<Binding>();
@@ -109,13 +115,23 @@ export class BindingTable {
   // Built at the first message, because bindings may be read from the registry before their
   // exchange.
   #index: BindingIndex | undefined;
+  #list: BindingList | undefined;
 
   get all(): ReadonlySet<Binding> {
     return this.#all;
   }
 
+  /** The same object until a binding is added or removed. */
+  get list(): BindingList {
+    if (this.#list !== undefined) return this.#list;
+    const bindings = [...this.#all];
+    const leadsToExchange = bindings.some(({ destination }) => destination.kind === 'exchange');
+    return (this.#list = { bindings, leadsToExchange });
+  }
+
   add(binding: Binding): void {
     this.#all.add(binding);
+    this.#list = undefined;
     const identity = identityOf(binding);
     const alike = this.#byIdentity.get(identity);
     if (alike === undefined) this.#byIdentity.set(identity, [binding]);
@@ -133,6 +149,7 @@ export class BindingTable {
   /** Removes one that `find` gave. */
   remove(binding: Binding): void {
     this.#all.delete(binding);
+    this.#list = undefined;
     const identity = identityOf(binding);
     const alike = this.#byIdentity.get(identity)?.filter((other) => other !== binding) ?? [];
     if (alike.length === 0) this.#byIdentity.delete(identity);

@@ -40,11 +40,13 @@ export function conditionsOf(bindingArguments: FieldTable): readonly (readonly [
 export function headersMatch(bindingArguments: FieldTable, headers: FieldTable): boolean {
   const any = matchMode(bindingArguments).startsWith('any');
   for (const [key, wanted] of conditionsOf(bindingArguments)) {
-    const found = headers.get(key);
-    const same = found !== undefined && (wanted.tag === 'V' || sameHeader(wanted, found));
-    if (same === any) return any;
+    if (meetsCondition(wanted, headers.get(key)) === any) return any;
   }
   return !any;
+}
+
+export function meetsCondition(wanted: FieldValue, found: FieldValue | undefined): boolean {
+  return found !== undefined && (wanted.tag === 'V' || sameHeader(wanted, found));
 }
 
 /**

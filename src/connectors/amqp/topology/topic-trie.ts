@@ -1,7 +1,7 @@
 import type { Binding } from './types.js';
 
 /** The words of a topic key or pattern. The empty text has none (measured: `*` does not match it, `#` does). */
-function wordsOf(text: string): readonly string[] {
+export function wordsOf(text: string): readonly string[] {
   return text === '' ? [] : text.split('.');
 }
 

@@ -2,7 +2,7 @@ import { EMPTY_TABLE } from '../wire/field-table.js';
 import type { Properties } from '../wire/properties.js';
 import { effectiveArguments } from '../mapping/policy-definition.js';
 import { queueTypeOf } from '../mapping/queue-type.js';
-import { BindingTable } from './binding-table.js';
+import { BindingTable, type BindingList } from './binding-table.js';
 import { ExclusiveNames } from './exclusive-names.js';
 import { sameTable } from './headers-match.js';
 import { PolicySet, type PolicySide } from './policy-set.js';
@@ -30,6 +30,7 @@ const SYSTEM_EXCHANGES: readonly (readonly [string, ExchangeType, boolean])[] = 
 ];
 
 const NO_BINDINGS: ReadonlySet<Binding> = new Set();
+const EMPTY_LIST: BindingList = { bindings: [], leadsToExchange: false };
 
 /** The state of routing one message. */
 interface Walk {
@@ -195,6 +196,10 @@ export class Vhost {
 
   bindingsFrom(source: string): ReadonlySet<Binding> {
     return this.#sources.get(source)?.all ?? NO_BINDINGS;
+  }
+
+  bindingList(source: string): BindingList {
+    return this.#sources.get(source)?.list ?? EMPTY_LIST;
   }
 
   bindingsTo(destination: Destination): ReadonlySet<Binding> {

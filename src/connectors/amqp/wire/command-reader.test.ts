@@ -32,7 +32,7 @@ class Recorder implements CommandSink {
     throw caught;
   }
 
-  onOversize(channel: number, _publish: PublishMethod, size: number): void {
+  onOversize(channel: number, _publish: PublishMethod, { size }: { size: number }): void {
     this.seen.push(`${String(channel)} oversize ${String(size)}`);
   }
 }

@@ -20,10 +20,17 @@ export interface CommandSink {
   onMethod(channel: number, method: Method): void;
   /** `properties` is the same object as last time when its bytes are the same. */
   onPublish(channel: number, publish: PublishMethod, properties: Buffer, body: Buffer): void;
-  /** A body larger than the limit ended; nothing of it was kept. */
-  onOversize(channel: number, publish: PublishMethod, size: number): void;
+  /** A body larger than the limit ended. */
+  onOversize(channel: number, publish: PublishMethod, content: OversizeContent): void;
   /** A frame that is malformed or out of order, as a ReplyError. At most once. */
   onError(caught: unknown): void;
+}
+
+/** What is kept of a message whose body is larger than the limit, for its trace. */
+export interface OversizeContent {
+  readonly size: number;
+  readonly properties: Buffer;
+  readonly beginning: Buffer;
 }
 
 /** What the reader needs from its connection to decide which content to keep. */
@@ -44,6 +51,8 @@ interface PendingContent {
   received: number;
   /** Only for a body that comes in several pieces. */
   body: GrowingBuffer | undefined;
+  /** Only for a body that is larger than the limit. */
+  beginning: GrowingBuffer | undefined;
   claim: BodyClaim | undefined;
 }
 
@@ -52,6 +61,8 @@ interface PendingContent {
  * maximum body size.
  */
 const HELD_BODIES_MAX = 2;
+
+const OVERSIZE_BEGINNING_BYTES = 16 * 1024;
 
 const PUBLISH_ID = 0x003c0028;
 
@@ -139,6 +150,7 @@ export class CommandReader implements FrameSink {
         size: 0,
         received: 0,
         body: undefined,
+        beginning: undefined,
         claim: undefined,
       };
       this.#pending.set(channel, pending);
@@ -182,7 +194,8 @@ export class CommandReader implements FrameSink {
       throw new ReplyError(501, 'content body is larger than the size in its header');
     const done = last && pending.received === pending.size;
     if (pending.size > this.#bodyMax) {
-      if (done) this.#discard(channel, pending);
+      this.#keepBeginning(pending, piece);
+      if (done) this.#discard(channel, pending, properties);
       return;
     }
     if (done && pending.body === undefined) {
@@ -223,10 +236,19 @@ export class CommandReader implements FrameSink {
     this.#sink.onPublish(channel, pending.publish, properties, body);
   }
 
-  #discard(channel: number, pending: PendingContent): void {
+  /** The memory budget does not count a beginning, so a connection keeps only one at a time. */
+  #keepBeginning(pending: PendingContent, piece: Buffer): void {
+    if (pending.received === piece.length && this.#pending.size === 1)
+      pending.beginning = new GrowingBuffer(OVERSIZE_BEGINNING_BYTES);
+    const { beginning } = pending;
+    beginning?.append(piece, 0, Math.min(piece.length, OVERSIZE_BEGINNING_BYTES - beginning.length));
+  }
+
+  #discard(channel: number, pending: PendingContent, properties: Buffer): void {
     this.#pending.delete(channel);
     pending.claim?.release();
-    this.#sink.onOversize(channel, pending.publish, pending.size);
+    const beginning = pending.beginning?.view() ?? Buffer.alloc(0);
+    this.#sink.onOversize(channel, pending.publish, { size: pending.size, properties, beginning });
   }
 
   #publishMethod(buffer: Buffer, start: number, end: number): PublishMethod {

@@ -83,7 +83,7 @@ function requireSqs(client: Client, asked: Asked): void {
 }
 
 /** The queue that the operation works on. A JSON request may carry any other parameter, which the operation ignores. */
-function queueUsedBy({ services, operation, input, path }: Asked): string | undefined {
+export function queueUsedBy({ services, operation, input, path }: Asked): string | undefined {
   const { config } = services;
   switch (operation) {
     case 'CreateQueue':
@@ -118,7 +118,7 @@ function requireSns(client: Client, asked: Asked): void {
 }
 
 /** The topic that the operation works on; '' for operations on the account. */
-function topicUsedBy({ services: { config }, operation, input }: Asked): string {
+export function topicUsedBy({ services: { config }, operation, input }: Asked): string {
   const topicIn = (parameter: string): string => keyOfArn(config, text(input, parameter)).split(':')[0] ?? '';
   switch (operation) {
     case 'CreateTopic':

@@ -27,6 +27,8 @@ import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../wire/
 import { accessKeyOf, jsonRequest, pathOf, queryRequest } from '../wire/request.js';
 import { writeXmlAnswer, writeXmlError } from '../wire/xml.js';
 import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
+import { isSend, reportRefusedEntries, reportRefusedRequest, type SendRequest } from './refused-sends.js';
+import type { BatchResult } from './batch.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
@@ -44,6 +46,10 @@ const ANONYMOUS = 'anonymous';
 const PEM_TYPE = 'application/x-pem-file';
 /** The number of digits in the last part of a UUID. */
 const REQUEST_COUNT_DIGITS = 12;
+
+function senderOf(accessKey: string): string {
+  return ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
+}
 
 /** Closes the connection without an answer, if that is what an injected fault asks for. */
 function droppedByFault(exchange: Exchange, error: unknown): boolean {
@@ -145,6 +151,12 @@ export class AwsEndpoint implements CallHost {
       COMMON_ERRORS.requestTooLarge,
       `The request body is too large: the limit is ${bodyBytesMax} bytes (CONNECTORS_AWS_BODY_BYTES_MAX).`,
     );
+    // A signature covers the body, so it cannot be verified here. Only the JSON protocol names the operation outside the body.
+    const { operation } = jsonRequest(exchange.header('x-amz-target') ?? '');
+    const send = this.#services.authentication.required
+      ? undefined
+      : this.#observedSend(exchange, 'sqs', operation);
+    if (send !== undefined) reportRefusedRequest(send, error);
     this.#refuse(exchange, error, 'sqs');
   }
 
@@ -164,6 +176,7 @@ export class AwsEndpoint implements CallHost {
     await this.#lockstep.gathered();
     const requestId = this.#requestIdOf(exchange);
     const { service, operation: name } = jsonRequest(target);
+    let send: SendRequest | undefined;
     try {
       this.#authenticate(exchange, 'sqs');
       await this.#lockstep.step();
@@ -174,21 +187,25 @@ export class AwsEndpoint implements CallHost {
           `The operation ${name.slice(0, 100)} is not known.`,
         );
       }
+      send = this.#observedSend(exchange, 'sqs', name);
       const request = parseJsonInput(exchange.body);
       if (request === undefined) {
         throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
       }
+      send &&= { ...send, input: request.input };
       await this.#lockstep.step();
       const call = this.#call(exchange, { service: 'sqs', operation }, request);
       const forwarded = this.routing?.forward(exchange, { service: 'sqs', operation: name, requestId, call });
       if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();
       const result = await operation.run(call);
+      if (send !== undefined) reportRefusedEntries(send, result as BatchResult<unknown>);
       this.durations.observe('sqs', operation, start);
       const text =
         operation.output === undefined ? '' : (operation.toJson?.(result) ?? JSON.stringify(result));
       exchange.reply(200, ['Content-Type', JSON_TYPE, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
+      if (send !== undefined) reportRefusedRequest(send, error);
       if (!droppedByFault(exchange, error))
         this.#replyJsonError(exchange, this.#toAwsError(exchange, 'sqs', name, error), requestId);
     }
@@ -219,18 +236,22 @@ export class AwsEndpoint implements CallHost {
       else exchange.reply(404, ['Content-Type', XML_TYPE], '<UnknownOperationException/>');
       return;
     }
+    let send: SendRequest | undefined;
     try {
       if (isVerifiedFirst) this.#authenticate(exchange, service, 'checkHead');
       else if (!mayComeUnsigned(request, exchange)) this.#authenticate(exchange, service);
       await this.#lockstep.step();
       const operation = findOperation(request, exchange);
+      send = this.#observedSend(exchange, service, name, request.parameters);
       const input = readQuery(request.parameters, operation.input);
+      send &&= { ...send, input };
       await this.#lockstep.step();
       const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
       const forwarded = this.routing?.forward(exchange, { service, operation: name, requestId, call });
       if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();
       const result = await operation.run(call);
+      if (send !== undefined) reportRefusedEntries(send, result as BatchResult<unknown>);
       this.durations.observe(service, operation, start);
       const answer = { operation: name, requestId, output: operation.output, result };
       const isJson = acceptsJson(exchange.header('accept'));
@@ -240,6 +261,7 @@ export class AwsEndpoint implements CallHost {
       const type = isJson ? PLAIN_JSON_TYPE : XML_TYPE;
       exchange.reply(200, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
     } catch (error) {
+      if (send !== undefined) reportRefusedRequest(send, error);
       if (!droppedByFault(exchange, error))
         this.#replyQueryError(exchange, this.#toAwsError(exchange, service, name, error), {
           service,
@@ -281,7 +303,7 @@ export class AwsEndpoint implements CallHost {
     parameters?: ReadonlyMap<string, string>,
   ): Call {
     const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
-    const senderId = ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
+    const senderId = senderOf(accessKey);
     const path = pathOf(exchange.url);
     const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
@@ -305,6 +327,20 @@ export class AwsEndpoint implements CallHost {
       signed: accessKey !== '',
       path,
     });
+  }
+
+  /** An authenticated request that sends messages, still without its input. Undefined for any other, and while nothing is traced. */
+  #observedSend(
+    exchange: Exchange,
+    service: Service,
+    operation: string,
+    parameters?: ReadonlyMap<string, string>,
+  ): SendRequest | undefined {
+    if (!this.#services.events.isObserved || !isSend(operation)) return undefined;
+    const config = callerConfig(this.#services.config, { exchange, parameters });
+    const services = config === this.#services.config ? this.#services : { ...this.#services, config };
+    const senderId = senderOf(accessKeyOf(exchange.header('authorization'), parameters));
+    return { services, service, operation, senderId, input: {}, path: pathOf(exchange.url) };
   }
 
   #servicesWith(broker: Broker): AwsServices {

@@ -21,8 +21,8 @@ import {
 import { requireAccess } from '../requests/access.js';
 import type { GcpConfig } from '../config.js';
 import { projectDeclarations } from '../emulator/projects.js';
-import { invalidArgument } from '../errors.js';
-import { brokerErrorOf, publishForAdmin } from '../publisher/admin-publish.js';
+import { brokerErrorOf, invalidArgument } from '../errors.js';
+import { publishForAdmin } from '../publisher/admin-publish.js';
 import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.js';
 import { previewPublish } from '../publisher/preview.js';
 import { resourceName, type Collection } from '../names/resource-names.js';

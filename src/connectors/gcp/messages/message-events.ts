@@ -75,15 +75,19 @@ export function reportDroppedByTopic(
   { events, clock, client }: GcpServices,
   resource: ChannelName,
   messageId: string,
-  { data, attributes, orderingKey }: PublishedMessage,
+  message: PublishedMessage,
 ): void {
-  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
-  const content = (): MessageContent => ({
-    body: data,
-    attributes: new Map(attributes.map(({ key, value }) => [text(key), text(value)])),
-    readProperties: () => ({ groupId: text(orderingKey) || undefined }),
-  });
+  const content = (): MessageContent => publishedContent(message);
   const shared = { at: clock.now(), resource, resourceKind: 'log', messageId } as const;
   events.report({ ...shared, event: 'published', client: client?.clientId, content });
   events.report({ ...shared, event: 'dropped', reason: "the topic's transform dropped it" });
+}
+
+export function publishedContent({ data, attributes, orderingKey }: PublishedMessage): MessageContent {
+  const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+  return {
+    body: data,
+    attributes: new Map(attributes.map(({ key, value }) => [text(key), text(value)])),
+    readProperties: () => ({ groupId: text(orderingKey) || undefined }),
+  };
 }

@@ -8,11 +8,11 @@ import {
 } from '../../kit/resources/message-format.js';
 import { deliveredFields, GCP_PROTOCOL } from './message-mapping.js';
 import type { Projects } from '../names/projects.js';
-import { brokerErrorOf } from '../publisher/admin-publish.js';
 import { checkMessage } from '../publisher/publish-checks.js';
 import { orderingKeySuffix, subscriptionChannel } from '../names/resource-names.js';
 import { attributeView } from '../wire/attribute-view.js';
 import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
+import { brokerErrorOf } from '../errors.js';
 
 /** Begins the names of the attributes that Pub/Sub adds to a dead letter. */
 const SOURCE_PREFIX = 'CloudPubSubDeadLetterSource';

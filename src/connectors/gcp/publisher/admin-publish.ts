@@ -1,9 +1,9 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { BrokerError, type ErrorKind } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { PublishRequest, PublishResult, TopicMessage } from '../../kit/resources/resources.js';
 import { requireAccess } from '../requests/access.js';
 import { GCP_LIMITS } from '../config.js';
-import { GCP_STATUS, invalidArgument, StatusError } from '../errors.js';
+import { brokerErrorOf, invalidArgument } from '../errors.js';
 import { ORDERING_KEY_TAG } from '../messages/message-mapping.js';
 import type { GcpServices } from '../services.js';
 import { PublishRequestSchema, PublishResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
@@ -90,11 +90,4 @@ function pubsubMessageOf(message: TopicMessage): {
 
 function orderingKeyOf({ groupId, tags }: TopicMessage): string {
   return groupId ?? tags.get(ORDERING_KEY_TAG) ?? '';
-}
-
-export function brokerErrorOf(caught: unknown): BrokerError {
-  if (!(caught instanceof StatusError)) return BrokerError.from(caught);
-  const kinds = Object.keys(GCP_STATUS) as ErrorKind[];
-  const kind = kinds.find((one) => GCP_STATUS[one] === caught.status.code) ?? 'internal';
-  return new BrokerError(kind, caught.message, { cause: caught });
 }

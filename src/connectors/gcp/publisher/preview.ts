@@ -13,8 +13,9 @@ import { routeOf } from '../registry/catalog.js';
 import { subscriptionChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import type { PublishedMessage } from '../wire/publish.js';
-import { brokerErrorOf, requestOf } from './admin-publish.js';
+import { requestOf } from './admin-publish.js';
 import { checkRequest } from './publish-checks.js';
+import { brokerErrorOf } from '../errors.js';
 
 const TRANSLATORS = new Map([[GCP_PROTOCOL, translateOrigin]]);
 

@@ -10,15 +10,16 @@ import type { ServiceHandlers, UnaryHandler } from '../../kit/grpc/service-calls
 import { defineService, type AnyMessageCodec } from '../../kit/grpc/service-definition.js';
 import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
 import type { HeadRequest } from '../../kit/http/head-step.js';
-import { whenRefused, type CredentialCheck } from '../../kit/access/identity.js';
+import { whenRefused, type CredentialCheck, type Shown } from '../../kit/access/identity.js';
 import type { WholeRequest } from '../../kit/http/whole-request.js';
-import { statusOf } from '../errors.js';
+import { brokerErrorOf, statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { readRestRequest } from './request-reader.js';
 import { DETAIL_TYPES, replyError, replyJson } from './responses.js';
 import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
+import type { BrokerError } from '../../../core/errors.js';
 
 export interface RestService {
   readonly service: DescService;
@@ -42,6 +43,8 @@ export interface GatewayOptions extends BodyOptions {
   readonly controls?: ReadonlyMap<string, Page> | undefined;
   /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
+  /** Told of each publish whose body is too large or malformed, which no handler sees. */
+  readonly onUnreadPublish?: ((topic: string, shown: Shown, error: BrokerError) => void) | undefined;
 }
 
 /** One RPC as REST serves it. */
@@ -105,15 +108,23 @@ export class RestGateway {
       const message = readRestRequest(input, { field, value, query, bodyField: target.route.body, body });
       request = target.request === undefined ? message : target.request.decode(toBinary(input, message));
     } catch (caught) {
-      replyError(exchange, statusOf(caught));
+      this.#refuseUnread(exchange, peerName, caught);
       return;
     }
     this.#call(exchange, call, { request, peerName });
   }
 
   /** Answers a request whose body was over the limit. */
-  refuseOversize(exchange: WholeRequest): void {
-    replyError(exchange, statusOf(payloadTooLarge(this.#options.bodyBytesMax)));
+  refuseOversize(exchange: WholeRequest, peerName?: string): void {
+    this.#refuseUnread(exchange, peerName, payloadTooLarge(this.#options.bodyBytesMax));
+  }
+
+  #refuseUnread(exchange: WholeRequest, peerName: string | undefined, caught: unknown): void {
+    const match = this.#matcher.match(exchange.method, splitUrl(exchange.url).path);
+    const shown = { authorization: exchange.header('authorization'), peerName };
+    if (match?.target.route.rpc === 'Publish')
+      this.#options.onUnreadPublish?.(match.value, shown, brokerErrorOf(caught));
+    replyError(exchange, statusOf(caught));
   }
 
   /**

@@ -13,7 +13,7 @@ import type { CredentialCheck } from '../../kit/access/identity.js';
 import type { WholeRequest } from '../../kit/http/whole-request.js';
 import { HOT_CODECS } from '../wire/hot-codecs.js';
 import { refuseOverBudget } from './request-body.js';
-import { RestGateway, type Page, type RestService } from './gateway.js';
+import { RestGateway, type GatewayOptions, type Page, type RestService } from './gateway.js';
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -32,6 +32,7 @@ export interface RestServerOptions {
   readonly bodies: BodyBudget;
   /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
+  readonly onUnreadPublish?: GatewayOptions['onUnreadPublish'];
   readonly browsers: BrowserSettings;
   readonly clock: Clock;
   readonly log: Log;
@@ -62,6 +63,7 @@ export class RestServer {
       codecs: HOT_CODECS,
       pages,
       controls: options.controls,
+      onUnreadPublish: options.onUnreadPublish,
       bodies,
       check,
       bodyBytesMax: this.#bodyBytesMax,
@@ -104,7 +106,7 @@ export class RestServer {
       bodies,
       head: (exchange) => this.#head(exchange, peerName),
       handle: (exchange) => this.#handle(exchange, peerName),
-      refuseOversize: (exchange) => this.#gateway.refuseOversize(exchange),
+      refuseOversize: (exchange) => this.#gateway.refuseOversize(exchange, peerName),
       refuseOverBudget,
     });
   }

@@ -2,11 +2,21 @@ import type { Client, Gatekeeper } from '../../../core/access/gatekeeper.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import { withFaults } from './with-faults.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { KnownNames } from '../refusals/nearest-name.js';
+import { RefusedSends, type RefusedSend, type RefusedSendsParts } from '../refusals/refused-sends.js';
 
 /** A client of a protocol. Its `broker` checks the access rules and, with the test API, may reject with `InjectedFault`. */
 export interface ProtocolClient extends Client {
   /** Checks the access rules too. It is for calls that the connector passes through `Faults.calls` itself. */
   readonly brokerWithoutFaults: Broker;
+  /**
+   * Leaves a `refused` event in the trace. A connector must call it whenever it answers a send with an error, and give that error as a
+   * `BrokerError`. `describe` is called only while events are observed, and returns undefined for a request that is no send.
+   */
+  reportRefused(error: unknown, describe: () => RefusedSend | undefined): void;
+  /** The queue that the client may have meant, for a protocol that drops a message to an unknown name without an error. */
+  suggest(known: KnownNames): ChannelName | undefined;
 }
 
 /** Where a connector gets the broker for one of its clients. */
@@ -17,7 +27,12 @@ export interface Clients {
   clientOf(clientId: string): ProtocolClient;
 }
 
-export function createClients(gate: Gatekeeper, faults?: Faults): Clients {
+export function createClients(
+  gate: Gatekeeper,
+  parts: RefusedSendsParts & { readonly faults?: Faults | undefined },
+): Clients {
+  const { faults } = parts;
+  const refusedSends = new RefusedSends(parts);
   const clients = new WeakMap<Client, ProtocolClient>();
   const brokers = new WeakMap<Broker, Broker>();
   const brokerOf = (checked: Broker): Broker => {
@@ -34,6 +49,8 @@ export function createClients(gate: Gatekeeper, faults?: Faults): Clients {
     require: (kind, access, channel) => client.require(kind, access, channel),
     sees: (kind, channel) => client.sees(kind, channel),
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
+    reportRefused: (error, describe) => refusedSends.report(client, error, describe),
+    suggest: (known) => refusedSends.suggest(client, known),
   });
   return {
     hasRules: gate.enabled,

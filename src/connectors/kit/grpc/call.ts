@@ -10,6 +10,7 @@ import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js
 import type { Route } from './route.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionOf } from '../net/consumer-connection.js';
+import { BrokerError } from '../../../core/errors.js';
 
 /** A scratch buffer for the message prefix. The stream copies it during `write`. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);
@@ -67,6 +68,15 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
 
   get(name: string): string | undefined {
     return fieldOf(this.#head.fields, name);
+  }
+
+  tooLarge({ status: { details } }: GrpcError, beginning: Buffer = Buffer.alloc(0)): void {
+    this.context.onOversize?.({
+      path: this.route.method.path,
+      shown: { authorization: this.get('authorization'), peerName: this.peerName },
+      error: new BrokerError('limit', details),
+      beginning,
+    });
   }
 
   /** Ends the call with an error. */
@@ -140,7 +150,11 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
     const bytesMax = this.route.requestBytesMax;
     const errorOf = (caught: unknown): unknown => {
       if (!(caught instanceof InflateError)) return caught;
-      if (caught.reason === 'too-large') return tooLarge(compressed.length, bytesMax, this.route.sizeSetting);
+      if (caught.reason === 'too-large') {
+        const error = tooLarge(compressed.length, bytesMax, this.route.sizeSetting);
+        this.tooLarge(error);
+        return error;
+      }
       if (caught.reason === 'over-budget') return new GrpcError(OVER_BUDGET.code, OVER_BUDGET.details);
       return new GrpcError(status.INTERNAL, 'Failed to decompress the message');
     };

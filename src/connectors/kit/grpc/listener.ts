@@ -13,6 +13,7 @@ import type { ClientConnection } from '../net/client-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
 import type { ListenerName } from '../net/consumer-connection.js';
+import type { OversizeCall } from './context.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 export const GRPC_LIMITS = {
@@ -39,6 +40,8 @@ export interface GrpcListenerOptions {
   readonly maxReceiveBytes: number;
   /** The setting that `maxReceiveBytes` comes from. The refusal names it. */
   readonly sizeSetting?: string;
+  /** Told of each request message that is refused for its size, which no handler sees. */
+  readonly onOversize?: (call: OversizeCall) => void;
   /** The broker's memory for partly received requests. Absent: no limit. */
   readonly bodies?: BodyBudget | undefined;
   /** Refuses calls by their metadata, before their messages are read. Absent: anybody may call. */
@@ -103,6 +106,7 @@ class Listener implements GrpcListener {
     this.server = new GrpcServer({
       maxReceiveBytes,
       sizeSetting: options.sizeSetting,
+      onOversize: options.onOversize,
       heldBytesMax,
       bodies,
       check,

@@ -9,6 +9,8 @@ export type Compression = 'identity' | 'gzip';
 export interface MessageSink {
   /** Receives one message, not yet inflated. If a single chunk held all of it, `bytes` is a view of that chunk. */
   message(bytes: Buffer, isCompressed: boolean): void;
+  /** Told of a message over the limit before the error is thrown. `beginning` is the part that came with its length. */
+  tooLarge?(error: GrpcError, beginning: Buffer | undefined): void;
 }
 
 /** Splits a body into messages, wherever its chunks end. Throws GrpcError, after which the call must end. */
@@ -74,8 +76,10 @@ export class MessageReader {
     if (this.#isCompressed && this.#compression === 'identity') {
       throw new GrpcError(status.INTERNAL, 'Received a compressed message without a grpc-encoding header');
     }
-    if (this.#length > this.#maxBytes) throw tooLarge(this.#length, this.#maxBytes, this.#sizeSetting);
-    return at;
+    if (this.#length <= this.#maxBytes) return at;
+    const error = tooLarge(this.#length, this.#maxBytes, this.#sizeSetting);
+    this.#sink.tooLarge?.(error, this.#isCompressed ? undefined : piece.subarray(at));
+    throw error;
   }
 
   #takeBody(piece: Buffer, at: number): number {

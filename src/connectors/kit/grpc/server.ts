@@ -21,6 +21,7 @@ import { ServerStreamServerCall, UnaryServerCall } from './single-request-calls.
 export interface GrpcServerOptions {
   readonly maxReceiveBytes: number;
   readonly sizeSetting?: string | undefined;
+  readonly onOversize?: CallContext['onOversize'];
   /** Bytes of unfinished messages on one connection. */
   readonly heldBytesMax: number;
   readonly bodies: BodyBudget;
@@ -76,6 +77,7 @@ export class GrpcServer {
       heldBytesMax: heldBytesMax + maxReceiveBytes,
       deadlines: this.#deadlines,
       log,
+      onOversize: this.#options.onOversize,
       socket,
       heldBytes: 0,
       peerName,

@@ -6,13 +6,14 @@ import { channelProblem, queueNameProblem } from '../rules.js';
 import type { ClientService, NativeService } from '../service.js';
 import type { OutgoingResponse, Request } from '../wire/messages.js';
 import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } from './channel-types.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 
 /** Queries to this channel are answered by the broker itself. */
 export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';
 
 const LIST = 'list-channels';
 
-type ChannelService = Pick<NativeService, 'broker' | 'client' | 'clock' | 'prefixOf'>;
+type ChannelService = Pick<NativeService, 'broker' | 'clock' | 'prefixOf'> & { readonly client: Client };
 
 /**
  * Channel management. The metadata names the action (`create-channel`, `delete-channel` or

@@ -2,17 +2,28 @@ import { plainContentOf, type MessageContent } from '../../../core/ports/observe
 import { newEvent } from '../live-mapping.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
+import { reportRefused } from '../refused-sends.js';
 
 /** Publishes a validated live event. Throws `InjectedFault`. */
 export function publishEvent(service: NativeService, event: Event): Result {
   if (event.eventId === '') event.eventId = service.ids.uuid();
   const { broker, faults } = service;
   const live = newEvent(event);
-  if (faults?.isActive === true) {
-    const content = (): MessageContent => plainContentOf(live);
-    const subject = { resource: live.channel, messageId: live.id, resourceKind: 'events', content } as const;
-    faults.calls.runSync({ operation: 'send', subjects: [subject] }, () => broker.live.publish(live));
-  } else broker.live.publish(live);
+  try {
+    if (faults?.isActive === true) {
+      const content = (): MessageContent => plainContentOf(live);
+      const subject = {
+        resource: live.channel,
+        messageId: live.id,
+        resourceKind: 'events',
+        content,
+      } as const;
+      faults.calls.runSync({ operation: 'send', subjects: [subject] }, () => broker.live.publish(live));
+    } else broker.live.publish(live);
+  } catch (caught) {
+    reportRefused(service, event, caught);
+    throw caught;
+  }
   service.counters.live_events_published++;
   return { eventId: event.eventId, sent: true };
 }

@@ -1,5 +1,5 @@
 import type { GrpcServer } from '../../kit/grpc/server.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { ServiceHandlers } from '../../kit/grpc/service-calls.js';
 import { clientHandlers } from '../../kit/grpc/client-handlers.js';
 import { reflectionHandlers, reflectionService } from '../../kit/grpc/reflection.js';
@@ -29,7 +29,7 @@ export const OPEN_METHODS: ReadonlySet<string> = new Set(['Ping']);
 /** Builds the handlers of the native API. All transports share the readers behind `subscribeToStore`. */
 export function nativeApi(service: NativeService, subscribeToStore: SubscribeToStore): NativeApi {
   const operations = Object.entries(NATIVE_OPERATIONS);
-  const handlersOf = (client: Client): ServiceHandlers => {
+  const handlersOf = (client: ProtocolClient): ServiceHandlers => {
     const own = { ...service, client, broker: client.broker };
     const context = { ...own, subscribeToStore, channelLists: new ChannelLists(own) };
     return Object.fromEntries(operations.map(([name, { bind }]) => [name, bind(context)]));

@@ -4,6 +4,7 @@ import { publishEvent } from '../events/publish-event.js';
 import { eventProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
+import { reportRefused } from '../refused-sends.js';
 
 /**
  * SendEvent. With Store=true, Sent=true means that the event is on disk. Otherwise it means that
@@ -14,10 +15,16 @@ export async function sendEvent(service: NativeService, event: Event): Promise<R
   const problem = eventProblem(event);
   if (problem !== undefined) {
     service.counters.requests_refused++;
+    reportRefused(service, event, problem);
     throw CallError.input(problem);
   }
   if (!event.store) return publishEvent(service, event);
-  const [stored] = await service.broker.append([outgoingEvent(event)], { createMissing: true });
-  service.counters.events_stored++;
-  return { eventId: stored?.id ?? event.eventId, sent: true };
+  try {
+    const [stored] = await service.broker.append([outgoingEvent(event)], { createMissing: true });
+    service.counters.events_stored++;
+    return { eventId: stored?.id ?? event.eventId, sent: true };
+  } catch (caught) {
+    reportRefused(service, event, caught);
+    throw caught;
+  }
 }

@@ -10,6 +10,7 @@ import { eventProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { Event, Result } from '../wire/messages.js';
 import { onOver } from '../calls.js';
+import { reportRefused } from '../refused-sends.js';
 
 type Call = BidiCall<Event, Result>;
 
@@ -69,6 +70,7 @@ class EventStream {
     const problem = eventProblem(event);
     if (problem !== undefined) {
       this.#service.counters.requests_refused++;
+      reportRefused(this.#service, event, problem);
       this.#writer.write({ eventId: event.eventId, sent: false, error: problem });
       return;
     }
@@ -156,8 +158,10 @@ class EventStream {
       // If the connection to another node broke, the events may have been stored, and retrying them
       // could store duplicates.
       const isAway = this.#service.placement !== undefined && BrokerError.from(caught).kind === 'unavailable';
-      if (events.length === 1 || isAway || caught instanceof InjectedFault)
+      if (events.length === 1 || isAway || caught instanceof InjectedFault) {
+        for (const event of events) reportRefused(this.#service, event, caught);
         return events.map(({ eventId }) => ({ eventId, sent: false, error: nativeText(caught) }));
+      }
       // One event caused the error. Store them one at a time, so that the others succeed.
       const results: Result[] = [];
       for (const event of events) results.push(...(await this.#store([event])));

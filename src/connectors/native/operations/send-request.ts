@@ -7,6 +7,7 @@ import type { ClientService } from '../service.js';
 import type { OutgoingResponse, Request } from '../wire/messages.js';
 import type { Caller } from '../calls.js';
 import { MANAGEMENT_CHANNEL, manageChannels } from '../channels/manage-channels.js';
+import { reporting, reportRefused } from '../refused-sends.js';
 
 /**
  * SendRequest sends a command or query and returns its first response, even one with
@@ -21,12 +22,13 @@ export async function sendRequest(
   const problem = requestProblem(request);
   if (problem !== undefined) {
     service.counters.requests_refused++;
+    reportRefused(service, request, problem);
     throw CallError.input(problem);
   }
   if (request.channel === MANAGEMENT_CHANNEL) return manageChannels(service, request);
   if (request.requestId === '') request.requestId = service.ids.uuid();
   service.counters.requests_sent++;
-  const pending = service.broker.live.request(newRequest(request));
+  const pending = reporting(service, request, () => service.broker.live.request(newRequest(request)));
   const wait = { isCancelled: false };
   const end = (): void => {
     wait.isCancelled = true;

@@ -21,6 +21,7 @@ import { channelNamer } from '../queues/channel-namer.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { makeMoveTarget } from '../queues/move-target.js';
 import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { reportRefused } from '../refused-sends.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -230,6 +231,7 @@ class StreamSession {
       this.#settled(request);
     } catch (caught) {
       this.#putBack(held);
+      reportRefused(this.#service, message, caught);
       this.#refuse(request, failureText(caught, TEXTS.sendFailed));
     }
   }

@@ -5,6 +5,8 @@ import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-
 import { queueMessageProblem } from '../rules.js';
 import type { NativeService } from '../service.js';
 import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
+import { reportRefused } from '../refused-sends.js';
+import type { SendOutcome } from '../../../core/queue-types.js';
 
 /**
  * Shared by the three send methods. It validates every message, stores the valid ones as one batch
@@ -17,8 +19,11 @@ export async function sendQueueMessages(
 ): Promise<SendQueueMessageResult[]> {
   // Decoding has cut a longer list short, so no part of it may be stored.
   const { batchMessagesMax } = NATIVE_LIMITS;
-  if (messages.length > batchMessagesMax)
-    throw new BrokerError('limit', `A batch may contain at most ${batchMessagesMax} messages`);
+  if (messages.length > batchMessagesMax) {
+    const error = new BrokerError('limit', `A batch may contain at most ${batchMessagesMax} messages`);
+    for (const message of messages) reportRefused(service, message, error);
+    throw error;
+  }
   const results: SendQueueMessageResult[] = [];
   const outgoing: OutgoingMessage[] = [];
   const places: number[] = [];
@@ -29,15 +34,23 @@ export async function sendQueueMessages(
       places.push(place);
     } else {
       service.counters.requests_refused++;
+      reportRefused(service, message, problem);
       results[place] = sendFailure(message, problem);
     }
   }
   if (outgoing.length === 0) return results;
-  const outcomes = await service.broker.send(outgoing, { createMissing: true });
+  let outcomes: readonly SendOutcome[];
+  try {
+    outcomes = await service.broker.send(outgoing, { createMissing: true });
+  } catch (caught) {
+    for (const place of places) reportRefused(service, messages[place] as QueueMessage, caught);
+    throw caught;
+  }
   for (const [index, outcome] of outcomes.entries()) {
     const place = places[index];
     const message = place === undefined ? undefined : messages[place];
     if (place === undefined || message === undefined) continue;
+    if (!outcome.ok) reportRefused(service, message, outcome.error);
     // A transient error for a single message fails the call, so that the client retries.
     if (!outcome.ok && messages.length === 1 && isTransient(outcome.error)) throw outcome.error;
     if (outcome.ok) service.counters.messages_sent++;

@@ -13,7 +13,12 @@ import type { AnyHandler } from '../../kit/grpc/service-calls.js';
 import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
 import { inOrder } from '../../kit/http/head-step.js';
 import { DEFAULT_HTTP_LIMITS, HttpListener, type HttpExchange } from '../../kit/http/http-listener.js';
-import { ANONYMOUS_BODY_BYTES_MAX, whenRefused, type CredentialCheck } from '../../kit/access/identity.js';
+import {
+  ANONYMOUS_BODY_BYTES_MAX,
+  whenRefused,
+  type Shown,
+  type CredentialCheck,
+} from '../../kit/access/identity.js';
 import { peerNameOf, type TlsSource } from '../../kit/net/tls-gate.js';
 import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -27,10 +32,13 @@ import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
 import type { ListenerName } from '../../kit/net/consumer-connection.js';
+import { BrokerError } from '../../../core/errors.js';
 
 export interface RestApiOptions {
   readonly name: ListenerName;
   readonly api: NativeApi;
+  /** Told of each request whose body is too large or malformed, which no operation sees. */
+  readonly onUnread?: (operation: string, shown: Shown, error: BrokerError) => void;
   /** See `LiveTraffic.announced`. */
   readonly announced: () => Promise<void> | undefined;
   readonly bodies: BodyBudget;
@@ -91,7 +99,9 @@ export class RestApi {
       ),
       handle: (exchange) => this.#handle(exchange),
       refuseOversize: (exchange) => {
-        logRefusal(options, 'REST_BODY_LIMIT', `the request body is larger than ${config.bodyLimit} bytes`);
+        const problem = `the request body is larger than ${config.bodyLimit} bytes`;
+        logRefusal(options, 'REST_BODY_LIMIT', problem);
+        this.#reportUnread(exchange, `${problem}. See REST_BODY_LIMIT`);
         this.#tooLarge(exchange);
       },
       refuseOverBudget: (exchange) =>
@@ -150,6 +160,14 @@ export class RestApi {
     return undefined;
   }
 
+  #reportUnread(exchange: HttpExchange, problem: string): void {
+    const route = this.#routes.get(split(exchange.url).path);
+    if (route?.kind !== 'unary') return;
+    const metadata = this.#metadata(exchange);
+    const shown = { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+    this.#options.onUnread?.(route.operation, shown, new BrokerError('invalid-argument', problem));
+  }
+
   #tooLarge(exchange: HttpExchange): void {
     this.#reply(exchange, 413, routerError(413, 'Request Entity Too Large'));
   }
@@ -179,6 +197,7 @@ export class RestApi {
       request = route.request.decode(exchange.body.toString());
       Object.assign(request as object, given(route, query));
     } catch (caught) {
+      this.#reportUnread(exchange, textOf(caught));
       this.#reply(exchange, 400, envelope(null, textOf(caught)));
       return;
     }

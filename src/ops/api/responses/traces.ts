@@ -17,7 +17,9 @@ export const MessageEvent = object({
   messageId: text("The id that the resource's clients see. Empty when the event is not about one message."),
   parentId: v.optional(text('The id of the message that this one is a copy of, if they differ.')),
   source: v.optional(text("On a copy's first event: where it came from.")),
-  target: v.optional(text('Where a dead-lettered or moved message went.')),
+  target: v.optional(
+    text('Where a dead-lettered or moved message went, or the queue that a message did not reach.'),
+  ),
   suggestion: v.optional(text('On a send to a name that does not exist: the nearest existing channel.')),
   reason: v.optional(text()),
   client: v.optional(text('Who published, purged or moved the message.')),

@@ -168,7 +168,7 @@ export type FaultList = {
   /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
-  /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
   /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
@@ -295,7 +295,7 @@ export type MessageEvent = {
   /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
-  /** Where a dead-lettered or moved message went. */ readonly target?: string;
+  /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
   /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;

@@ -11,6 +11,9 @@ import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { route } from './route.js';
 import { sortedByName, sortedExchanges } from '../views/sorted-resources.js';
 import { defaultBinding, type Json } from '../views/views.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { reportRefusedPublish } from '../../connection/refused-publishes.js';
+import { encodeProperties } from '../../wire/properties.js';
 
 interface ExchangeRow {
   readonly name: string;
@@ -96,8 +99,27 @@ async function declare(api: Api, call: ApiCall): Promise<ApiAnswer> {
   return { status: known ? 204 : 201 };
 }
 
+/** Like `exchangeOf`, and reports the publish to an exchange that the user does not find. */
+function exchangeToPublish(api: Api, call: ApiCall): ReturnType<typeof exchangeOf> {
+  const [vhostName, exchange = ''] = call.parameters;
+  const vhost = api.vhost(vhostName, call.identity);
+  try {
+    return exchangeOf(api, call);
+  } catch (caught) {
+    const { payload, payload_encoding: encoding } = v.parse(v.fallback(object, {}), call.body);
+    const body = Buffer.from(
+      typeof payload === 'string' ? payload : '',
+      encoding === 'base64' ? 'base64' : 'utf8',
+    );
+    const refused = { route: { exchange, routingKey: '' }, properties: encodeProperties({}), body };
+    const error = new BrokerError('not-found', `no exchange '${exchange}' in vhost '${vhost.name}'`);
+    reportRefusedPublish(api.client(vhost, call.identity), refused, error);
+    throw caught;
+  }
+}
+
 async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
-  const { vhost, name } = exchangeOf(api, call);
+  const { vhost, name } = exchangeToPublish(api, call);
   const given = read(call.body, {
     payload_encoding: textOr('string'),
     payload: text,
@@ -107,11 +129,19 @@ async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const encoding = given.payload_encoding;
   if (encoding !== 'string' && encoding !== 'base64') throw badRequest(`unsupported encoding: ${encoding}`);
   const body = Buffer.from(given.payload, encoding === 'base64' ? 'base64' : 'utf8');
+  const client = api.client(vhost, call.identity);
+  const properties = encodeProperties(propertiesOf(given.properties));
+  const refused = { route: { exchange: name, routingKey: given.routing_key }, properties, body };
+  const refusal = (text: string): Error => {
+    reportRefusedPublish(client, refused, new BrokerError('invalid-argument', text));
+    return badRequest(text);
+  };
   if (body.length > api.context.config.maxMessageSize)
-    throw badRequest('the payload is too large: see CONNECTORS_AMQP_MAX_MESSAGE_SIZE');
-  const outcome = await api
-    .client(vhost, call.identity)
-    .publish(name, given.routing_key, propertiesOf(given.properties), body);
-  if (!outcome.stored) throw badRequest('rejected');
+    throw refusal('the payload is too large: see CONNECTORS_AMQP_MAX_MESSAGE_SIZE');
+  const outcome = await client.publish(name, given.routing_key, properties, body).catch((caught: unknown) => {
+    reportRefusedPublish(client, refused, caught);
+    throw caught;
+  });
+  if (!outcome.stored) throw refusal('rejected');
   return { body: { routed: outcome.routed } };
 }

@@ -1,0 +1,108 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { Clients } from '../../kit/access/clients.js';
+import type { KnownNames } from '../../kit/refusals/nearest-name.js';
+import type { AccessPolicy, Identity } from '../access/access-policy.js';
+import { channelOf } from '../access/connector-access.js';
+import { REPLY_QUEUE } from '../channel/direct-replies.js';
+import { publishedContent } from '../mapping/event-view.js';
+import { decodeRoute, partsOf } from '../mapping/message-origin.js';
+import type { Topology } from '../topology/topology.js';
+import type { Vhost } from '../topology/vhost.js';
+import { ReplyError } from '../wire/reply.js';
+import { decodeProperties } from '../wire/properties.js';
+
+export interface RefusalHost {
+  readonly events: MessageEvents;
+  readonly clients: Clients;
+  readonly topology: Topology;
+  readonly vhost: Vhost;
+  readonly identity: Identity;
+  readonly access: AccessPolicy;
+}
+
+interface Route {
+  readonly exchange: string;
+  readonly routingKey: string;
+}
+
+/** The exchange of a publish. The default exchange has no name of its own in access rules, so the queue that the key names stands for it. */
+export function addresseeOf({ exchange, routingKey }: Route): string {
+  if (exchange !== '') return exchange;
+  return routingKey.startsWith(REPLY_QUEUE) ? REPLY_QUEUE : routingKey || 'amq.default';
+}
+
+/** The exchanges that a publish may have been meant for or, with the default exchange, the queues. */
+export function knownNames({ topology, vhost, identity, access }: RefusalHost, route: Route): KnownNames {
+  const mayKnow = (name: string): boolean =>
+    (['write', 'read', 'configure'] as const).some((one) => access.allows(identity, vhost.name, one, name));
+  return {
+    typed: addresseeOf(route),
+    keys: (route.exchange === '' ? vhost.queues : vhost.exchanges).keys(),
+    channelOf: (name) => (mayKnow(name) ? channelOf(topology.mapping, vhost.name, name) : undefined),
+  };
+}
+
+/** Reports a publish that was refused before it was routed. */
+export function reportRefusedPublish(
+  host: RefusalHost,
+  { route, properties, body }: { route: Route; properties: Uint8Array; body: Uint8Array },
+  caught: unknown,
+): void {
+  if (!host.events.isObserved) return;
+  host.clients.clientOf(host.identity.user).reportRefused(brokerErrorOf(caught), () => {
+    const content = publishedContent(body, properties, () => route);
+    return {
+      resource: channelOf(host.topology.mapping, host.vhost.name, addresseeOf(route)),
+      messageId: messageIdIn(properties),
+      messages: [() => content],
+      known: () => knownNames(host, route),
+    };
+  });
+}
+
+/** Reports the copies of routed publishes for which `errorOf` has an error. */
+export function reportRefusedCopies(
+  host: RefusalHost,
+  copies: readonly OutgoingMessage[],
+  errorOf: (index: number) => BrokerError | undefined,
+): void {
+  for (const [index, copy] of copies.entries()) {
+    const error = errorOf(index);
+    if (error === undefined) continue;
+    host.clients.clientOf(host.identity.user).reportRefused(error, () => {
+      const queue: ChannelName = host.events.placeNamed(copy.channel)?.resource ?? copy.channel;
+      const exchange = copy.provenance?.source;
+      const parts = partsOf(copy);
+      return {
+        resource: exchange ?? queue,
+        target: exchange && queue,
+        messageId: copy.id,
+        messages: parts
+          ? [() => publishedContent(copy.body, parts.properties, () => decodeRoute(parts.route))]
+          : [],
+      };
+    });
+  }
+}
+
+function messageIdIn(properties: Uint8Array): string | undefined {
+  try {
+    return decodeProperties(properties).messageId;
+  } catch {
+    // Malformed properties may be why the publish was refused.
+    return undefined;
+  }
+}
+
+function brokerErrorOf(caught: unknown): unknown {
+  if (!(caught instanceof ReplyError)) return caught;
+  if (caught.cause instanceof BrokerError) return caught.cause;
+  const kind = caught.code === 404 ? 'not-found' : caught.code === 403 ? 'forbidden' : 'invalid-argument';
+  return new BrokerError(
+    kind,
+    caught.message + (caught.setting === undefined ? '' : `. See ${caught.setting}`),
+  );
+}

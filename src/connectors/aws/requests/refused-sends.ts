@@ -1,0 +1,93 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { MessageContent } from '../../../core/ports/observer.js';
+import { UNNAMED } from '../../kit/refusals/excerpt.js';
+import { keysOf } from '../../kit/refusals/nearest-name.js';
+import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { queueUsedBy, topicUsedBy, type Asked } from '../access/requirements.js';
+import { SNS_PREFIX, SQS_PREFIX } from '../names.js';
+import type { AwsServices } from '../operation.js';
+import { TOPIC_KIND } from '../sns/topics/topic-registry.js';
+import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
+import type { BatchResult } from './batch.js';
+import { brokerErrorOf } from './in-process-call.js';
+import type { Input } from './input.js';
+
+/** The operations that send, each with the parameter that lists its entries if it is a batch. */
+const SENDS: ReadonlyMap<string, string | undefined> = new Map([
+  ['SendMessage', undefined],
+  ['SendMessageBatch', 'Entries'],
+  ['Publish', undefined],
+  ['PublishBatch', 'PublishBatchRequestEntries'],
+]);
+
+/** The request of an authenticated client. Its input has not been validated. */
+export interface SendRequest extends Asked {
+  readonly services: AwsServices;
+  readonly senderId: string;
+}
+
+export function isSend(operation: string): boolean {
+  return SENDS.has(operation);
+}
+
+/** Reports every message of a request that failed as a whole. */
+export function reportRefusedRequest(request: SendRequest, caught: unknown): void {
+  report(request, brokerErrorOf(caught), entriesOf(request));
+}
+
+/** Reports the entries of a batch that failed alone. */
+export function reportRefusedEntries(request: SendRequest, { Failed = [] }: BatchResult<unknown>): void {
+  for (const { Id, Message } of Failed) {
+    const entries = entriesOf(request).filter((entry) => entry['Id'] === Id);
+    report(request, new BrokerError('invalid-argument', Message), entries);
+  }
+}
+
+function report(request: SendRequest, error: BrokerError, entries: readonly Input[]): void {
+  request.services.clients.clientOf(request.senderId).reportRefused(error, (): RefusedSend => {
+    const [prefix, kind, typed] =
+      request.service === 'sqs'
+        ? [SQS_PREFIX, QUEUE_KIND, queueUsedBy(request) ?? '']
+        : [SNS_PREFIX, TOPIC_KIND, topicUsedBy(request)];
+    return {
+      resource: prefix + (typed || UNNAMED),
+      messages: entries.map((entry) => () => contentOf(entry)),
+      known: () => ({
+        typed,
+        keys: keysOf(request.services.broker.registry.scan(kind, ''), ({ key }) => key),
+        channelOf: (key) => (prefix + key) as ChannelName,
+      }),
+    };
+  });
+}
+
+function entriesOf({ operation, input }: SendRequest): readonly Input[] {
+  const parameter = SENDS.get(operation);
+  if (parameter === undefined) return 'MessageBody' in input || 'Message' in input ? [input] : [];
+  const entries = input[parameter];
+  return Array.isArray(entries) ? entries.map(fieldsOf) : [];
+}
+
+function contentOf(entry: Input): MessageContent {
+  const attributes = Object.entries(fieldsOf(entry['MessageAttributes'])).map(([name, attribute]) => {
+    const { StringValue, BinaryValue } = fieldsOf(attribute);
+    return [name, textOf(StringValue ?? BinaryValue) ?? ''] as const;
+  });
+  return {
+    body: Buffer.from(textOf(entry['MessageBody'] ?? entry['Message']) ?? ''),
+    attributes: new Map(attributes),
+    readProperties: () => ({
+      groupId: textOf(entry['MessageGroupId']),
+      MessageDeduplicationId: textOf(entry['MessageDeduplicationId']),
+    }),
+  };
+}
+
+function fieldsOf(value: unknown): Input {
+  return typeof value === 'object' && value !== null ? (value as Input) : {};
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined;
+}

@@ -1,0 +1,78 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { NO_TAGS } from '../../../core/message.js';
+import type { MessageContent } from '../../../core/ports/observer.js';
+import type { ProtocolClient } from '../../kit/access/clients.js';
+import { fieldInBeginning } from '../../kit/grpc/message-beginning.js';
+import { UNNAMED } from '../../kit/refusals/excerpt.js';
+import { keysOf } from '../../kit/refusals/nearest-name.js';
+import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
+import { brokerErrorOf } from '../errors.js';
+import { publishedContent } from '../messages/message-events.js';
+import type { Catalog } from '../registry/catalog.js';
+import type { Operations } from '../requests/unary.js';
+import type { GcpServices } from '../services.js';
+import type { PublishRequestView } from '../wire/publish.js';
+import { PUBLISHER_OPERATIONS } from './operations/index.js';
+import { publish } from './operations/publish.js';
+
+export const PUBLISH_PATH = '/google.pubsub.v1.Publisher/Publish';
+
+const TOPIC_NAME = /^projects\/([^/]+)\/topics\/(.*)$/s;
+/** The field numbers of PublishRequest's `topic` and `messages`, and of PubsubMessage's `data`. */
+const FIELDS = { topic: 1, messages: 2, data: 1 } as const;
+
+/** The Publisher service of one client, which reports the publishes that it refuses. */
+export function publisherOperations(client: ProtocolClient): Operations {
+  const reporting = (services: GcpServices, request: PublishRequestView): Promise<Buffer> => {
+    const published = publish(services, request);
+    if (services.events.isObserved)
+      published.catch((caught: unknown) => reportRefusedPublish(client, services.catalog, request, caught));
+    return published;
+  };
+  return { ...PUBLISHER_OPERATIONS, publish: reporting };
+}
+
+export function reportRefusedPublish(
+  client: ProtocolClient,
+  catalog: Catalog,
+  { topic, messages }: PublishRequestView,
+  caught: unknown,
+): void {
+  const error = brokerErrorOf(caught);
+  // Google's text for a missing topic does not say what is missing.
+  const explained =
+    error.kind === 'not-found' && error.message.startsWith('Resource not found')
+      ? new BrokerError(error.kind, `The topic does not exist. ${error.message}`)
+      : error;
+  client.reportRefused(explained, () =>
+    refusedPublish(
+      catalog,
+      topic,
+      messages.map((message) => () => publishedContent(message)),
+    ),
+  );
+}
+
+/** A publish of which only the beginning of the binary request was read. */
+export function cutPublish(catalog: Catalog, beginning: Uint8Array): RefusedSend {
+  const body = fieldInBeginning(fieldInBeginning(beginning, FIELDS.messages), FIELDS.data);
+  const topic = fieldInBeginning(beginning, FIELDS.topic).toString();
+  return refusedPublish(catalog, topic, body.length === 0 ? [] : [() => ({ body, attributes: NO_TAGS })]);
+}
+
+export function refusedPublish(
+  catalog: Catalog,
+  topic: string,
+  messages: readonly (() => MessageContent)[],
+): RefusedSend {
+  const [, project, id = topic] = TOPIC_NAME.exec(topic) ?? [];
+  const typed = project === undefined ? id : catalog.projects.keyIn(project, 'topics', id);
+  const channelOf = (key: string): ChannelName => `gcp.${key}` as ChannelName;
+  return {
+    resource: channelOf(typed || UNNAMED),
+    resourceKind: 'log',
+    messages,
+    known: () => ({ typed, keys: keysOf(catalog.topics(), (one) => one.id), channelOf }),
+  };
+}

@@ -1,0 +1,23 @@
+import type { Clients } from '../access/clients.js';
+import { ANONYMOUS, clientIdOf, type Identity, type Shown } from '../access/identity.js';
+import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { RefusedSend } from './refused-sends.js';
+
+/** Reports a send that a transport has refused before any handler knew its client. Nothing is reported without valid credentials. */
+export function reportUnread(
+  context: { readonly events: MessageEvents; readonly identity: Identity; readonly clients: Clients },
+  shown: Shown,
+  error: unknown,
+  describe: () => RefusedSend | undefined,
+): void {
+  if (!context.events.isObserved) return;
+  // The request's bytes may be reused before its token has been verified.
+  const send = describe();
+  if (send === undefined) return;
+  const report = async (): Promise<void> => {
+    const clientId = await clientIdOf(context.identity, shown);
+    const own = clientId === undefined ? send : { ...send, sender: undefined };
+    context.clients.clientOf(clientId ?? ANONYMOUS).reportRefused(error, () => own);
+  };
+  report().catch(() => undefined);
+}

@@ -1,0 +1,57 @@
+import type { ChannelName } from '../../core/channel-name.js';
+import type { MissedRoute, MissedRoutes } from '../../core/ports/observer.js';
+import { eventOf, type TraceEntry, type TracedEvent } from './slot.js';
+import type { TraceStore } from './store.js';
+
+/** How many routes one question may have compared with their messages. Older publishes are then listed without their misses. */
+const COMPARED_MAX = 20_000;
+/** What each publish counts as, besides its routes. */
+const PUBLISH_COST = 10;
+
+/** The `filtered` events that stand for the routes that a `published` event missed. They take no room in the store. */
+export function missedEvents(published: TraceEntry, routes = published.missed?.read() ?? []): TracedEvent[] {
+  const { at, resource, resourceKind, messageId, sequence } = published;
+  return routes.map((route) => ({
+    event: 'filtered',
+    at,
+    resource,
+    resourceKind,
+    messageId,
+    sequence,
+    ...route,
+  }));
+}
+
+/** Like the store's `select`, with the missed routes of each publish. `isTarget` also finds those of publishes that do not match. */
+export function selectWithMisses(
+  store: TraceStore,
+  question: {
+    readonly matches: (event: TracedEvent) => boolean;
+    readonly isTarget?: ((target: ChannelName) => boolean) | undefined;
+    readonly max: number;
+    readonly from?: number | undefined;
+  },
+): TracedEvent[] {
+  const { matches, isTarget, max, from = 0 } = question;
+  // Publishes that took the same way share one object.
+  const known = new Map<MissedRoutes, readonly MissedRoute[]>();
+  let compared = 0;
+  const routesOf = (missed: MissedRoutes, isMatch: boolean): readonly MissedRoute[] => {
+    let routes = known.get(missed);
+    if (routes === undefined && compared < COMPARED_MAX) {
+      compared += PUBLISH_COST + missed.size;
+      known.set(missed, (routes = missed.read(isMatch ? undefined : isTarget)));
+    }
+    return routes ?? [];
+  };
+  const found: TracedEvent[] = [];
+  const oldest = Math.max(from, store.first);
+  for (let sequence = store.next - 1; sequence >= oldest && found.length < max; sequence--) {
+    const entry = store.at(sequence) as TraceEntry;
+    const isMatch = matches(entry);
+    if (entry.missed !== undefined && (isMatch || isTarget !== undefined))
+      found.push(...missedEvents(entry, routesOf(entry.missed, isMatch)).reverse());
+    if (isMatch) found.push(eventOf(entry));
+  }
+  return found.slice(0, max).reverse();
+}
