@@ -1,3 +1,4 @@
+import type { BatchLogs } from './batch-types.js';
 import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { LiveTraffic } from './live/types.js';
@@ -114,6 +115,7 @@ export interface Broker {
    * entry. Copies that arrive meanwhile stay. Resolves when durable. Throws `not-found` or `limit`.
    */
   rewind(request: RewindRequest): Promise<RewindResult>;
+  readonly batches: BatchLogs;
 
   // Live events and requests ---------------------------------------------------------------------------------
   readonly live: LiveTraffic;

@@ -1,3 +1,4 @@
+import type { BatchLogs } from './batch-types.js';
 import type { Alias } from './broker-api.js';
 import type { BrokerLife } from './broker-life.js';
 import type { BrokerStats, OpenBroker } from './broker-types.js';
@@ -55,6 +56,7 @@ import { inspect } from './queue/inspect/inspector.js';
 export class LocalBroker implements OpenBroker {
   readonly registry: RegistryView;
   readonly live: LiveTraffic;
+  readonly batches: BatchLogs;
   readonly #life: BrokerLife;
   // Of `#life`, one step nearer: every message passes them.
   readonly #core: CoreContext;
@@ -66,6 +68,7 @@ export class LocalBroker implements OpenBroker {
   constructor(life: BrokerLife) {
     this.registry = new OwnedRegistry(life.registry, life.core.leadership);
     this.live = life.live;
+    this.batches = life.logs.batches;
     this.#life = life;
     this.#core = life.core;
     this.#queues = life.queues;

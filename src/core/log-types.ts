@@ -9,6 +9,10 @@ export interface LogSettings {
   readonly retentionBytes: number;
   /** The log has no settings of its own and uses the broker's `logRetention`, read at each start. */
   readonly inherited?: true;
+  /** Makes it a batch log (see `BatchLogs`), and names the protocol whose translator unpacks its batches. It cannot be changed. */
+  readonly batchFormat?: string;
+  /** The log is a part of this one, such as a further partition of a topic. Access rules use that name. */
+  readonly partOf?: ChannelName;
 }
 
 export const DEFAULT_LOG_SETTINGS: LogSettings = { retentionMs: 0, retentionCount: 0, retentionBytes: 0 };
@@ -16,7 +20,7 @@ export const INHERITED_LOG_SETTINGS: LogSettings = { ...DEFAULT_LOG_SETTINGS, in
 
 export interface LogEvent {
   readonly channel: ChannelName;
-  /** Per channel, from 1, gapless, never reused. */
+  /** Per channel, from 1, never reused. Only a batch log has gaps, where records were aborted or compacted, or markers stand. */
   readonly sequence: number;
   /** Unix ms. */
   readonly storedAt: number;

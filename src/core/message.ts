@@ -79,8 +79,20 @@ export interface NeutralView {
   readonly idTag?: string | undefined;
 }
 
-/** Derives the neutral view of origin bytes. Pure; called at most once per read message, and only when asked. */
-export type Translator = (origin: Uint8Array) => NeutralView;
+export interface Translator {
+  /** Derives the neutral view of origin bytes. Pure; called at most once per read message, and only when asked. */
+  (origin: Uint8Array): NeutralView;
+  /** For the logs whose `batchFormat` is this protocol: the records of a batch, in order. `offset` is the batch's first offset. */
+  readonly unpack?: (
+    log: ChannelName,
+    batch: { readonly offset: number; readonly storedAt: number; readonly body: Uint8Array },
+  ) => Iterable<UnpackedRecord>;
+}
+
+export interface UnpackedRecord {
+  readonly offset: number;
+  readonly message: Omit<OutgoingMessage, 'channel'> & { readonly id: string };
+}
 
 export const NO_TAGS: Tags = new Map<string, string>();
 

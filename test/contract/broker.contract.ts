@@ -3,6 +3,7 @@ import type { OutgoingMessage } from '../../src/core/message.js';
 import type { Delivery, LeaseToken } from '../../src/core/queue-types.js';
 import type { BrokerHarness } from './broker-fixture.js';
 import { dead, Fixture, log, message, on, queue, text } from './broker-fixture.js';
+import { batchesContract } from './broker-batches.contract.js';
 import { stateContract } from './broker-state.contract.js';
 
 /** What the Broker facade promises its connectors, whatever journal and partition stand behind it. */
@@ -483,6 +484,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
     });
 
     stateContract(f);
+    batchesContract(f);
 
     it('refuses messages while it drains, and ends waits', async () => {
       await f.create(queue);

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.js';
+import type { BatchLogs } from '../../core/batch-types.js';
 import type { Alias, Broker } from '../../core/broker-api.js';
 import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -18,6 +19,7 @@ import { LateConsumer, LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { NotHere } from '../partitions/partition.js';
 import { append, LOGS, LOGS_OR_CREATE, QUEUES_OR_CREATE, QUEUES, send, settle } from './batches.js';
+import { clusterBatches } from './cluster-batches.js';
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
@@ -48,6 +50,7 @@ export interface ClusterBrokerParts {
 export class ClusterBroker implements Broker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
+  readonly batches: BatchLogs;
   readonly #parts: ClusterBrokerParts;
   readonly #access: CatalogAccess;
   readonly #catalog: Catalog;
@@ -61,6 +64,7 @@ export class ClusterBroker implements Broker {
     this.#access = parts.access;
     this.#catalog = parts.access.catalog;
     this.#dispatcher = new Dispatcher(parts);
+    this.batches = clusterBatches(parts.access, this.#dispatcher);
     this.#counts = new Counts({
       ...parts,
       ledPartitionOf: (kind, channel) => this.ledPartitionOf(kind, channel),

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
+import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -19,6 +20,7 @@ import type { Extensions } from './extensions.js';
 import { LateConsumer, LateSubscription } from './late-readers.js';
 import { NotHere, type ChannelStats, type Partition } from './partition.js';
 import type { Opened } from './replica.js';
+import { callBatches, routedBatches } from './routed-batches.js';
 import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
 
 export interface OwnPartitionParts {
@@ -37,6 +39,7 @@ export class OwnPartition implements Partition, Opened {
   readonly number: number;
   readonly broker: OpenBroker;
   readonly journal: Journal;
+  readonly batches: BatchLogs;
   readonly leadership: AcquiredLeadership;
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
@@ -64,6 +67,12 @@ export class OwnPartition implements Partition, Opened {
         ? undefined
         : new Reconciler({ ...parts, partition, broker, onLogReconciled, onRoundEnd });
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
+    this.batches = routedBatches(
+      (method, request) =>
+        this.#gate.pass({ kind: 'log', of: [request] }, () => callBatches(broker.batches, method, request)),
+      (request) =>
+        this.#gate.pass({ kind: 'log', of: request.positions }, () => broker.batches.wait(request)),
+    );
   }
 
   get ended(): Promise<void> {

@@ -22,7 +22,8 @@ type Operations =
   | 'purge'
   | 'append'
   | 'subscribe'
-  | 'readLog';
+  | 'readLog'
+  | 'batches';
 
 /**
  * One partition under one leader, local or remote. Calls run in order, and after one `NotHere` all later ones

@@ -34,6 +34,7 @@ export const Ask = {
   browse: 18,
   take: 19,
   inspect: 20,
+  batches: 21,
 } as const;
 
 /** Whether a message of this kind is answered. */

@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { BatchLogs } from '../../core/batch-types.js';
 import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
@@ -28,6 +29,7 @@ import { announces, upgradeAdvice, type NodeFeature } from '../features.js';
 import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
 import { readAppended, readEvents, readOutcomes, readPeeked, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
+import { remoteBatches } from './batch-calls.js';
 import { askBrowse, askTake } from './browse-calls.js';
 import { PARTITION_LIMITS } from './limits.js';
 import { writeMessages } from './outgoing-codec.js';
@@ -57,11 +59,13 @@ const NO_OPTIONS: SendOptions = {};
 
 class RemotePartition implements Partition {
   readonly ended: Promise<void>;
+  readonly batches: BatchLogs;
   readonly #attachment: Attachment;
 
   constructor(attachment: Attachment) {
     this.#attachment = attachment;
     this.ended = attachment.ended.promise;
+    this.batches = remoteBatches(attachment);
   }
 
   send(messages: readonly OutgoingMessage[], options = NO_OPTIONS): Promise<readonly SendOutcome[]> {

@@ -9,6 +9,7 @@ import type { LogReadRequest, SubscribeRequest } from '../../core/log-types.js';
 import type { Delivery, LeaseToken, PeekOptions, PurgeScope, SendOutcome } from '../../core/queue-types.js';
 import type { Partition } from '../partitions/partition.js';
 import * as answers from './answer-codec.js';
+import { answerBatchCall, type BatchCall } from './batch-calls.js';
 import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
@@ -159,6 +160,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.readLog:
         this.#answer(id, partition.readLog(readValue(r) as LogReadRequest), answers.writeEvents);
         return;
+      case Ask.batches: {
+        const answer = answerBatchCall(partition.batches, readValue(r) as BatchCall, () =>
+          this.#signalOf(id),
+        );
+        this.#answer(id, answer, writeValue);
+        return;
+      }
       case Ask.stats:
         this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
         return;
@@ -216,12 +224,15 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   #receive(id: number, r: ByteReader): void {
     const request = readReceive(r, this.#names);
-    if (request.waitMs > 0) {
-      const wait = new AbortController();
-      request.signal = wait.signal;
-      this.#waits.set(id, wait);
-    }
+    if (request.waitMs > 0) request.signal = this.#signalOf(id);
     this.#answer(id, this.partition.receive(request), this.#writeReceived);
+  }
+
+  /** The signal of a waiting call. It fires when the caller aborts the call or leaves. */
+  #signalOf(id: number): AbortSignal {
+    const wait = new AbortController();
+    this.#waits.set(id, wait);
+    return wait.signal;
   }
 
   readonly #writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {

@@ -39,9 +39,9 @@ export function readNumber(r: ByteReader): number {
   return value;
 }
 
-const Tag = { number: 0, false: 1, true: 2, text: 3, list: 4, record: 5, null: 6 } as const;
+const Tag = { number: 0, false: 1, true: 2, text: 3, list: 4, record: 5, null: 6, bytes: 7 } as const;
 
-/** Writes plain data, for infrequent calls. JSON is not used because it cannot represent Infinity or undefined. */
+/** Writes plain data. JSON is not used because it cannot represent Infinity, undefined or bytes. Only `Ask.batches` may send bytes. */
 export function writeValue(w: ByteWriter, value: unknown): void {
   if (value === undefined || typeof value === 'number') {
     w.u8(Tag.number);
@@ -51,6 +51,9 @@ export function writeValue(w: ByteWriter, value: unknown): void {
   else if (typeof value === 'string') {
     w.u8(Tag.text);
     w.text(value);
+  } else if (value instanceof Uint8Array) {
+    w.u8(Tag.bytes);
+    w.block(value);
   } else if (Array.isArray(value)) {
     w.u8(Tag.list);
     w.varint(value.length);
@@ -78,6 +81,9 @@ export function readValue(r: ByteReader): unknown {
       return null;
     case Tag.text:
       return r.text();
+    case Tag.bytes:
+      // A copy, because the link reuses its buffers.
+      return Buffer.from(r.block());
     case Tag.list:
       return Array.from({ length: r.varint() }, () => readValue(r));
     case Tag.record:

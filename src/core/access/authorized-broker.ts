@@ -1,3 +1,4 @@
+import type { BatchLogs } from '../batch-types.js';
 import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../browse-types.js';
 import { isDeepStrictEqual } from 'node:util';
 import type { Alias, Broker } from '../broker-api.js';
@@ -32,6 +33,7 @@ import type {
 } from '../queue-types.js';
 import type { Change, RegistryView } from '../registry/types.js';
 import { AllowedWaits } from './allowed-waits.js';
+import { authorizedBatches } from './authorized-batches.js';
 import { AuthorizedLive } from './authorized-live.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
@@ -48,6 +50,7 @@ export class AuthorizedBroker implements Broker {
   readonly #client: GatedClient;
   readonly #waits: AllowedWaits;
   readonly live: AuthorizedLive;
+  readonly batches: BatchLogs;
 
   constructor(gate: PolicyGate, client: GatedClient) {
     this.#gate = gate;
@@ -55,6 +58,7 @@ export class AuthorizedBroker implements Broker {
     this.#client = client;
     this.#waits = new AllowedWaits(gate, client);
     this.live = new AuthorizedLive(gate, client);
+    this.batches = authorizedBatches(gate.broker.batches, client);
   }
 
   #require(kind: ResourceKind, access: Access, channel: ChannelName): void {
@@ -279,6 +283,8 @@ export class AuthorizedBroker implements Broker {
         this.#require('queue', 'write', change.channel);
         return;
       case 'create-log':
+        this.#require('log', 'write', change.settings?.partOf ?? change.channel);
+        return;
       case 'update-log':
       case 'delete-log':
         this.#require('log', 'write', change.channel);

@@ -190,29 +190,30 @@ export class GatedClient implements Client {
   }
 
   may({ kind, access, channel }: Requirement): boolean {
-    return (this.#grantsOn(channel) & grantBit(kind, access)) !== 0;
+    return (this.#grantsOn(kind, channel) & grantBit(kind, access)) !== 0;
   }
 
   require(kind: ResourceKind, access: Access, channel: ChannelName): void {
-    if ((this.#grantsOn(channel) & grantBit(kind, access)) !== 0) return;
+    if ((this.#grantsOn(kind, channel) & grantBit(kind, access)) !== 0) return;
     throw this.#gate.refused(this.clientId, { kind, access, channel });
   }
 
   sees(kind: ResourceKind, channel: ChannelName): boolean {
-    return (this.#grantsOn(channel) & (grantBit(kind, 'read') | grantBit(kind, 'write'))) !== 0;
+    return (this.#grantsOn(kind, channel) & (grantBit(kind, 'read') | grantBit(kind, 'write'))) !== 0;
   }
 
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void {
     return this.#gate.track(this, { requirement, end });
   }
 
-  /** Rules apply to real channels: an alias grants no rights, and a message group has the rights of its queue. */
-  #grantsOn(channel: ChannelName): number {
+  /** Rules apply to real channels: an alias grants no rights, a message group has the rights of its queue, and a part of a log those of the whole. */
+  #grantsOn(kind: ResourceKind, channel: ChannelName): number {
     const gate = this.#gate;
     if (this.#policy !== gate.policy) {
       this.#policy = gate.policy;
       this.#grants = gate.policy.grantsOf(this.clientId);
     }
-    return this.#grants.of(gate.broker.baseOf(channel));
+    const whole = kind === 'log' ? gate.broker.logStats(channel)?.settings.partOf : undefined;
+    return this.#grants.of(whole ?? gate.broker.baseOf(channel));
   }
 }

@@ -59,9 +59,11 @@ class Appended implements AppendResult {
   readonly storedAt: number;
   readonly #ownId: string | undefined;
   readonly #logId: number;
+  readonly #indexSequence: number;
 
   constructor(log: EventLog, sequence: number, storedAt: number, ownId: string | undefined) {
-    this.sequence = sequence;
+    this.sequence = log.batches?.next ?? sequence;
+    this.#indexSequence = sequence;
     this.storedAt = storedAt;
     this.#ownId = ownId;
     this.#logId = log.mintId;
@@ -69,7 +71,7 @@ class Appended implements AppendResult {
 
   // Lazy, because generating an id costs more than the rest of an append and few senders read it.
   get id(): string {
-    return this.#ownId ?? mintedId(this.#logId, this.sequence);
+    return this.#ownId ?? mintedId(this.#logId, this.#indexSequence);
   }
 }
 
@@ -261,6 +263,7 @@ export class Appends {
     const length = main.offset - at;
     main.patchU32(lengthAt, length);
     log.index.push(at, length, storedAt);
+    log.batches?.addMessage(storedAt);
     log.bytes += length;
   }
 
@@ -273,7 +276,11 @@ export class Appends {
   /** The batch is durable. */
   commit(operation: AppendOperation): void {
     const { runs } = operation;
-    for (const { log, end } of runs) if (!log.deleted) log.committed = Math.max(log.committed, end - 1);
+    for (const { log, end } of runs) {
+      if (log.deleted) continue;
+      log.committed = Math.max(log.committed, end - 1);
+      log.batches?.commit(log.index.endOffset(end - 1));
+    }
     if (operation.from !== undefined) this.#leave(operation.from);
     operation.copies.report?.emit(runs);
     this.#fanOut.land(operation.copies);
@@ -314,6 +321,7 @@ export class Appends {
       const { log, first, end } = runs[r] as Run;
       if (log.deleted || first === 0) continue;
       for (let s = first; s < end; s++) log.bytes -= log.index.length(s);
+      if (first < log.index.end) log.batches?.truncate(log.index.endOffset(first) - 1);
       log.index.truncate(first);
     }
     this.#fanOut.abandon(operation.copies);

@@ -1,4 +1,5 @@
 import type { ChannelName } from '../channel-name.js';
+import { BatchState } from './batches/batch-state.js';
 import { EventIndex } from './event-index.js';
 import type { Subscription } from './subscription.js';
 import type { FanOutTarget, LogSettings } from '../log-types.js';
@@ -10,8 +11,10 @@ export class EventLog {
   mintId: number;
   readonly name: ChannelName;
   settings: LogSettings;
-  readonly index = new EventIndex();
-  /** Last durable sequence: readers see up to here. */
+  readonly index: EventIndex;
+  /** Present in a batch log. The sequences of its index then count batches, and readers do not see them. */
+  readonly batches: BatchState | undefined;
+  /** The last durable sequence of the index. */
   committed = 0;
   bytes = 0;
   /** Timestamps never decrease within a log, which allows a binary search. */
@@ -26,6 +29,37 @@ export class EventLog {
     this.mintId = id;
     this.name = name;
     this.settings = settings;
+    const hasBatches = settings.batchFormat !== undefined;
+    this.index = new EventIndex(hasBatches);
+    this.batches = hasBatches ? new BatchState(this.index) : undefined;
+  }
+
+  /** The first sequence that readers see. */
+  get firstSequence(): number {
+    return this.batches === undefined ? this.index.first : this.batches.start + 1;
+  }
+
+  /** The last sequence that readers see. */
+  get lastSequence(): number {
+    return this.batches?.stable ?? this.committed;
+  }
+
+  /** See `Broker.sequenceAt`. */
+  sequenceAt(time: number): number {
+    const { index, batches } = this;
+    const sequence = index.atTime(time);
+    if (batches === undefined) return sequence;
+    return sequence === index.first ? batches.start + 1 : index.endOffset(sequence - 1) + 1;
+  }
+
+  /** A name for an event of the index that stays the same when a batch log is renumbered. */
+  keyOf(sequence: number): number {
+    return this.batches === undefined ? sequence : this.index.endOffset(sequence) - 1;
+  }
+
+  /** The sequence in the index for a `keyOf`. If that event is gone, it is another one or outside the index. */
+  sequenceOf(key: number): number {
+    return this.batches === undefined ? key : this.index.atOffset(key);
   }
 
   /** The first sequence that retention keeps. Only the age limit can remove the last event. */
@@ -43,4 +77,10 @@ export class EventLog {
     }
     return first;
   }
+}
+
+export type BatchLog = EventLog & { readonly batches: BatchState };
+
+export function isBatchLog(log: EventLog): log is BatchLog {
+  return log.batches !== undefined;
 }

@@ -12,8 +12,10 @@ import { DamagedBytes } from '../ports/journal.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
+import { BatchService } from './batches/batch-service.js';
+import { readCommitted } from './batches/committed-records.js';
 import { setAsideEvent } from './damaged-events.js';
-import { EventLog } from './event-log.js';
+import { EventLog, isBatchLog, type BatchLog } from './event-log.js';
 import { contentOf } from './held-copies.js';
 import { Rewinds } from './rewinds.js';
 import { Subscription, type SubscriptionHost } from './subscription.js';
@@ -45,12 +47,14 @@ export class LogService {
   readonly #ages = new DeadlineHeap();
   readonly #appends: Appends;
   readonly rewinds: Rewinds;
+  readonly batches: BatchService;
 
   constructor(core: CoreContext, queues: QueueService) {
     this.#core = core;
     this.#queues = queues;
     this.#appends = new Appends(core, queues, this);
     this.rewinds = new Rewinds(core, queues, this);
+    this.batches = new BatchService(core, queues.admission, this);
     queues.channels.logs = this.byName;
     queues.connectLogs(
       {
@@ -124,6 +128,7 @@ export class LogService {
     if (this.byName.get(log.name) === log) this.byName.delete(log.name);
     this.#ages.remove(log.id);
     for (const subscription of log.subscriptions) subscription.wake();
+    log.batches?.wake();
   }
 
   #unlive(log: EventLog, sequence: number): void {
@@ -188,11 +193,31 @@ export class LogService {
   /** Drops the events before the sequence `first`, and journals that. */
   dropBefore(log: EventLog, first: number): void {
     if (first <= log.index.first) return;
+    if (isBatchLog(log)) {
+      this.dropOffsetsBefore(log, first > log.committed ? log.batches.end : log.index.endOffset(first - 1));
+      return;
+    }
     this.trim(log, first);
     const w = this.#core.pipeline.deferred(32);
     w.u8(RecordType.logTrim);
     w.u32(log.id);
     w.u64(first);
+  }
+
+  /** Drops the records of a batch log before `offset`, and journals that. */
+  dropOffsetsBefore(log: BatchLog, offset: number): void {
+    if (offset <= log.batches.start) return;
+    this.trimOffsets(log, offset);
+    const w = this.#core.pipeline.deferred(32);
+    w.u8(RecordType.batchTrim);
+    w.u32(log.id);
+    w.u64(offset);
+  }
+
+  /** Applies a batchTrim record in memory. A batch that holds `offset` stays whole. */
+  trimOffsets(log: BatchLog, offset: number): void {
+    log.batches.trim(offset);
+    this.trim(log, log.index.atOffset(offset));
   }
 
   /** Applies a logTrim record in memory. */
@@ -245,20 +270,20 @@ export class LogService {
   }
 
   #startOf(log: EventLog, start: StartPosition): number {
-    const { first } = log.index;
+    const first = log.firstSequence;
     switch (start.from) {
       case 'new':
-        return log.committed + 1;
+        return log.lastSequence + 1;
       case 'first':
         return first;
       case 'last':
-        return Math.max(first, log.committed);
+        return Math.max(first, log.lastSequence);
       case 'sequence':
         return Math.max(first, start.sequence);
       case 'time':
-        return log.index.atTime(start.time);
+        return log.sequenceAt(start.time);
       case 'delta':
-        return log.index.atTime(this.#core.clock.now() - start.deltaMs);
+        return log.sequenceAt(this.#core.clock.now() - start.deltaMs);
     }
   }
 
@@ -276,6 +301,7 @@ export class LogService {
     from: number,
     limits: { max: number; maxBytes: number },
   ): Promise<readonly LogEvent[]> {
+    if (isBatchLog(log)) return readCommitted(this.#core, log, from, limits);
     const out: LogEvent[] = [];
     let bytes = 0;
     let sequence = Math.max(from, log.index.first);
@@ -323,7 +349,7 @@ export class LogService {
   }
 
   sequenceAt(name: ChannelName, time: number): number {
-    return this.#require(name).index.atTime(time);
+    return this.#require(name).sequenceAt(time);
   }
 
   setFanOut(name: ChannelName, targets: readonly FanOutTarget[]): void {
@@ -333,12 +359,13 @@ export class LogService {
   stats(name: ChannelName): LogStats | undefined {
     const log = this.find(name);
     if (log === undefined) return undefined;
+    const { firstSequence, lastSequence } = log;
     return {
       channel: log.name,
       settings: log.settings,
-      firstSequence: log.index.first,
-      lastSequence: log.committed,
-      events: log.committed + 1 - log.index.first,
+      firstSequence,
+      lastSequence,
+      events: lastSequence + 1 - firstSequence,
       bytes: log.bytes,
       subscriptions: log.subscriptions.size,
     };
@@ -356,9 +383,11 @@ export class LogService {
       .sort();
   }
 
-  /** Closes all subscriptions, at shutdown. */
+  /** Closes all subscriptions and ends all waits, at shutdown. */
   closeAll(): void {
-    for (const log of this.byId.values())
+    for (const log of this.byId.values()) {
       for (const subscription of [...log.subscriptions]) subscription.close();
+      log.batches?.wake();
+    }
   }
 }

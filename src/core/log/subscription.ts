@@ -44,14 +44,14 @@ export class Subscription implements LogSubscription {
       if (this.#log.deleted) throw new BrokerError('not-found', `Log '${this.#log.name}' was deleted`);
       if (this.#closed) return [];
       // Skip the events that retention has dropped meanwhile.
-      const from = Math.max(this.#next, this.#log.index.first);
-      const end = this.#log.committed + 1;
+      const from = Math.max(this.#next, this.#log.firstSequence);
+      const end = this.#log.lastSequence + 1;
       const events = await this.#host.read(this.#log, from, { max, maxBytes: NEXT_BYTES_MAX });
       // This leader may have been fenced during the read.
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];
       this.#next = last === undefined ? Math.max(from, max > 0 ? end : 0) : last.sequence + 1;
-      // All unread events were damaged or dropped. Keep waiting, because [] would mean closed.
+      // All unread events were damaged, aborted or dropped. Keep waiting, because [] would mean closed.
       if (last === undefined && max > 0) continue;
       this.#host.delivered(events);
       return events;
@@ -63,7 +63,7 @@ export class Subscription implements LogSubscription {
     for (;;) {
       if (this.#closed || this.#log.deleted) return;
       const mayAnswer = this.#host.mayAnswer();
-      if (mayAnswer && this.#log.committed >= this.#next) return;
+      if (mayAnswer && this.#log.lastSequence >= this.#next) return;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
         if (!mayAnswer) this.#host.askAgain(resolve);

@@ -33,6 +33,9 @@ export const RecordType = {
   rewound: 23,
   /** A broker's last entry after a clean shutdown, for readers without its checkpoint: nothing was lost. */
   closed: 24,
+  // These need the store feature `BATCH_LOGS`. They name offsets, because a rewrite may renumber a batch log's events.
+  batchTrim: 25,
+  batchRewrite: 26,
 } as const;
 
 export const ChannelKind = { queue: 1, log: 2 } as const;
@@ -166,6 +169,8 @@ export interface RecordVisitor {
   logAppend(event: LoggedEvent): void;
   cursor(log: number, name: string, sequence: number): void;
   logTrim(log: number, firstSequence: number): void;
+  batchTrim(log: number, startOffset: number): void;
+  batchRewrite(log: number, edits: readonly BatchEdit[]): void;
   registryPut(kind: string, key: string, version: number, value: string): void;
   registryRemove(kind: string, key: string): void;
   aliasSet(alias: string, channel: string): void;
@@ -199,6 +204,24 @@ export interface LoggedEvent {
   readonly storedAt: number;
   readonly position: number;
   readonly length: number;
+  /** Valid only during the call. */
+  readonly payload: Uint8Array;
+}
+
+/** Gives the batch that ends with `lastOffset` new bytes in the journal, or removes it if `length` is 0. */
+export interface BatchEdit {
+  readonly lastOffset: number;
+  readonly position: number;
+  readonly length: number;
+}
+
+function readBatchEdits(position: number, r: ByteReader): BatchEdit[] {
+  return Array.from({ length: r.varint() }, () => {
+    const lastOffset = r.u64();
+    const length = r.u32();
+    r.skip(length);
+    return { lastOffset, position: position + r.at - length, length };
+  });
 }
 
 /** Requeued messages. `newSequence` is the first of their new sequences, or 0 to keep their place. */
@@ -328,10 +351,15 @@ function visitRareRecord(type: number, position: number, r: ByteReader, v: Recor
       const sequence = r.u64();
       const storedAt = r.u64();
       const length = r.u32();
-      v.logAppend({ log, sequence, storedAt, position: position + r.at, length });
-      r.bytes(length);
+      v.logAppend({ log, sequence, storedAt, position: position + r.at, length, payload: r.bytes(length) });
       return;
     }
+    case RecordType.batchTrim:
+      v.batchTrim(r.u32(), r.u64());
+      return;
+    case RecordType.batchRewrite:
+      v.batchRewrite(r.u32(), readBatchEdits(position, r));
+      return;
     case RecordType.cursor:
       v.cursor(r.u32(), r.text(), r.u64());
       return;

@@ -12,17 +12,18 @@ import type { QueueService } from '../queue/queue-service.js';
 import type { SlotList } from '../queue/state/slot-list.js';
 import type { QueueSettings } from '../queue-types.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.js';
 import { restoreTable, usedOf } from './table-image.js';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
- * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues), padding to eight
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs), padding to eight
  * bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
  * part of each column. Lists are linked through the table, so their order needs no separate encoding and
  * loading takes one read.
  */
 const MAGIC = 0x31435150;
-/** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and the layout stays the same. */
+/** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and may add a last part to the description. */
 const VERSION = 3;
 const HEAD_BYTES = 16;
 const DESCRIPTION_SHARE_MAX = 1 / 8;
@@ -65,6 +66,7 @@ export function writeCheckpoint(
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
+  writeBatchLogs(w, logs);
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
@@ -235,6 +237,7 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   }
   readShared(r, core);
   readRetired(r, core);
+  readBatchLogs(r, logs);
 }
 
 function readGroupedQueue(r: ByteReader, core: CoreContext): void {

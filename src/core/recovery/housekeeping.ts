@@ -33,7 +33,8 @@ interface Survivor {
   readonly position: number;
   readonly length: number;
   readonly slots: number[];
-  readonly events: { readonly log: EventLog; readonly sequence: number }[];
+  /** See `EventLog.keyOf`. */
+  readonly events: { readonly log: EventLog; readonly key: number }[];
 }
 
 /**
@@ -117,9 +118,10 @@ export class Housekeeping {
     return !this.#rests && this.#running === undefined && this.#state.logs.rewinds.active === 0;
   }
 
-  /** Registry changes apply only once durable, so a checkpoint cannot represent a pending one. Nor can it represent half a seek. */
+  /** Registry changes apply only once durable, so a checkpoint cannot represent a pending one. The same goes for the rewrite of a batch log, and for half a seek. */
   get canCheckpoint(): boolean {
-    return this.#changes.pending === 0 && this.#state.logs.rewinds.active === 0;
+    const { rewinds, batches } = this.#state.logs;
+    return this.#changes.pending === 0 && rewinds.active === 0 && batches.pendingRewrites === 0;
   }
 
   /** Keeps everything below `position` readable until the returned function is called. */
@@ -246,7 +248,7 @@ export class Housekeeping {
     }
     for (const log of this.#state.logs.byId.values()) {
       for (let s = log.index.first; s < log.index.end; s++) {
-        poll(log.index.position(s), log.index.length(s))?.events.push({ log, sequence: s });
+        poll(log.index.position(s), log.index.length(s))?.events.push({ log, key: log.keyOf(s) });
       }
     }
     return [...found.values()].sort((a, b) => a.position - b.position);
@@ -305,7 +307,8 @@ export class Housekeeping {
   #setAside({ slots, events, position }: Survivor, damage: DamagedBytes): void {
     const { core } = this.#state;
     for (const slot of slots) setAsideWaiting(core, slot, position, damage);
-    for (const event of events) setAsideEvent(core, { ...event, position }, damage);
+    for (const { log, key } of events)
+      setAsideEvent(core, { log, sequence: log.sequenceOf(key), position }, damage);
   }
 
   /** Points the messages and events that still refer to a body at its new position. */
@@ -321,10 +324,11 @@ export class Housekeeping {
       live.add(place, length);
       moved++;
     }
-    for (const { log, sequence } of survivor.events) {
+    for (const { log, key } of survivor.events) {
+      const sequence = log.sequenceOf(key);
       if (log.deleted || sequence < log.index.first || sequence >= log.index.end) continue;
-      // The event was set aside as damaged in the meantime.
-      if (log.index.length(sequence) === 0) continue;
+      // The event was set aside as damaged, replaced or removed in the meantime.
+      if (log.index.length(sequence) === 0 || log.index.position(sequence) !== position) continue;
       log.index.setPosition(sequence, place);
       live.remove(position, length);
       live.add(place, length);

@@ -1,6 +1,8 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import { EventLog } from '../log/event-log.js';
+import { isBatch, readBatch } from '../log/batches/batch-codec.js';
+import { applyRewrite } from '../log/batches/batch-rewrites.js';
+import { EventLog, isBatchLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
 import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
@@ -17,6 +19,7 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { MessageView, mintedId } from '../message-codec.js';
 import { StagedSlots } from './staged-slots.js';
 import type {
+  BatchEdit,
   EnqueueRecord,
   Requeue,
   LoggedEvent,
@@ -256,7 +259,7 @@ export class Recovery implements RecordVisitor {
     applyPurge(this.#parts.core, groupedQueue, { scope, below: belowSequence, only: undefined });
   }
 
-  logAppend({ log: id, sequence, storedAt, position, length }: LoggedEvent): void {
+  logAppend({ log: id, sequence, storedAt, position, length, payload }: LoggedEvent): void {
     const log = this.#parts.logs.byId.get(id);
     if (log === undefined) return;
     if (log.index.size === 0) log.index.startAt(sequence);
@@ -266,6 +269,22 @@ export class Recovery implements RecordVisitor {
     log.lastStoredAt = storedAt;
     log.committed = sequence;
     this.#parts.core.queues.live.add(position, length);
+    const { batches } = log;
+    if (batches === undefined) return;
+    const batch = isBatch(payload) ? readBatch(payload, storedAt) : undefined;
+    if (batch === undefined) batches.addMessage(storedAt);
+    else batches.addBatch(batch, batch.offset, storedAt);
+    batches.commit(batches.next);
+  }
+
+  batchTrim(id: number, startOffset: number): void {
+    const log = this.#parts.logs.byId.get(id);
+    if (log !== undefined && isBatchLog(log)) this.#parts.logs.trimOffsets(log, startOffset);
+  }
+
+  batchRewrite(id: number, edits: readonly BatchEdit[]): void {
+    const log = this.#parts.logs.byId.get(id);
+    if (log !== undefined && isBatchLog(log)) applyRewrite(this.#parts.core, log, edits);
   }
 
   cursor(id: number, name: string, sequence: number): void {

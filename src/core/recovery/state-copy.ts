@@ -56,8 +56,10 @@ export function copyLog(log: EventLog, to: PartitionState): void {
   copy.index.startAt(index.first);
   for (let s = index.first; s < index.end; s++) {
     copy.index.push(index.position(s), index.length(s), index.storedAt(s));
+    if (log.batches !== undefined) copy.index.setOffsets(s, index.endOffset(s), index.maxTime(s));
     to.core.queues.live.add(index.position(s), index.length(s));
   }
+  if (log.batches !== undefined) copy.batches?.restore(log.batches.save());
   copy.bytes = log.bytes;
   copy.committed = log.committed;
   copy.lastStoredAt = log.lastStoredAt;

@@ -116,6 +116,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
     append: (events, options) => broker.append(events, options),
     subscribe: (request) => broker.subscribe(request),
     readLog: (request) => broker.readLog(request),
+    batches: broker.batches,
     stats: async (channels) => ({
       queues: channels.flatMap((channel) => broker.queueStats(channel) ?? []),
       logs: channels.flatMap((channel) => broker.logStats(channel) ?? []),

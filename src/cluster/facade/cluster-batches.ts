@@ -1,0 +1,37 @@
+import { setMaxListeners } from 'node:events';
+import type { BatchLogs, BatchWaitRequest } from '../../core/batch-types.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import { callBatches, routedBatches } from '../partitions/routed-batches.js';
+import { LOGS } from './batches.js';
+import type { Dispatcher } from './dispatcher.js';
+
+/** Implements `Broker.batches` across partitions. */
+export function clusterBatches(access: CatalogAccess, dispatcher: Dispatcher): BatchLogs {
+  return routedBatches(
+    (method, request) =>
+      access.pass(() =>
+        dispatcher.one(LOGS, request.channel, ({ batches }) => callBatches(batches, method, request)),
+      ),
+    (request) => access.pass(() => waitInAny(dispatcher, request)),
+  );
+}
+
+/** Waits in every partition that has one of the logs. The first wait that ends cancels the others. */
+async function waitInAny(dispatcher: Dispatcher, request: BatchWaitRequest): Promise<void> {
+  if (request.signal?.aborted === true) return;
+  const over = new AbortController();
+  const { signal } = over;
+  const abort = (): void => over.abort();
+  // Each partition's wait listens to it, which is not a leak.
+  setMaxListeners(0, signal);
+  request.signal?.addEventListener('abort', abort);
+  try {
+    const parts = dispatcher.parts(LOGS, request.positions, ({ batches }, positions) =>
+      batches.wait({ ...request, positions, signal }),
+    );
+    await Promise.race(parts.map(({ result }) => result));
+  } finally {
+    request.signal?.removeEventListener('abort', abort);
+    abort();
+  }
+}

@@ -1,0 +1,33 @@
+import type { BatchLogs } from '../batch-types.js';
+import type { ChannelName } from '../channel-name.js';
+import type { Client } from './gatekeeper.js';
+import type { Access } from './resource.js';
+
+/** The batch logs as one client may use them. Deleting and rewriting records needs Write, as deleting the log does. */
+export function authorizedBatches(batches: BatchLogs, client: Pick<Client, 'require' | 'sees'>): BatchLogs {
+  const checked =
+    <Request extends { readonly channel: ChannelName }, Result>(
+      access: Access,
+      call: (request: Request) => Promise<Result>,
+    ) =>
+    async (request: Request): Promise<Result> => {
+      client.require('log', access, request.channel);
+      return call(request);
+    };
+  return {
+    append: checked('write', (batch) => batches.append(batch)),
+    read: checked('read', (request) => batches.read(request)),
+    findTime: checked('read', (request) => batches.findTime(request)),
+    trim: checked('write', (request) => batches.trim(request)),
+    rewrite: checked('write', (request) => batches.rewrite(request)),
+    async describe(request) {
+      if (!client.sees('log', request.channel)) client.require('log', 'read', request.channel);
+      return batches.describe(request);
+    },
+    // A wait returns no records, so it need not end when the client loses its right.
+    async wait(request) {
+      for (const { channel } of request.positions) client.require('log', 'read', channel);
+      return batches.wait(request);
+    },
+  };
+}

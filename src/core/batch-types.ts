@@ -1,0 +1,170 @@
+import type { ChannelName } from './channel-name.js';
+import type { Origin } from './message.js';
+
+/**
+ * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets
+ * from 0. An offset never changes and is never reused. The core does not look inside a batch, except through `Translator.unpack`.
+ *
+ * The other log methods of `Broker` work on a batch log too. They see the committed records, whose sequence is their offset plus one, and an
+ * event that they append takes one offset. Call `useStoreFeature(BATCH_LOGS)` before creating the first batch log.
+ *
+ * Every method rejects with `not-found` if the channel is not a batch log. Requests and results are plain data, because they cross nodes.
+ */
+export interface BatchLogs {
+  /** Resolves when the batch is durable. Appends to one log take effect in the order of the calls. */
+  append(batch: NewBatch): Promise<BatchOutcome>;
+  /** Does not wait for new records. The caller owns the bodies and may change them. */
+  read(request: BatchReadRequest): Promise<BatchPage>;
+  /** Resolves when one of the logs can be read at or after its offset or is deleted, when the time is up, or when `signal` fires. */
+  wait(request: BatchWaitRequest): Promise<void>;
+  /** The last offset of the first batch that matches, or undefined if none does. */
+  findTime(request: BatchTimeRequest): Promise<number | undefined>;
+  describe(request: { readonly channel: ChannelName }): Promise<BatchLogDescription>;
+  /** Durably deletes the records before an offset, but none that is not yet durable. */
+  trim(request: { readonly channel: ChannelName; readonly before: number }): Promise<LogOffsets>;
+  /** Atomically replaces and removes stable batches, which frees their space. Rejects with `precondition` if the log is another one by now. */
+  rewrite(request: BatchRewriteRequest): Promise<void>;
+}
+
+/** `commit` and `abort` are markers: they end their producer's transaction in one log, take one offset and have no body. */
+export type BatchKind = 'records' | 'transactional' | 'commit' | 'abort';
+
+/** The producer id of a batch that is not deduplicated. */
+export const NO_PRODUCER = -1;
+
+export interface BatchHeader {
+  readonly kind: BatchKind;
+  /** The number of offsets that it takes. A rewritten batch may have fewer records. */
+  readonly count: number;
+  /** The latest of the records' own timestamps, or -1. */
+  readonly maxTime: number;
+  readonly producerId: number;
+  /** A higher epoch fences the lower ones of the same producer. 0 without a producer. */
+  readonly producerEpoch: number;
+  /** The producer's number for the first record. It counts the producer's records in this log, and wraps to 0 at 2 ** 31. */
+  readonly firstSequence: number;
+  readonly clientId: string;
+}
+
+export interface NewBatch extends BatchHeader {
+  readonly channel: ChannelName;
+  readonly body: Uint8Array;
+  /** Of a marker: it is refused with `no-transaction` unless the producer's open transaction starts at this offset. */
+  readonly transactionStart?: number | undefined;
+}
+
+/**
+ * - `stale-epoch`: the producer has written with a higher epoch.
+ * - `out-of-order`: the batch neither follows the producer's last one nor repeats one of its last five.
+ * - `transaction-open`: the batch is not transactional, but its producer has an open transaction.
+ */
+export type BatchRefusal = 'stale-epoch' | 'out-of-order' | 'transaction-open' | 'no-transaction';
+
+export type BatchOutcome =
+  | {
+      /** A duplicate is not stored again, and gets the offset and time of the original. */
+      readonly outcome: 'stored' | 'duplicate';
+      readonly offset: number;
+      readonly storedAt: number;
+      readonly startOffset: number;
+    }
+  | { readonly outcome: BatchRefusal };
+
+export interface LogOffsets {
+  /** Records before this offset were deleted. */
+  readonly start: number;
+  /** Every transaction before this offset has ended. It is `end` while none is open. */
+  readonly stable: number;
+  /** One past the last durable record. */
+  readonly end: number;
+}
+
+export interface BatchReadRequest {
+  readonly channel: ChannelName;
+  /** The page starts with the batch that holds this offset, or with the next one. It is empty for an offset outside the log. */
+  readonly offset: number;
+  readonly maxBytes: number;
+  /** Return the first batch even if it is larger than `maxBytes`. */
+  readonly atLeastOne: boolean;
+  /** Stop at the stable offset, and list the aborted transactions. Their batches are returned like any others. */
+  readonly committedOnly: boolean;
+}
+
+export interface StoredBatch extends BatchHeader {
+  /** Its first offset. */
+  readonly offset: number;
+  readonly storedAt: number;
+  readonly body: Uint8Array;
+  /** Present for a single message from `Broker.append`. `body` is then that message's body, and is not in the log's batch format. */
+  readonly message?: AppendedMessage | undefined;
+}
+
+export interface AppendedMessage {
+  readonly id: string;
+  readonly metadata: string;
+  readonly tags: readonly (readonly [string, string])[];
+  readonly origin: Origin | undefined;
+}
+
+export interface AbortedTransaction {
+  readonly producerId: number;
+  readonly firstOffset: number;
+  readonly markerOffset: number;
+}
+
+export interface BatchPage {
+  /** Differs for a log that was deleted and created again. */
+  readonly logId: number;
+  readonly offsets: LogOffsets;
+  readonly batches: readonly StoredBatch[];
+  /** The aborted transactions that may have batches in this page, in the order of their markers. */
+  readonly aborted: readonly AbortedTransaction[];
+  /** Where to read on. It can be beyond the last batch, where records were removed. */
+  readonly next: number;
+}
+
+export interface BatchPosition {
+  readonly channel: ChannelName;
+  readonly offset: number;
+}
+
+export interface BatchWaitRequest {
+  readonly positions: readonly BatchPosition[];
+  readonly committedOnly: boolean;
+  /** In real time. */
+  readonly waitMs: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Selects the durable batches that end after `offset`. */
+export interface BatchTimeRequest extends BatchPosition {
+  /** Matches a batch whose `maxTime` is at least this. `latest` matches the highest `maxTime`. */
+  readonly time: number | 'latest';
+}
+
+export interface ProducerDescription {
+  readonly id: number;
+  readonly epoch: number;
+  /** -1 if it has written no record in this epoch. */
+  readonly lastSequence: number;
+  /** When it last wrote to the log. */
+  readonly lastAt: number;
+  /** The first offset of its open transaction, or -1. */
+  readonly transactionStart: number;
+}
+
+export interface BatchLogDescription {
+  readonly offsets: LogOffsets;
+  readonly bytes: number;
+  readonly producers: readonly ProducerDescription[];
+}
+
+export interface BatchRewriteRequest {
+  readonly channel: ChannelName;
+  /** From the `BatchPage` that the batches came from. */
+  readonly logId: number;
+  /** The last offset of each batch to remove. Remove an abort marker only after the batches of its transaction. */
+  readonly remove: readonly number[];
+  /** Batches as they were read, each with its new body. */
+  readonly replace: readonly StoredBatch[];
+}

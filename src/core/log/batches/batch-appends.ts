@@ -1,0 +1,93 @@
+import { NO_PRODUCER, type BatchOutcome, type NewBatch } from '../../batch-types.js';
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import { RecordType } from '../../records/records.js';
+import type { AppendHost } from '../appends.js';
+import type { BatchLog } from '../event-log.js';
+import { BATCH_HEADER_BYTES, writeBatch } from './batch-codec.js';
+import type { RecentBatch } from './producers.js';
+
+/** The part of a logAppend record that precedes its message. */
+const APPEND_RECORD_BYTES = 25;
+
+/** Checks a batch against what the log knows of its producer, and journals it. */
+export function appendBatch(
+  core: CoreContext,
+  host: Pick<AppendHost, 'appended'>,
+  log: BatchLog,
+  batch: NewBatch,
+): Promise<BatchOutcome> {
+  const { producers } = log.batches;
+  const { producerId, transactionStart } = batch;
+  if (transactionStart !== undefined && producers.open.get(producerId) !== transactionStart)
+    return Promise.resolve({ outcome: 'no-transaction' });
+  const verdict = producerId === NO_PRODUCER ? undefined : producers.check(batch);
+  if (verdict === undefined) return write(core, host, log, batch);
+  if (typeof verdict === 'string') return Promise.resolve({ outcome: verdict });
+  return confirmDuplicate(core, log, verdict);
+}
+
+/** The original may still be on its way to the disk, and then its duplicate shares its fate. */
+function confirmDuplicate(core: CoreContext, log: BatchLog, original: RecentBatch): Promise<BatchOutcome> {
+  const { offset, storedAt } = original;
+  return new Promise((resolve, reject) => {
+    const commit = (): void =>
+      resolve({ outcome: 'duplicate', offset, storedAt, startOffset: log.batches.start });
+    if (offset < log.batches.end) commit();
+    else core.pipeline.afterPending({ position: -1, commit, lose: reject });
+  });
+}
+
+function write(
+  { pipeline, queues, clock }: CoreContext,
+  host: Pick<AppendHost, 'appended'>,
+  log: BatchLog,
+  batch: NewBatch,
+): Promise<BatchOutcome> {
+  const { index, batches } = log;
+  const { main } = pipeline;
+  const sequence = index.end;
+  const offset = batches.next;
+  const storedAt = Math.max(clock.now(), log.lastStoredAt);
+  main.begin(APPEND_RECORD_BYTES + BATCH_HEADER_BYTES + batch.body.length);
+  main.u8(RecordType.logAppend);
+  main.u32(log.id);
+  main.u64(sequence);
+  main.u64(storedAt);
+  main.u32(0);
+  writeBatch(main, batch, offset);
+  const length = main.offset - APPEND_RECORD_BYTES;
+  main.patchU32(APPEND_RECORD_BYTES - 4, length);
+  const end = offset + batch.count;
+  const restoreProducer = batches.producers.save(batch.producerId);
+  return new Promise((resolve, reject) => {
+    const commit = (): void => {
+      if (log.deleted) {
+        reject(new BrokerError('not-found', `Log '${log.name}' was deleted`));
+        return;
+      }
+      log.committed = sequence;
+      batches.commit(end);
+      host.appended(log);
+      for (const subscription of log.subscriptions) subscription.wake();
+      resolve({ outcome: 'stored', offset, storedAt, startOffset: batches.start });
+    };
+    const lose = (error: BrokerError): void => {
+      if (!log.deleted) {
+        queues.live.remove(index.position(sequence), length);
+        log.bytes -= length;
+        index.truncate(sequence);
+        batches.truncate(offset);
+        restoreProducer();
+      }
+      reject(error);
+    };
+    const position =
+      pipeline.append(main, true, { position: -1, size: 1, commit, lose }) + APPEND_RECORD_BYTES;
+    index.push(position, length, storedAt);
+    queues.live.add(position, length);
+    log.bytes += length;
+    log.lastStoredAt = storedAt;
+    batches.addBatch(batch, offset, storedAt);
+  });
+}

@@ -1,0 +1,134 @@
+import { realTime } from '../../../base/clock.js';
+import type {
+  BatchLogDescription,
+  BatchLogs,
+  BatchOutcome,
+  BatchPage,
+  BatchReadRequest,
+  BatchRewriteRequest,
+  BatchTimeRequest,
+  BatchWaitRequest,
+  LogOffsets,
+  NewBatch,
+} from '../../batch-types.js';
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import { notLeader } from '../../ports/leadership.js';
+import type { Admission } from '../../queue/enqueue/admission.js';
+import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
+import { appendBatch } from './batch-appends.js';
+import { findTime, readPage } from './batch-reads.js';
+import { writeRewrite } from './batch-rewrites.js';
+import { isMarker } from './producers.js';
+
+/** What batch logs need from the log service. */
+interface BatchHost {
+  find(name: ChannelName): EventLog | undefined;
+  appended(log: EventLog): void;
+  dropOffsetsBefore(log: BatchLog, offset: number): void;
+}
+
+/** The operations on the batch logs of one partition. */
+export class BatchService implements BatchLogs {
+  readonly #core: CoreContext;
+  readonly #admission: Admission;
+  readonly #host: BatchHost;
+  /** Rewrites take effect once they are durable, so a checkpoint cannot represent a pending one. */
+  pendingRewrites = 0;
+
+  constructor(core: CoreContext, admission: Admission, host: BatchHost) {
+    this.#core = core;
+    this.#admission = admission;
+    this.#host = host;
+  }
+
+  #require(name: ChannelName): BatchLog {
+    if (!this.#core.leadership.held) throw notLeader();
+    const log = this.#host.find(name);
+    if (log === undefined || !isBatchLog(log))
+      throw new BrokerError('not-found', `Batch log '${name}' does not exist`);
+    return log;
+  }
+
+  async append(batch: NewBatch): Promise<BatchOutcome> {
+    const log = this.#require(batch.channel);
+    requireValid(batch);
+    // A marker passes a resource alarm, because an open transaction blocks the log's readers.
+    if (isMarker(batch)) this.#admission.checkChange(false);
+    else this.#admission.check([batch]);
+    return appendBatch(this.#core, this.#host, log, batch);
+  }
+
+  async read(request: BatchReadRequest): Promise<BatchPage> {
+    const page = await readPage(this.#core, this.#require(request.channel), request);
+    // This leader may have been fenced during the read.
+    if (!this.#core.leadership.held) throw notLeader();
+    return page;
+  }
+
+  async wait({ positions, committedOnly, waitMs, signal }: BatchWaitRequest): Promise<void> {
+    const watched = positions.map(({ channel, offset }) => ({ log: this.#require(channel), offset }));
+    const isOver = ({ log, offset }: (typeof watched)[number]): boolean =>
+      log.deleted ||
+      this.#admission.draining ||
+      (committedOnly ? log.batches.stable : log.batches.end) > offset;
+    if (signal?.aborted === true || watched.some(isOver)) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        signal?.removeEventListener('abort', end);
+        for (const { waiters, wake } of wakers) waiters.delete(wake);
+        resolve();
+      };
+      const timer = realTime(this.#core.clock).after(waitMs, end);
+      const wakers = watched.map((one) => ({
+        waiters: one.log.batches.waiters,
+        wake: (): void => {
+          if (isOver(one)) end();
+        },
+      }));
+      for (const { waiters, wake } of wakers) waiters.add(wake);
+      signal?.addEventListener('abort', end);
+    });
+  }
+
+  async findTime(request: BatchTimeRequest): Promise<number | undefined> {
+    return findTime(this.#require(request.channel), request);
+  }
+
+  async describe({ channel }: { readonly channel: ChannelName }): Promise<BatchLogDescription> {
+    const { batches, bytes } = this.#require(channel);
+    return { offsets: batches.offsets, bytes, producers: batches.producers.describe() };
+  }
+
+  async trim({ channel, before }: Parameters<BatchLogs['trim']>[0]): Promise<LogOffsets> {
+    const log = this.#require(channel);
+    this.#admission.checkChange(false);
+    this.#host.dropOffsetsBefore(log, Math.min(before, log.batches.end));
+    await new Promise<void>((commit, lose) =>
+      this.#core.pipeline.whenDurable({ position: -1, commit, lose }),
+    );
+    return log.batches.offsets;
+  }
+
+  async rewrite(request: BatchRewriteRequest): Promise<void> {
+    const log = this.#require(request.channel);
+    this.#admission.checkChange(false);
+    await new Promise<void>((resolve, reject) => {
+      writeRewrite(this.#core, log, request, (error) => {
+        this.pendingRewrites--;
+        if (error === undefined) resolve();
+        else reject(error);
+      });
+      this.pendingRewrites++;
+    });
+  }
+}
+
+/** A number that the header's encoding cannot hold would damage the offsets of every later batch. */
+function requireValid({ count, maxTime, producerId, producerEpoch, firstSequence }: NewBatch): void {
+  for (const value of [count - 1, maxTime + 1, producerId + 1, producerEpoch, firstSequence])
+    if (!Number.isSafeInteger(value) || value < 0)
+      throw new BrokerError('invalid-argument', 'A number in the header of the batch is out of range');
+}

@@ -1,0 +1,147 @@
+import {
+  NO_PRODUCER,
+  type AbortedTransaction,
+  type BatchHeader,
+  type LogOffsets,
+} from '../../batch-types.js';
+import type { EventIndex } from '../event-index.js';
+import { isMarker, Producers, type ProducerState } from './producers.js';
+
+interface Aborted extends AbortedTransaction {
+  /** No transaction that ends later starts before this offset, so a search can stop here. */
+  readonly laterStartAt: number;
+}
+
+/** The state of a batch log besides its index, as a checkpoint stores it. */
+export interface SavedBatchState {
+  readonly start: number;
+  readonly next: number;
+  readonly producers: readonly (readonly [number, ProducerState])[];
+  readonly open: readonly (readonly [number, number])[];
+  readonly aborted: readonly Aborted[];
+}
+
+/**
+ * The offsets, producers and transactions of one batch log. It changes when a batch is written, so that the next batch can be checked at
+ * once. Only `end` and the stable offset wait until the batch is durable.
+ */
+export class BatchState {
+  readonly producers = new Producers();
+  readonly #index: EventIndex;
+  start = 0;
+  /** One past the last durable record. */
+  end = 0;
+  /** The offset that the next record gets. */
+  next = 0;
+  /** Rises when batches are replaced or removed, which may renumber the events in the index. */
+  revision = 0;
+  /** Called when more can be read, or the log is gone. */
+  readonly waiters = new Set<() => void>();
+  /** In the order of their markers. */
+  #aborted: Aborted[] = [];
+  /** The transactions whose markers are not yet durable, in the order of their markers. */
+  readonly #ending: Omit<AbortedTransaction, 'producerId'>[] = [];
+
+  constructor(index: EventIndex) {
+    this.#index = index;
+  }
+
+  get stable(): number {
+    let stable = Math.min(this.end, this.#firstOpen());
+    for (const { firstOffset } of this.#ending) stable = Math.min(stable, firstOffset);
+    return Math.max(stable, this.start);
+  }
+
+  get offsets(): LogOffsets {
+    return { start: this.start, stable: this.stable, end: this.end };
+  }
+
+  #firstOpen(): number {
+    let first = Infinity;
+    for (const offset of this.producers.open.values()) first = Math.min(first, offset);
+    return first;
+  }
+
+  /** Gives an offset to the single message that is the index's newest event. */
+  addMessage(storedAt: number): void {
+    this.#index.setOffsets(this.#index.end - 1, ++this.next, storedAt);
+  }
+
+  /** Gives the offsets from `offset` on to the batch that is the index's newest event. */
+  addBatch(batch: BatchHeader, offset: number, storedAt: number): void {
+    const { producerId } = batch;
+    this.next = offset + batch.count;
+    this.#index.setOffsets(this.#index.end - 1, this.next, batch.maxTime);
+    if (producerId === NO_PRODUCER) return;
+    const firstOffset = isMarker(batch) ? this.producers.open.get(producerId) : undefined;
+    this.producers.record(batch, offset, storedAt);
+    if (firstOffset === undefined) return;
+    this.#ending.push({ firstOffset, markerOffset: offset });
+    if (batch.kind !== 'abort') return;
+    const laterStartAt = Math.min(this.#firstOpen(), this.next);
+    this.#aborted.push({ producerId, firstOffset, markerOffset: offset, laterStartAt });
+  }
+
+  /** Takes back the offsets from `offset` on, after a failed write. The caller restores the producer. */
+  truncate(offset: number): void {
+    this.next = offset;
+    while ((this.#ending.at(-1)?.markerOffset ?? -1) >= offset) this.#ending.pop();
+    while ((this.#aborted.at(-1)?.markerOffset ?? -1) >= offset) this.#aborted.pop();
+  }
+
+  /** The records before `end` are durable. */
+  commit(end: number): void {
+    this.end = Math.max(this.end, end);
+    while ((this.#ending[0]?.markerOffset ?? Infinity) < this.end) this.#ending.shift();
+    this.wake();
+  }
+
+  wake(): void {
+    if (this.waiters.size > 0) for (const wake of [...this.waiters]) wake();
+  }
+
+  trim(start: number): void {
+    this.start = Math.max(this.start, start);
+    this.#aborted.splice(0, this.#firstAbortedFrom(this.start));
+  }
+
+  /** Forgets the aborted transactions whose markers were removed. */
+  forgetAborted(removedOffsets: ReadonlySet<number>): void {
+    this.#aborted = this.#aborted.filter(({ markerOffset }) => !removedOffsets.has(markerOffset));
+  }
+
+  /** The aborted transactions that overlap the offsets `[from, to)`. */
+  abortedIn(from: number, to: number): AbortedTransaction[] {
+    const found: AbortedTransaction[] = [];
+    for (let i = this.#firstAbortedFrom(from); i < this.#aborted.length; i++) {
+      const { producerId, firstOffset, markerOffset, laterStartAt } = this.#aborted[i] as Aborted;
+      if (firstOffset < to) found.push({ producerId, firstOffset, markerOffset });
+      if (laterStartAt >= to) break;
+    }
+    return found;
+  }
+
+  #firstAbortedFrom(offset: number): number {
+    let [low, high] = [0, this.#aborted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#aborted[middle] as Aborted).markerOffset < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  save(): SavedBatchState {
+    const { states, open } = this.producers;
+    const { start, next } = this;
+    return { start, next, producers: [...states], open: [...open], aborted: [...this.#aborted] };
+  }
+
+  restore(saved: SavedBatchState): void {
+    this.start = saved.start;
+    this.end = this.next = saved.next;
+    for (const [id, state] of saved.producers) this.producers.states.set(id, state);
+    for (const [id, offset] of saved.open) this.producers.open.set(id, offset);
+    this.#aborted = [...saved.aborted];
+  }
+}

@@ -1,0 +1,31 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { SavedBatchState } from '../log/batches/batch-state.js';
+import { isBatchLog, type BatchLog } from '../log/event-log.js';
+import type { LogService } from '../log/log-service.js';
+
+/**
+ * The last part of a checkpoint's description, which is absent if there are no batch logs. For each, it has the id, the state as JSON,
+ * and the end offset and highest timestamp of each event in its index.
+ */
+export function writeBatchLogs(w: ByteWriter, logs: LogService): void {
+  const batchLogs = [...logs.byId.values()].filter(isBatchLog);
+  if (batchLogs.length === 0) return;
+  w.varint(batchLogs.length);
+  for (const { id, index, batches } of batchLogs) {
+    w.u32(id);
+    w.text(JSON.stringify(batches.save()));
+    for (let s = index.first; s < index.end; s++) {
+      w.u64(index.endOffset(s));
+      w.u64(index.maxTime(s) + 1);
+    }
+  }
+}
+
+export function readBatchLogs(r: ByteReader, logs: LogService): void {
+  if (r.done) return;
+  for (let left = r.varint(); left > 0; left--) {
+    const { index, batches } = logs.byId.get(r.u32()) as BatchLog;
+    batches.restore(JSON.parse(r.text()) as SavedBatchState);
+    for (let s = index.first; s < index.end; s++) index.setOffsets(s, r.u64(), r.u64() - 1);
+  }
+}

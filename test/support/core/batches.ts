@@ -1,0 +1,55 @@
+import { NO_PRODUCER, type BatchPage, type NewBatch } from '../../../src/core/batch-types.js';
+import type { Broker } from '../../../src/core/broker-api.js';
+import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { LogSettings } from '../../../src/core/log-types.js';
+import type { Translator } from '../../../src/core/message.js';
+import { BATCH_LOGS, useStoreFeature } from '../../../src/core/ports/store-features.js';
+
+export const BATCH_LOG = 'batches' as ChannelName;
+
+/** A batch format for tests: the records' texts, separated by commas. An empty text is a record that was removed. */
+export const COMMAS: Translator = Object.assign(() => ({ tags: new Map<string, string>() }), {
+  unpack: (_log: ChannelName, { offset, body }: { offset: number; body: Uint8Array }) =>
+    Buffer.from(body)
+      .toString()
+      .split(',')
+      .flatMap((text, i) =>
+        text === '' ? [] : { offset: offset + i, message: { id: text, body: Buffer.from(text) } },
+      ),
+});
+
+export async function createBatchLog(
+  broker: Broker,
+  channel = BATCH_LOG,
+  settings: Partial<LogSettings> = {},
+): Promise<void> {
+  await broker.change([useStoreFeature(BATCH_LOGS)]);
+  await broker.change([{ do: 'create-log', channel, settings: { batchFormat: 'commas', ...settings } }]);
+  broker.registerTranslator('commas', COMMAS);
+}
+
+export function batchOf(records: string, more: Partial<NewBatch> = {}): NewBatch {
+  return {
+    channel: BATCH_LOG,
+    kind: 'records',
+    body: Buffer.from(records),
+    count: records.split(',').length,
+    maxTime: 0,
+    producerId: NO_PRODUCER,
+    producerEpoch: 0,
+    firstSequence: 0,
+    clientId: '',
+    ...more,
+  };
+}
+
+export function readAll(broker: Broker, offset = 0, committedOnly = false): Promise<BatchPage> {
+  const request = { channel: BATCH_LOG, offset, maxBytes: Infinity, atLeastOne: true, committedOnly };
+  return broker.batches.read(request);
+}
+
+/** What other protocols read, as `offset:text`. */
+export async function committedRecords(broker: Broker): Promise<string[]> {
+  const events = await broker.readLog({ channel: BATCH_LOG, fromSequence: 1, max: 100_000 });
+  return events.map(({ sequence, message }) => `${sequence - 1}:${Buffer.from(message.body).toString()}`);
+}
