@@ -96,32 +96,40 @@ export class MessageWriter {
   #value({ type, name }: Field, value: unknown): void {
     switch (type) {
       case 'bool':
-        return this.#byte(value === true ? 1 : 0);
+        this.#byte(value === true ? 1 : 0);
+        break;
       case 'int8':
-        return this.#integer(value as number, 1);
+        this.#integer(value as number, 1);
+        break;
       case 'int16':
-        return this.#integer(value as number, 2);
+        this.#integer(value as number, 2);
+        break;
       case 'int32':
-        return this.#integer(value as number, 4);
+        this.#integer(value as number, 4);
+        break;
       case 'int64': {
         const at = this.#reserve(8);
-        return writeInt64(this.#block, value as number, at);
+        writeInt64(this.#block, value as number, at);
+        break;
       }
       case 'uuid': {
         const bytes = Buffer.from(value as string, 'base64url');
         if (bytes.length !== UUID_BYTES)
           throw new RangeError(`Cannot write '${name}': it is not a Kafka UUID`);
-        return this.raw(bytes);
+        this.raw(bytes);
+        break;
       }
       case 'string':
-        return this.#string(value as string, name);
+        this.#string(value as string, name);
+        break;
       case 'bytes':
       case 'records': {
         const chunks = (Array.isArray(value) ? value : [value]) as readonly Uint8Array[];
-        return this.#sized(chunks, (length) => this.#length(length, 4));
+        this.#sized(chunks, (length) => this.#length(length, 4));
+        break;
       }
       default:
-        return this.struct(type, value as object);
+        this.struct(type, value as object);
     }
   }
 
