@@ -46,7 +46,17 @@ export class HostedConnection implements PeerConnection {
       .then(
         (open) => {
           if (!socket.destroyed)
-            this.#session = open({ listener, socket, logIn, events, bodies, clock, ids, log });
+            this.#session = open({
+              listener,
+              socket,
+              isLoginRequired: identity.required,
+              logIn,
+              events,
+              bodies,
+              clock,
+              ids,
+              log,
+            });
         },
         () => this.destroy(),
       )

@@ -52,6 +52,8 @@ export interface SessionContext {
   readonly listener: string;
   /** Behind TLS, if the port has it. The kit listens for its errors. */
   readonly socket: Socket;
+  /** Whether authentication is on. A session then reads only small requests until its client has logged in. */
+  readonly isLoginRequired: boolean;
   /**
    * The only way to a broker. With authentication, the client is known by its token or its certificate, and the call rejects with
    * `unauthenticated`; otherwise `claimedId` is believed. The session is closed when its token expires.

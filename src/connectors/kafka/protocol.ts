@@ -1,0 +1,54 @@
+import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
+import { PLAIN_VIEW } from '../../core/ports/observer.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
+import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
+import { declarationsIn } from '../kit/resources/declarations.js';
+import type { KafkaConfig } from './config.js';
+import { Brokers } from './network/brokers.js';
+import { FORMAT, translator } from './records/translator.js';
+import { HANDLERS } from './requests/index.js';
+import { runningResources } from './resources/operations.js';
+import { KafkaSession } from './session/session.js';
+import { newCounters, type Shared } from './shared.js';
+import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
+import { Topics } from './topics/topics.js';
+import { loadCodecs } from './wire/batch/compression/decompress.js';
+
+const HOOKS: CoreHooks = {
+  channels: {
+    [PREFIX]: {
+      view: { ...PLAIN_VIEW, resourceOf: (channel) => channelOf(topicOfChannel(channel).topic) },
+      guaranteesOf: () => FIRST_IN_FIRST_OUT,
+    },
+  },
+  registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
+  translators: { [FORMAT]: translator },
+  routers: {},
+};
+
+export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<Shared>> {
+  await loadCodecs();
+  return {
+    createServer: (context) => createServer(config, context),
+    openSession: (context, shared) => new KafkaSession(context, shared, HANDLERS),
+  };
+}
+
+function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
+  const shared: Shared = {
+    config,
+    counters: newCounters(),
+    brokers: new Brokers(config),
+    topics: new Topics(config, context),
+    current: () => context.placement?.current(),
+  };
+  return {
+    hooks: HOOKS,
+    resources: runningResources(context.ownBroker, shared),
+    declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),
+    shared,
+    counters: shared.counters,
+    clear: () => undefined,
+    stop: () => Promise.resolve(),
+  };
+}

@@ -1,0 +1,38 @@
+import { failureOf } from '../session/failures.js';
+import type { Call, Handler } from '../session/handler.js';
+import { groupChannelOf, requireRight, transactionChannelOf } from '../session/rights.js';
+import { ErrorCode } from '../wire/errors.js';
+import type { FindCoordinatorResponseCoordinator } from '../wire/gen/messages.js';
+
+/** By key type. */
+const COORDINATED = [
+  { channelOf: groupChannelOf, denied: ErrorCode.GROUP_AUTHORIZATION_FAILED },
+  { channelOf: transactionChannelOf, denied: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED },
+] as const;
+const NOBODY = { nodeId: -1, host: '', port: -1 };
+
+export const findCoordinator: Handler<'FindCoordinator'> = {
+  versions: [0, 4],
+  handle: ({ key, keyType, coordinatorKeys }, call) =>
+    call.version < 4
+      ? coordinatorOf(key, keyType, call)
+      : { coordinators: coordinatorKeys.map((one) => coordinatorOf(one, keyType, call)) },
+};
+
+function coordinatorOf(key: string, keyType: number, call: Call): FindCoordinatorResponseCoordinator {
+  const type = COORDINATED[keyType];
+  if (type === undefined)
+    return {
+      key,
+      ...NOBODY,
+      errorCode: ErrorCode.INVALID_REQUEST,
+      errorMessage: `Key type ${keyType} is not supported.`,
+    };
+  try {
+    requireRight(call.client, 'describe', type.channelOf(key));
+    return { key, ...call.shared.brokers.viewOf(call.connection).controller };
+  } catch (caught) {
+    const codes = { denied: type.denied, unavailable: ErrorCode.COORDINATOR_NOT_AVAILABLE };
+    return { key, ...NOBODY, ...failureOf(caught, call, codes) };
+  }
+}

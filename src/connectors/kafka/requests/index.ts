@@ -1,0 +1,21 @@
+import type { Handlers } from '../session/handler.js';
+import { apiVersions } from './api-versions.js';
+import { fetch } from './fetch.js';
+import { findCoordinator } from './find-coordinator.js';
+import { initProducerId } from './init-producer-id.js';
+import { listOffsets } from './list-offsets.js';
+import { metadata } from './metadata.js';
+import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
+import { produce } from './produce.js';
+
+/** Every request that is served. ApiVersions offers exactly these. */
+export const HANDLERS: Handlers = {
+  ApiVersions: apiVersions(() => HANDLERS),
+  Metadata: metadata,
+  FindCoordinator: findCoordinator,
+  Produce: produce,
+  Fetch: fetch,
+  ListOffsets: listOffsets,
+  OffsetForLeaderEpoch: offsetForLeaderEpoch,
+  InitProducerId: initProducerId,
+};

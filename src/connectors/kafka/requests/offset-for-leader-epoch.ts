@@ -1,0 +1,35 @@
+import { offsetsOf } from '../records/offsets.js';
+import { LEADER_EPOCH } from '../records/wire-batches.js';
+import { failureOf } from '../session/failures.js';
+import type { Handler } from '../session/handler.js';
+import { requireTopic } from '../session/rights.js';
+import { partitionLog } from '../topics/topics.js';
+import type { OffsetForLeaderEpochResponseEpochEndOffset as EndOffset } from '../wire/gen/messages.js';
+
+/** There is one epoch, and it ends where the log does. */
+export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = {
+  versions: [2, 4],
+  async handle({ topics }, call) {
+    const { client } = call;
+    const endOf = async (topic: string, partition: number): Promise<EndOffset> => {
+      try {
+        const log = partitionLog(requireTopic(client, 'describe', topic), partition);
+        return {
+          partition,
+          leaderEpoch: LEADER_EPOCH,
+          endOffset: (await offsetsOf(client.broker.batches, log)).end,
+        };
+      } catch (caught) {
+        return { partition, errorCode: failureOf(caught, call).errorCode };
+      }
+    };
+    return {
+      topics: await Promise.all(
+        topics.map(async ({ topic, partitions }) => ({
+          topic,
+          partitions: await Promise.all(partitions.map(({ partition }) => endOf(topic, partition))),
+        })),
+      ),
+    };
+  },
+};

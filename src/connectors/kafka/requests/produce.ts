@@ -1,0 +1,138 @@
+import { NO_PRODUCER, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
+import { failureOf, TOPIC_CODES } from '../session/failures.js';
+import type { Call, Handler } from '../session/handler.js';
+import { requireTopic } from '../session/rights.js';
+import { topicRulesOf, type TopicRules } from '../topics/topic-config.js';
+import { partitionLog } from '../topics/topics.js';
+import { setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
+import { RecordError, validateBatch } from '../wire/batch/validate.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type {
+  ProduceRequest,
+  ProduceRequestPartitionProduceData as PartitionData,
+  ProduceResponsePartition,
+} from '../wire/gen/messages.js';
+
+/** Earlier versions carry older record formats. They are offered all the same, because librdkafka looks for them to enable compression. */
+const FIRST_VERSION = 3;
+const FIRST_VERSION_WITH_ZSTD = 7;
+/** The latest time that a JavaScript date can have. Later timestamps are stored, but searched for as this one. */
+const TIME_MAX = 8.64e15;
+const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.KAFKA_STORAGE_ERROR };
+
+const REFUSALS: Readonly<Record<BatchRefusal, readonly [code: number, message: string]>> = {
+  'stale-epoch': [
+    ErrorCode.INVALID_PRODUCER_EPOCH,
+    'The producer has written to this partition with a newer epoch.',
+  ],
+  'out-of-order': [
+    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+    "The batch does not follow the producer's last one.",
+  ],
+  'transaction-open': [
+    ErrorCode.INVALID_TXN_STATE,
+    'The batch is not transactional, but its producer has an open transaction.',
+  ],
+  'no-transaction': [ErrorCode.INVALID_TXN_STATE, 'The producer has no open transaction in this partition.'],
+};
+
+/** Whatever `acks` asks for, a batch is confirmed only once it is durable. */
+export const produce: Handler<'Produce'> = {
+  versions: [0, 11],
+  isPipelined: true,
+  async handle(request, call) {
+    const responses = await Promise.all(
+      request.topicData.map(async ({ name, partitionData }) => ({
+        name,
+        partitionResponses: await Promise.all(
+          partitionData.map((data) => produceTo(name, data, request, call)),
+        ),
+      })),
+    );
+    if (request.acks !== 0) return { responses };
+    // Closing the connection is the only way to tell such a producer that something is wrong.
+    if (
+      responses.some(({ partitionResponses }) =>
+        partitionResponses.some(({ errorCode = 0 }) => errorCode !== 0),
+      )
+    )
+      call.connection.isClosing = true;
+    return undefined;
+  },
+};
+
+async function produceTo(
+  name: string,
+  { index, records }: PartitionData,
+  request: ProduceRequest,
+  call: Call,
+): Promise<ProduceResponsePartition> {
+  const { client, shared, connection } = call;
+  try {
+    requireSupported(request, call.version);
+    const topic = requireTopic(client, 'write', name);
+    const channel = partitionLog(topic, index);
+    const rules = topicRulesOf(topic.configs, shared.config);
+    const batch = { channel, ...checkedBatch(records, rules, call) };
+    const result = await client.broker.batches.append(batch);
+    if (!('offset' in result)) throw new KafkaError(...REFUSALS[result.outcome]);
+    if (result.outcome === 'stored') {
+      shared.counters.produced_records_total += batch.count;
+      shared.counters.produced_bytes_total += batch.body.length;
+    }
+    const logAppendTimeMs = rules.usesLogAppendTime ? batch.maxTime : -1;
+    return { index, baseOffset: result.offset, logAppendTimeMs, logStartOffset: result.startOffset };
+  } catch (caught) {
+    const failure = failureOf(caught, call, CODES);
+    // The client will send this batch again, and the later ones that it has sent meanwhile must not overtake it.
+    if (failure.errorCode === CODES.unavailable) connection.isClosing = true;
+    const recordErrors =
+      caught instanceof RecordError
+        ? [{ batchIndex: caught.batchIndex, batchIndexErrorMessage: caught.message }]
+        : [];
+    return { index, baseOffset: -1, recordErrors, ...failure };
+  }
+}
+
+function requireSupported({ acks }: ProduceRequest, version: number): void {
+  if (version < FIRST_VERSION)
+    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, `Produce needs version ${FIRST_VERSION} or later.`);
+  if (acks < -1 || acks > 1)
+    throw new KafkaError(ErrorCode.INVALID_REQUIRED_ACKS, 'acks must be 0, 1 or all.');
+}
+
+/** Validates the records and corrects their timestamps in place. They are stored as they came, still compressed. */
+function checkedBatch(
+  records: Uint8Array | null,
+  rules: TopicRules,
+  { version, client, connection }: Call,
+): Omit<NewBatch, 'channel'> {
+  const { batchBytesMax, isCompacted: requiresKeys, usesLogAppendTime } = rules;
+  const { header, maxTimestamp } = validateBatch(records, { batchBytesMax, requiresKeys });
+  if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)
+    throw new KafkaError(
+      ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+      `zstd needs Produce version ${FIRST_VERSION_WITH_ZSTD}.`,
+    );
+  const hasProducer = header.producerId > NO_PRODUCER;
+  if (
+    hasProducer
+      ? header.producerEpoch < 0 || header.producerId >= Number.MAX_SAFE_INTEGER
+      : header.isTransactional
+  )
+    throw new KafkaError(ErrorCode.INVALID_RECORD, 'The record batch has an invalid producer id or epoch.');
+  const body = records as Uint8Array;
+  const time = usesLogAppendTime ? connection.context.clock.now() : maxTimestamp;
+  if (usesLogAppendTime) setLogAppendTime(body, time);
+  else setMaxTimestamp(body, time);
+  return {
+    kind: header.isTransactional ? 'transactional' : 'records',
+    body,
+    count: header.recordCount,
+    maxTime: Math.min(time, TIME_MAX),
+    producerId: hasProducer ? header.producerId : NO_PRODUCER,
+    producerEpoch: hasProducer ? header.producerEpoch : 0,
+    firstSequence: hasProducer ? header.baseSequence : 0,
+    clientId: client.clientId,
+  };
+}

@@ -1,0 +1,36 @@
+import type { Socket } from 'node:net';
+import type { ProtocolClient } from '../../kit/access/clients.js';
+import type { SessionContext } from '../../kit/hosting/protocol.js';
+
+/** What the handlers of a connection's requests know of it, and keep between requests. */
+export class Connection {
+  readonly context: SessionContext;
+  readonly listener: string;
+  readonly socket: Socket;
+  /** Set by the first request that needs it, unless SASL has done so. */
+  client: ProtocolClient | undefined;
+  /** From the header of its latest request. */
+  clientId = '';
+  /** From ApiVersions, such as `apache-kafka-java 4.4.0`. */
+  library: string | undefined;
+  /** The topics of its latest Fetch, as channels. */
+  consumes: readonly string[] = [];
+  /** Further requests are not read, and the socket closes once the running ones are answered. */
+  isClosing = false;
+  readonly #over = new AbortController();
+
+  constructor(context: SessionContext) {
+    this.context = context;
+    this.listener = context.listener;
+    this.socket = context.socket;
+  }
+
+  /** Fires when the connection closes or the broker stops. A request that waits must end then. */
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  endWaits(): void {
+    this.#over.abort();
+  }
+}

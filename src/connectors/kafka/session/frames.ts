@@ -1,0 +1,68 @@
+import type { BodyClaim } from '../../../base/body-budget.js';
+import { SIZE_PREFIX_BYTES } from '../wire/codec.js';
+import { MalformedRequest } from '../wire/errors.js';
+
+/** Cuts the bytes of a connection into requests. Memory is taken as bytes arrive, whatever size a request announces. */
+export class FrameReader {
+  readonly #claim: BodyClaim;
+  #chunks: Buffer[] = [];
+  #bytes = 0;
+
+  constructor(claim: BodyClaim) {
+    this.#claim = claim;
+  }
+
+  /** Whether `next` would return a request or throw. */
+  hasFrame(bytesMax: number): boolean {
+    if (this.#bytes < SIZE_PREFIX_BYTES) return false;
+    const size = this.#announcedSize();
+    return size < 0 || size > bytesMax || this.#bytes >= SIZE_PREFIX_BYTES + size;
+  }
+
+  push(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#bytes += chunk.length;
+  }
+
+  /** Counts the unread bytes against the budget. False: stop reading until the claim's sender is resumed. */
+  hold(): boolean {
+    if (this.#bytes > 0) return this.#claim.holdOrWait(this.#bytes);
+    this.#claim.release();
+    return true;
+  }
+
+  /** The next whole request without its size. Throws MalformedRequest as soon as one announces more than `bytesMax`. */
+  next(bytesMax: number): Buffer | undefined {
+    if (!this.hasFrame(bytesMax)) return undefined;
+    const size = this.#announcedSize();
+    if (size < 0 || size > bytesMax)
+      throw new MalformedRequest(`A request announces ${size >>> 0} bytes, and the limit is ${bytesMax}`);
+    this.#claim.release();
+    return this.#take(SIZE_PREFIX_BYTES + size).subarray(SIZE_PREFIX_BYTES);
+  }
+
+  clear(): void {
+    this.#chunks = [];
+    this.#bytes = 0;
+    this.#claim.release();
+  }
+
+  #announcedSize(): number {
+    const first = this.#chunks[0] as Buffer;
+    return (
+      first.length >= SIZE_PREFIX_BYTES ? first : Buffer.concat(this.#chunks, SIZE_PREFIX_BYTES)
+    ).readInt32BE();
+  }
+
+  #take(count: number): Buffer {
+    const chunks = this.#chunks;
+    const first = chunks[0] as Buffer;
+    const taken = first.length >= count ? first.subarray(0, count) : Buffer.concat(chunks, count);
+    let [whole, left] = [0, count];
+    while (left > 0 && left >= (chunks[whole] as Buffer).length) left -= (chunks[whole++] as Buffer).length;
+    chunks.splice(0, whole);
+    if (left > 0) chunks[0] = (chunks[0] as Buffer).subarray(left);
+    this.#bytes -= count;
+    return taken;
+  }
+}

@@ -1,0 +1,55 @@
+import { AccessDenied, type Access } from '../../../core/access/resource.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { channelOf, PREFIX } from '../topics/names.js';
+import { findTopic, findTopicById, unknownTopic, type Topic } from '../topics/topics.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+
+/** `describe` is allowed with any right. */
+export type Right = Access | 'describe';
+
+/** Throws AccessDenied. To the access rules, topics, groups and transactional ids are all logs. */
+export function requireRight(client: Client, right: Right, channel: ChannelName): void {
+  if (right !== 'describe') client.require('log', right, channel);
+  else if (!client.sees('log', channel)) client.require('log', 'read', channel);
+}
+
+/** The right is checked first, so that a client without it cannot find out which topics exist. */
+export function requireTopic(client: Client, right: Right, name: string): Topic {
+  requireRight(client, right, channelOf(name));
+  const topic = findTopic(client.broker.registry, name);
+  if (topic === undefined) throw unknownTopic(name);
+  return topic;
+}
+
+export function requireTopicById(client: Client, right: Right, id: string): Topic {
+  const topic = findTopicById(client.broker.registry, id);
+  if (topic === undefined) throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_ID, `No topic has the id ${id}.`);
+  const channel = channelOf(topic.name);
+  // The refusal must not reveal the name.
+  if (!client.sees('log', channel))
+    throw new AccessDenied(client.clientId, {
+      kind: 'log',
+      access: 'read',
+      channel: (PREFIX + id) as ChannelName,
+    });
+  requireRight(client, right, channel);
+  return topic;
+}
+
+/** A consumer group's name in access rules. No topic has such a name. */
+export function groupChannelOf(groupId: string): ChannelName {
+  return `${PREFIX}~group.${encoded(groupId)}` as ChannelName;
+}
+
+/** A transactional id's name in access rules. */
+export function transactionChannelOf(transactionalId: string): ChannelName {
+  return `${PREFIX}~transaction.${encoded(transactionalId)}` as ChannelName;
+}
+
+/** Percent-encodes what a channel name cannot hold. */
+function encoded(id: string): string {
+  return id.replace(/[\s\p{Cc}%*>;]|\.$/gu, (character) =>
+    Buffer.from(character).toString('hex').toUpperCase().replace(/../g, '%$&'),
+  );
+}

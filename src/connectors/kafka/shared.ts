@@ -1,0 +1,25 @@
+import type { KafkaConfig } from './config.js';
+import type { Brokers } from './network/brokers.js';
+import type { Topics } from './topics/topics.js';
+
+/** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
+export interface Shared {
+  readonly config: KafkaConfig;
+  readonly counters: Counters;
+  readonly brokers: Brokers;
+  readonly topics: Topics;
+  /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
+  readonly current: () => Promise<void> | undefined;
+}
+
+export function newCounters() {
+  return {
+    requests_total: 0,
+    malformed_requests_total: 0,
+    produced_records_total: 0,
+    produced_bytes_total: 0,
+    fetched_bytes_total: 0,
+  };
+}
+
+type Counters = ReturnType<typeof newCounters>;

@@ -1,0 +1,33 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+
+export const PREFIX = 'kafka.';
+/** The registry kind of topics, by name. */
+export const TOPIC_KIND = 'kafka.topic';
+/** Partitions of one topic. */
+export const PARTITIONS_MAX = 1_024;
+const TOPIC_NAME_CHARS_MAX = 249;
+
+/** Why Kafka refuses a topic name, or undefined if it is valid. */
+export function topicNameProblem(name: string): string | undefined {
+  if (name === '') return 'the name is empty';
+  if (name === '.' || name === '..') return `'${name}' is not allowed`;
+  if (name.length > TOPIC_NAME_CHARS_MAX) return `the name has more than ${TOPIC_NAME_CHARS_MAX} characters`;
+  return /^[\w.-]+$/.test(name) ? undefined : "only ASCII letters, digits, '.', '_' and '-' are allowed";
+}
+
+/** The log of a partition. That of partition 0 also names the topic in access rules. A channel name cannot end with a dot. */
+export function channelOf(topic: string, partition = 0): ChannelName {
+  return (
+    partition === 0 && !topic.endsWith('.') ? PREFIX + topic : `${PREFIX}${topic}~${partition}`
+  ) as ChannelName;
+}
+
+export function topicOfChannel(channel: string): { readonly topic: string; readonly partition: number } {
+  const [, topic = '', partition = '0'] = /^(.*?)(?:~(\d+))?$/s.exec(channel.slice(PREFIX.length)) ?? [];
+  return { topic, partition: Number(partition) };
+}
+
+/** A record's message id, in the notation of Kafka's Java client: `orders-0@42`. */
+export function recordIdOf(topic: string, partition: number, offset: number): string {
+  return `${topic}-${partition}@${offset}`;
+}
