@@ -1,4 +1,7 @@
-import type { Actor, ConnectorResources, Definition } from './resources.js';
+import { isDeepStrictEqual } from 'node:util';
+import { BrokerError } from '../../../core/errors.js';
+import { labelOf } from './resource-manager.js';
+import type { Actor, ConnectorResources, Definition, Resource } from './resources.js';
 
 const CONFIGURATION: Actor = { client: undefined, senderId: 'configuration' };
 
@@ -29,7 +32,8 @@ export function declarationsIn<D extends Definition>(
 
 /**
  * Creates the resources that are missing and updates the others, in order. A kind without updates is created again, so its protocol
- * decides whether a difference is an error. Throws an Error that names the place of the first declaration that fails.
+ * decides whether a difference is an error. If it answers `already-exists`, the resource must be as declared.
+ * Throws an Error that names the place of the first declaration that fails.
  */
 export async function applyDeclarations(
   { collections }: Pick<ConnectorResources, 'collections'>,
@@ -42,13 +46,29 @@ export async function applyDeclarations(
       if (operations === undefined)
         throw new Error(`no running connector has resources of the kind '${kind}'`);
       const id = operations.update && operations.idOf(definition);
-      if (id === undefined || collection?.get(id) === undefined)
-        await operations.create(CONFIGURATION, definition);
-      else if (!onlyIfMissing) await operations.update?.(CONFIGURATION, id, definition);
+      if (id !== undefined && collection?.get(id) !== undefined) {
+        if (!onlyIfMissing) await operations.update?.(CONFIGURATION, id, definition);
+        continue;
+      }
+      await operations.create(CONFIGURATION, definition).catch((error: unknown) => {
+        const exists = error instanceof BrokerError && error.kind === 'already-exists';
+        const resource = exists ? collection?.get(operations.idOf(definition) ?? '') : undefined;
+        if (resource === undefined) throw error;
+        if (!onlyIfMissing) requireAsDeclared(resource, definition);
+      });
     } catch (error) {
       throw new Error(`${place}: ${error instanceof Error ? error.message : String(error)}`, {
         cause: error,
       });
     }
   }
+}
+
+function requireAsDeclared(resource: Resource, declared: Definition): void {
+  const { definition } = resource.describe();
+  for (const [field, value] of Object.entries(declared))
+    if (value !== undefined && !isDeepStrictEqual(value, definition[field]))
+      throw new Error(
+        `${labelOf(resource)} exists with another value of ${field}, which cannot be changed. Delete it, or declare it as it is.`,
+      );
 }

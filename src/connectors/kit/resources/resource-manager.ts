@@ -132,7 +132,7 @@ export class ResourceManager {
       if (operations.update === undefined) throw refusal(labelOf(resource));
       const { definition: current } = resource.describe();
       const given = { ...changes };
-      for (const field of operations.keyFields ?? ['name']) {
+      for (const field of operations.keyFields ?? keyFieldsOf(this.collection(key.kind))) {
         if (field in changes && changes[field] !== current[field])
           throw refusal(`the ${field} of ${labelOf(resource)}`);
         given[field] = current[field];
@@ -187,6 +187,12 @@ export function cannotPublish(resource: Resource, cause: BrokerError): BrokerErr
 /** The separator sorts before every character of a kind, so cursors have the order of kinds. */
 function cursorOf({ kind, id }: ResourceKey): string {
   return `${kind},${id}`;
+}
+
+function keyFieldsOf({ description }: ResourceCollection): readonly string[] {
+  return description.fields.flatMap(({ path, required, fixed }) =>
+    required && fixed && path.length === 1 ? path : [],
+  );
 }
 
 function readDefinition(kind: string, { schema }: ResourceOperations, given: unknown): Definition {

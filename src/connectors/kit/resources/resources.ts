@@ -145,13 +145,16 @@ export interface Actor {
 /** Calls the operations that a client on the wire calls, with the same validation and permission checks. */
 export interface ResourceOperations<D extends Definition = Definition> {
   readonly schema: v.GenericSchema<unknown, D>;
-  /** The fields of a definition that say which resource it is, which `update` cannot change. Default: `name`. */
+  /** The fields of a definition that say which resource it is, which `update` cannot change. Default: the description's `KEY_FIELD`s. */
   readonly keyFields?: readonly string[];
   /** The id of the resource that a definition describes. Undefined while the server has yet to assign it. */
   idOf(definition: D): string | undefined;
   /** If the resource exists, the protocol decides whether that is an error. */
   create(actor: Actor, definition: D): Promise<unknown>;
-  /** Sets what the definition lists and leaves the rest. Absent: the protocol cannot change such a resource. */
+  /**
+   * Sets what the definition lists and leaves the rest. The definition has passed `schema`, so a default there would replace a value
+   * that the caller did not list. Absent: the protocol cannot change such a resource.
+   */
   update?(actor: Actor, id: string, definition: D): Promise<unknown>;
   delete(actor: Actor, resource: Resource): Promise<unknown>;
 }

@@ -1,0 +1,100 @@
+import * as v from 'valibot';
+import { describe, expect, it } from 'vitest';
+import { channelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { applyDeclarations, declarationsIn } from './declarations.js';
+import { field, KEY_FIELD } from './resource-kinds.js';
+import { ResourceManager } from './resource-manager.js';
+import type { ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
+
+const KIND = 'test-feed';
+const FEED = { name: 'a', topic: 't', note: 'first' };
+
+/** A connector with one kind, which refuses to create what exists. */
+function feeds({ canUpdate }: { canUpdate: boolean }): ConnectorResources {
+  const stored = new Map<string, Definition>();
+  const resourceOf = (id: string): Resource => ({
+    kind: KIND,
+    id,
+    type: 'Feed',
+    name: id,
+    channel: channelName(id),
+    role: 'queue',
+    usesLog: false,
+    describe: () => ({ definition: stored.get(id) ?? {}, links: [] }),
+  });
+  const operations: ResourceOperations = {
+    schema: v.object({ name: v.string(), topic: v.string(), note: v.optional(v.string()) }),
+    idOf: ({ name }) => String(name),
+    create(_, definition) {
+      const id = String(definition['name']);
+      if (stored.has(id) || id === 'native')
+        return Promise.reject(new BrokerError('already-exists', 'Taken'));
+      return Promise.resolve(stored.set(id, definition));
+    },
+    ...(canUpdate && { update: (_, id, definition) => Promise.resolve(stored.set(id, definition)) }),
+    delete: (_, { id }) => Promise.resolve(stored.delete(id)),
+  };
+  const fields = [
+    field('name', 'text', '', KEY_FIELD),
+    field('topic', 'text', '', KEY_FIELD),
+    field('note', 'text', ''),
+  ];
+  return {
+    collections: [
+      {
+        kind: KIND,
+        description: { protocolName: 'Test', type: 'Feed', role: 'queue', linksTo: [], fields },
+        list: () => [...stored.keys()].map(resourceOf),
+        get: (id) => (stored.has(id) ? resourceOf(id) : undefined),
+        operations,
+      },
+    ],
+    find: () => undefined,
+  };
+}
+
+describe('declarations of a kind without updates', () => {
+  const declare = (resources: ConnectorResources, definition: Definition, onlyIfMissing = false) =>
+    applyDeclarations(
+      resources,
+      declarationsIn('feeds', KIND, [definition]).map((one) => ({ ...one, onlyIfMissing })),
+    );
+
+  it('accept a resource that exists as declared', async () => {
+    const resources = feeds({ canUpdate: false });
+    await declare(resources, FEED);
+    for (const same of [FEED, { ...FEED, note: undefined }])
+      await expect(declare(resources, same)).resolves.toBeUndefined();
+  });
+
+  it('name the field in which it differs, unless they apply only to a missing resource', async () => {
+    const resources = feeds({ canUpdate: false });
+    await declare(resources, FEED);
+    const changed = { ...FEED, note: 'second' };
+    await expect(declare(resources, changed)).rejects.toThrow(
+      "feeds[0] (a): Feed 'a' exists with another value of note, which cannot be changed",
+    );
+    await expect(declare(resources, changed, true)).resolves.toBeUndefined();
+  });
+
+  it('fail if something else has the name', async () => {
+    await expect(declare(feeds({ canUpdate: false }), { ...FEED, name: 'native' })).rejects.toThrow('Taken');
+  });
+});
+
+describe('an update', () => {
+  it('keeps every field that the description marks as a key, and refuses to change one', async () => {
+    const manager = new ResourceManager([feeds({ canUpdate: true })], {
+      prefixes: [],
+      prefixOf: () => undefined,
+    });
+    const actor = { client: undefined, senderId: '' };
+    const feed = await manager.create(actor, KIND, FEED);
+    await manager.update(actor, feed, { note: 'second' });
+    expect(feed.describe().definition).toEqual({ ...FEED, note: 'second' });
+    await expect(manager.update(actor, feed, { topic: 'other' })).rejects.toThrow(
+      "Cannot change the topic of Feed 'a'",
+    );
+  });
+});
