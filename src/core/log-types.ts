@@ -64,6 +64,8 @@ export interface LogReadRequest {
   readonly fromSequence: number;
   readonly max: number;
   readonly maxBytes?: number;
+  /** The reader's name in message events. Absent: reading is not reported as a delivery. */
+  readonly consumer?: string | undefined;
 }
 
 /** Describes the new content of a queue; see `Broker.rewind`. */

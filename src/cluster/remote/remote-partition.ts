@@ -133,9 +133,9 @@ class RemotePartition implements Partition {
     return new RemoteSubscription(this.#attachment, request);
   }
 
-  readLog({ channel, fromSequence, max, maxBytes }: LogReadRequest): Promise<readonly LogEvent[]> {
+  readLog({ channel, fromSequence, max, maxBytes, consumer }: LogReadRequest): Promise<readonly LogEvent[]> {
     const bounded = Math.min(maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax);
-    return this.#ask(Ask.readLog, { channel, fromSequence, max, maxBytes: bounded }, readEvents);
+    return this.#ask(Ask.readLog, { channel, fromSequence, max, maxBytes: bounded, consumer }, readEvents);
   }
 
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {

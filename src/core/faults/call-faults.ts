@@ -1,4 +1,5 @@
 import type { ChannelName } from '../channel-name.js';
+import type { LogEvent } from '../log-types.js';
 import { CALL_FAULT_KINDS, InjectedFault, type CallFaultKind, type FaultOperation } from '../ports/faults.js';
 import type { Delivery, LeaseToken, ReceiveRequest, SettleRequest } from '../queue-types.js';
 import type { FaultReports, FaultSubject } from './fault-reports.js';
@@ -111,6 +112,20 @@ export class CallFaults {
         settlement: { kind: 'nack', to: 'origin', uncounted: true },
       });
     throw lost;
+  }
+
+  async readLog(log: ChannelName, read: () => Promise<readonly LogEvent[]>): Promise<readonly LogEvent[]> {
+    const subject = { resource: log, resourceKind: 'log' } as const;
+    const call = { operation: 'receive', subjects: [subject] } as const;
+    const refusal = this.choose(call, BEFORE_THE_WORK);
+    if (refusal !== undefined) throw this.report(refusal, call.subjects);
+    const events = await read();
+    const lost = events.length === 0 ? undefined : this.choose(call, ['lose-response']);
+    if (lost === undefined) return events;
+    throw this.report(
+      lost,
+      events.map(({ message }) => ({ ...subject, messageId: message.id })),
+    );
   }
 
   /**

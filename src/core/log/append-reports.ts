@@ -98,7 +98,7 @@ export class AppendReport {
   }
 }
 
-/** Reports the events that a subscription has read from a log. */
+/** Reports the events that a consumer has read from a log. */
 export function reportRead(
   core: CoreContext,
   log: EventLog,

@@ -339,7 +339,13 @@ export class LogService {
 
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
     const log = this.#require(request.channel);
-    return this.read(log, request.fromSequence, { max: request.max, maxBytes: request.maxBytes ?? Infinity });
+    const { fromSequence, max, maxBytes = Infinity, consumer } = request;
+    const reading = this.read(log, fromSequence, { max, maxBytes });
+    if (consumer === undefined) return reading;
+    return reading.then((events) => {
+      if (isReporting(this.#core)) reportRead(this.#core, log, events, consumer);
+      return events;
+    });
   }
 
   #require(name: ChannelName): EventLog {

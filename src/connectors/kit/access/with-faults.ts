@@ -1,11 +1,16 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { Faults } from '../../../core/faults/faults.js';
+import type { LogSubscription, SubscribeRequest } from '../../../core/log-types.js';
+import type { InjectedFault } from '../../../core/ports/faults.js';
 import type { Consumer, ConsumeRequest } from '../../../core/queue-types.js';
 import { withMethods } from './with-methods.js';
 
-type FaultyCalls = Pick<Broker, 'send' | 'append' | 'receive' | 'consume' | 'settle'>;
+type FaultyCalls = Pick<
+  Broker,
+  'send' | 'append' | 'receive' | 'consume' | 'settle' | 'readLog' | 'subscribe'
+>;
 
-/** The same broker, except that the test API's faults apply to sends, receives, consumers and acknowledgements. */
+/** The same broker, except that the test API's faults apply to sends, receives, consumers, acknowledgements and reads of logs. */
 export function withFaults(broker: Broker, faults: Faults): Broker {
   return withMethods(broker, faultyCalls(broker, faults));
 }
@@ -36,6 +41,8 @@ function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
     },
     receive: (request) => calls.receive(broker, request),
     consume: (request) => consume(broker, faults, request),
+    readLog: (request) => calls.readLog(request.channel, () => broker.readLog(request)),
+    subscribe: (request) => subscribe(broker, faults, request),
     settle: (request) =>
       request.settlement.kind === 'ack'
         ? calls.acknowledge(request.tokens, () => broker.settle(request))
@@ -64,6 +71,34 @@ function consume(broker: Broker, { calls }: Faults, request: ConsumeRequest): Co
       cancel() {
         stopListening();
         started.cancel();
+      },
+    };
+  } catch (error) {
+    stopListening();
+    throw error;
+  }
+}
+
+/** A `disconnect` fault closes the subscription, and `next` rejects with the fault. */
+function subscribe(broker: Broker, { calls }: Faults, request: SubscribeRequest): LogSubscription {
+  let subscription: LogSubscription | undefined;
+  let disconnect: InjectedFault | undefined;
+  const stopListening = calls.listen({ resource: request.channel, resourceKind: 'log' }, (fault) => {
+    disconnect = fault;
+    subscription?.close();
+  });
+  try {
+    const opened = (subscription = broker.subscribe(request));
+    return {
+      async next(max) {
+        const events = await opened.next(max);
+        if (disconnect !== undefined) throw disconnect;
+        return events;
+      },
+      advance: (sequence) => opened.advance(sequence),
+      close() {
+        stopListening();
+        opened.close();
       },
     };
   } catch (error) {
