@@ -52,7 +52,9 @@ describe('the settings', () => {
   it('all say what they are for and have a default', () => {
     for (const setting of SETTINGS) {
       expect(setting.description, setting.key).not.toBe('');
-      expect(setting.defaultValue, setting.key).toBeDefined();
+      // An `optionalPortSetting` has no value, and names its default in its description.
+      if (!/If it is not set, port \d+ is used/.test(setting.description))
+        expect(setting.defaultValue, setting.key).toBeDefined();
     }
   });
 

@@ -18,6 +18,6 @@ describe('the drivers', () => {
     await client.send(name, 'hello', 'red');
     await (await take(client, name)).release();
     expect(await takeAll(client, name, 1)).toEqual(['hello red']);
-    await expect.poll(() => depthOf(broker(), channel)).toBe(0);
+    await expect.poll(() => depthOf(broker(), channel)).toBe(driver.isLog ? 1 : 0);
   });
 });

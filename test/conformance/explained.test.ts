@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { urlOf } from '../support/broker/server.js';
 import { AdminApi } from '../support/clients/admin-api.js';
 import { isException } from './drivers/driver.js';
-import { connect, depthOf, EACH_DRIVER, newName, openQueue, take, takeAll } from './support/clients.js';
+import { connect, depthOf, EACH_QUEUE_DRIVER, newName, openQueue, take, takeAll } from './support/clients.js';
 import { DRIVERS } from './drivers/index.js';
 import { authentication, loginOf } from './support/logins.js';
 
@@ -59,7 +59,7 @@ const expectEvent = (entry: string, event: string, reason: RegExp) =>
     .poll(() => traceOfMessage(entry))
     .toContainEqual(expect.objectContaining({ event, reason: expect.stringMatching(reason) }));
 
-describe.each(EACH_DRIVER)('Explained: %s', (_, driver) => {
+describe.each(EACH_QUEUE_DRIVER)('Explained: %s', (_, driver) => {
   const { leaseMs, unmatchedEvent } = driver;
 
   it('traces a message from its publisher to its acknowledgement', async () => {

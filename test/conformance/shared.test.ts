@@ -2,7 +2,7 @@ import { useBroker } from './support/brokers.js';
 import { describe, expect, it } from 'vitest';
 import { AdminApi } from '../support/clients/admin-api.js';
 import { isException, type Driver, type Received } from './drivers/driver.js';
-import { connect, depthOf, EACH_DRIVER, newName, openQueue, take } from './support/clients.js';
+import { connect, depthOf, EACH_QUEUE_DRIVER, newName, openQueue, take } from './support/clients.js';
 
 const BODY = '{"text":"grüße✓"}';
 
@@ -19,8 +19,8 @@ function expectFrom({ tagOf = (colour) => ['colour', colour] }: Driver, received
   }
 }
 
-describe.each(EACH_DRIVER)('Shared: a queue of %s', (_, driver) => {
-  const others = EACH_DRIVER.filter(([, other]) => other.connector !== driver.connector);
+describe.each(EACH_QUEUE_DRIVER)('Shared: a queue of %s', (_, driver) => {
+  const others = EACH_QUEUE_DRIVER.filter(([, other]) => other.connector !== driver.connector);
 
   it.each(others)('is read and written by %s through an alias', async (__, other) => {
     const { client, name, channel } = await openQueue(driver, broker());

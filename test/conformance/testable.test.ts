@@ -2,7 +2,15 @@ import { useBroker } from './support/brokers.js';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { AdminApi } from '../support/clients/admin-api.js';
 import { isException } from './drivers/driver.js';
-import { connect, depthOf, EACH_DRIVER, openQueue, take, takeAll } from './support/clients.js';
+import {
+  connect,
+  depthOf,
+  EACH_DRIVER,
+  EACH_QUEUE_DRIVER,
+  openQueue,
+  take,
+  takeAll,
+} from './support/clients.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -14,6 +22,55 @@ const wait = (conditions: object) => post('wait', { ...conditions, timeoutMs: 60
 afterEach(() => api().call('DELETE', 'test/faults'));
 
 describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
+  it('keeps its connections when the clock is moved', async () => {
+    const ids = async () => {
+      const path = `connections?protocol=${driver.listener}`;
+      return (await api().call<{ connections: { id: string }[] }>('GET', path)).connections.map(
+        ({ id }) => id,
+      );
+    };
+    await expect.poll(ids).toEqual([]);
+    const { client, name } = await openQueue(driver, broker());
+    const before = await ids();
+    expect(before).not.toEqual([]);
+    for (let i = 0; i < 3; i++) await post('clock', { advanceMs: 24 * HOUR_MS });
+    await client.send(name, 'hello', 'red');
+    expect(await ids()).toEqual(expect.arrayContaining(before));
+  });
+
+  it.each([
+    ['error', 0],
+    ['disconnect', 0],
+    ['lose-response', 1],
+  ])('fails a send with the fault %s, and stores %i', async (kind, stored) => {
+    const { client, name, channel, entry } = await openQueue(driver, broker());
+    await post('faults', { channel: entry, kind, operation: 'send', count: 1 });
+    await expect(client.send(name, 'first', 'red')).rejects.toThrow(
+      kind === 'error' ? driver.errors.unavailable : undefined,
+    );
+    await (await connect(driver, broker())).send(name, 'second', 'red');
+    expect(depthOf(broker(), channel)).toBe(stored + 1);
+  });
+
+  it('loses its messages in a reset, and its resources unless they are to be kept', async () => {
+    const { client, name, channel } = await openQueue(driver, broker());
+    await client.send(name, 'before', 'red');
+    await post('reset', { keepResources: true });
+    const after = await connect(driver, broker());
+    await after.send(name, 'after', 'red');
+    expect(await takeAll(after, name, 1)).toEqual(['after red']);
+
+    await post('reset', {});
+    expect(depthOf(broker(), channel)).toBeUndefined();
+    expect(await api().names(`search=${name}`)).toEqual([]);
+    const again = await connect(driver, broker());
+    await again.create(name);
+    await again.send(name, 'again', 'red');
+    expect(await takeAll(again, name, 1)).toEqual(['again red']);
+  });
+});
+
+describe.each(EACH_QUEUE_DRIVER)('Testable: a queue of %s', (_, driver) => {
   const { leaseMs } = driver;
 
   it('has waits that see its messages, their attributes and their acknowledgements', async () => {
@@ -54,36 +111,6 @@ describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
     },
   );
 
-  it('keeps its connections when the clock is moved', async () => {
-    const ids = async () => {
-      const path = `connections?protocol=${driver.listener}`;
-      return (await api().call<{ connections: { id: string }[] }>('GET', path)).connections.map(
-        ({ id }) => id,
-      );
-    };
-    await expect.poll(ids).toEqual([]);
-    const { client, name } = await openQueue(driver, broker());
-    const before = await ids();
-    expect(before).not.toEqual([]);
-    for (let i = 0; i < 3; i++) await post('clock', { advanceMs: 24 * HOUR_MS });
-    await client.send(name, 'hello', 'red');
-    expect(await ids()).toEqual(expect.arrayContaining(before));
-  });
-
-  it.each([
-    ['error', 0],
-    ['disconnect', 0],
-    ['lose-response', 1],
-  ])('fails a send with the fault %s, and stores %i', async (kind, stored) => {
-    const { client, name, channel, entry } = await openQueue(driver, broker());
-    await post('faults', { channel: entry, kind, operation: 'send', count: 1 });
-    await expect(client.send(name, 'first', 'red')).rejects.toThrow(
-      kind === 'error' ? driver.errors.unavailable : undefined,
-    );
-    await (await connect(driver, broker())).send(name, 'second', 'red');
-    expect(depthOf(broker(), channel)).toBe(stored + 1);
-  });
-
   it.each(['receive', 'ack'])('keeps a message whose %s gets an error', async (operation) => {
     const { client, name, channel } = await openQueue(driver, broker());
     await client.send(name, 'hello', 'red');
@@ -108,22 +135,5 @@ describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
     await post('faults', { channel, kind: 'duplicate', count: 1 });
     await client.send(name, 'twice', 'red');
     expect(await takeAll(client, name, 2)).toEqual(['twice red', 'twice red']);
-  });
-
-  it('loses its messages in a reset, and its resources unless they are to be kept', async () => {
-    const { client, name, channel } = await openQueue(driver, broker());
-    await client.send(name, 'before', 'red');
-    await post('reset', { keepResources: true });
-    const after = await connect(driver, broker());
-    await after.send(name, 'after', 'red');
-    expect(await takeAll(after, name, 1)).toEqual(['after red']);
-
-    await post('reset', {});
-    expect(depthOf(broker(), channel)).toBeUndefined();
-    expect(await api().names(`search=${name}`)).toEqual([]);
-    const again = await connect(driver, broker());
-    await again.create(name);
-    await again.send(name, 'again', 'red');
-    expect(await takeAll(again, name, 1)).toEqual(['again red']);
   });
 });

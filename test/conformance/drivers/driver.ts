@@ -12,6 +12,8 @@ export interface Driver {
   readonly kind: string;
   readonly type: string;
   readonly channelOf: (name: string) => string;
+  /** The resource is a log that clients read directly. Each new client starts at its first message, and reading removes nothing. */
+  readonly isLog?: true;
   /** The channel that `send` addresses, if that is a topic or an exchange in front of the queue. */
   readonly entryOf?: (name: string) => string;
   /** Present if a send to a name that does not exist is not refused. */
@@ -72,7 +74,7 @@ export interface Target {
 
 /** Each method resolves once the broker has confirmed it, and rejects if the broker refuses. */
 export interface Client {
-  /** Creates a durable queue, and whatever leads to it. */
+  /** Creates a durable queue or log, and whatever leads to it. */
   create(name: string): Promise<unknown>;
   /** Like `create`, but only messages whose colour is `red` reach the queue. */
   createForRed?(name: string): Promise<unknown>;

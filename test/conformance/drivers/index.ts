@@ -1,7 +1,7 @@
 import { amqpDriver } from './amqp.js';
 import { snsDriver, sqsDriver } from './aws.js';
 import type { Driver } from './driver.js';
-import { linesDriver } from './lines.js';
+import { linesDriver, scrollsDriver } from './lines.js';
 import { nativeDriver } from './native.js';
 import { pubSubDriver } from './pubsub.js';
 
@@ -13,4 +13,5 @@ export const DRIVERS: readonly Driver[] = [
   pubSubDriver,
   amqpDriver,
   linesDriver,
+  scrollsDriver,
 ];

@@ -10,6 +10,8 @@ export interface Reachable {
 
 /** For `describe.each` and `it.each`, whose titles show the first item. */
 export const EACH_DRIVER = DRIVERS.map((driver) => [driver.name, driver] as const);
+export const EACH_QUEUE_DRIVER = EACH_DRIVER.filter(([, { isLog }]) => isLog !== true);
+export const EACH_LOG_DRIVER = EACH_DRIVER.filter(([, { isLog }]) => isLog === true);
 
 /** A client for the length of the test. */
 export async function connect(
@@ -33,7 +35,7 @@ export function newName(): string {
   return `case-${++names}-x`;
 }
 
-/** Connects and creates a queue. */
+/** Connects and creates a queue or log. */
 export async function openQueue(driver: Driver, broker: Reachable, options?: Omit<Target, 'port'>) {
   const [client, name] = [await connect(driver, broker, options), newName()];
   await client.create(name);
@@ -62,8 +64,9 @@ export async function takeAll(client: Client, name: string, count: number): Prom
   return taken.sort();
 }
 
-/** The messages of a queue in any state. Undefined if there is no such queue. */
+/** The messages of a queue in any state, or those of a log. Undefined if there is no such channel. */
 export function depthOf({ broker }: RunningBroker, channel: string): number | undefined {
   const stats = broker.queueStats(channelName(channel));
-  return stats && stats.ready + stats.delayed + stats.inFlight;
+  if (stats === undefined) return broker.logStats(channelName(channel))?.events;
+  return stats.ready + stats.delayed + stats.inFlight;
 }

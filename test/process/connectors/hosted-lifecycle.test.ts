@@ -30,7 +30,7 @@ function alter(
   server: Partial<ProtocolServer>,
   session: (context: SessionContext) => Partial<Session> = () => ({}),
 ) {
-  const real = linesProtocol({ enable: true, port: 0, connectionsMax: 10, boxes: [] });
+  const real = linesProtocol({ enable: true, port: 0, connectionsMax: 10, boxes: [], scrolls: [] });
   return vi.spyOn(linesDescriptor.code, 'load').mockResolvedValue({
     createServer: (context) => ({ ...real.createServer(context), ...server }),
     openSession: (context, shared) => ({
@@ -181,5 +181,41 @@ describe("a consumer on a session's broker", () => {
     expect(consume).toThrow();
     await add({ kind: 'disconnect' });
     expect([await applied(), reasons.length]).toEqual([0, 1]);
+  });
+});
+
+describe("a log's subscription on a session's broker", () => {
+  async function setUp() {
+    const sessions: SessionContext[] = [];
+    alter({}, (context) => (sessions.push(context), {}));
+    const running = await startBroker({ TEST_API_ENABLE: 'true' });
+    const [client, api, channel] = [open(running), new AdminApi(running), channelName('scroll.a')];
+    await client.ask('ROLL a');
+    const { broker } = await sessions[0]!.logIn({});
+    const subscribe = () => broker.subscribe({ channel, start: { from: 'first' }, durable: 'reader' });
+    const add = (fault: object) => api.call('POST', 'test/faults', { channel, count: 1, ...fault });
+    return { client, api, subscribe, add };
+  }
+
+  it('ends with a disconnect fault, and keeps its position', async () => {
+    const { client, subscribe, add } = await setUp();
+    const subscription = subscribe();
+    await client.ask('WRITE a first');
+    expect(await subscription.next(1)).toMatchObject([{ sequence: 1 }]);
+    subscription.advance(1);
+    const waiting = subscription.next(1).catch((error: unknown) => error);
+    await add({ kind: 'disconnect' });
+    await client.ask('WRITE a second');
+    expect(await waiting).toMatchObject({ faultKind: 'disconnect' });
+    expect(await subscribe().next(1)).toMatchObject([{ sequence: 2 }]);
+  });
+
+  it('is refused by an error fault that names receives, and uses up no fault once it is closed', async () => {
+    const { api, subscribe, add } = await setUp();
+    await add({ kind: 'error', operation: 'receive' });
+    expect(subscribe).toThrow(expect.objectContaining({ faultKind: 'error' }));
+    subscribe().close();
+    await add({ kind: 'disconnect' });
+    expect(await api.call('GET', 'test/faults')).toMatchObject({ faults: [{ applied: 1 }, { applied: 0 }] });
   });
 });

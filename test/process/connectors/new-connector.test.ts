@@ -8,6 +8,9 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import { runCli } from '../../support/broker/cli.js';
+import { FREE_PORTS } from '../../support/broker/dev.js';
+import { loopbackEnvironment } from '../../support/broker/process.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { askLines, linesConfig } from '../../support/lines-connector/client.js';
 import type { LinesConfig } from '../../support/lines-connector/config.js';
@@ -47,6 +50,7 @@ describe('a connector that is added to the list', () => {
       port: 7001,
       connectionsMax: 1000,
       boxes: [INBOX],
+      scrolls: [],
     });
     expect((await read({})).config.connectors).toHaveProperty('lines.enable', false);
     expect((await read({}, true)).config.connectors).toHaveProperty('lines.enable', true);
@@ -83,6 +87,17 @@ describe('a connector that is added to the list', () => {
     );
     await (await ResourceClient.of(running)).delete('lines-box', 'inbox');
     expect(await askLines(running, 'PUT inbox word red')).toMatch(/^ERROR not-found/);
+  });
+
+  it('gets a free port from the test helpers', () => {
+    for (const variables of [FREE_PORTS, loopbackEnvironment(folder.path)])
+      expect(variables).toHaveProperty('CONNECTORS_LINES_PORT', '0');
+  });
+
+  it('keeps a field that an update does not list', async () => {
+    const running = await start('updated', { enable: true, boxes: [INBOX] });
+    await new AdminApi(running).call('PATCH', 'resources/lines-box/inbox', {});
+    expect(await listResources(running, 'lines-box')).toMatchObject([{ definition: INBOX }]);
   });
 
   it('stops the start with the place of a declaration that fails', async () => {

@@ -7,6 +7,7 @@ import type { Log } from '../../../src/base/log.js';
 import { readConfig } from '../../../src/app/read-config.js';
 import { startPolymq, type RunningBroker } from '../../../src/app/start.js';
 import { temporaryFolder } from '../harness/folder.js';
+import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 import { programArguments } from './process.js';
 
 type Environment = Readonly<Record<string, string>>;
@@ -18,6 +19,7 @@ export const FREE_PORTS: Environment = {
   CONNECTORS_AWS_PORT: '0',
   CONNECTORS_PUB_SUB_PORT: '0',
   CONNECTORS_AMQP_PORT: '0',
+  ...FREE_HOSTED_PORTS,
   CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
 };
 

@@ -2,6 +2,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
+import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 
 const root = join(import.meta.dirname, '../../..');
 const built = join(root, 'dist/app/main.js');
@@ -76,6 +77,7 @@ export function loopbackEnvironment(folder: string): Readonly<Record<string, str
     CONNECTORS_AWS_PORT: '0',
     CONNECTORS_PUB_SUB_PORT: '0',
     CONNECTORS_AMQP_PORT: '0',
+    ...FREE_HOSTED_PORTS,
     STORE_PATH: folder,
     LOG_FORMAT: 'json',
   };

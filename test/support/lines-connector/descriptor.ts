@@ -2,7 +2,10 @@ import { portOrDefault, type ConnectorDescriptor } from '../../../src/connectors
 import { DELAY } from '../../../src/connectors/kit/presentation.js';
 import { DEFAULT_PORT, settings } from './config.js';
 
-/** A protocol that exists only in tests, and the example for a new connector. Clients put words into boxes and take them out. */
+/**
+ * A protocol that exists only in tests, and the example for a new connector. Clients put words into boxes, which are queues, and write
+ * them on scrolls, which are logs.
+ */
 export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'lines',
   protocols: [
@@ -10,7 +13,10 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       name: 'lines',
       title: 'Lines',
       color: '#c8372d',
-      kinds: [{ kind: 'lines-box', list: 'queues', sendOptions: [DELAY], attributesLabel: 'Labels' }],
+      kinds: [
+        { kind: 'lines-box', list: 'queues', sendOptions: [DELAY], attributesLabel: 'Labels' },
+        { kind: 'lines-scroll', list: 'topics', sendOptions: [], attributesLabel: 'Labels', subscribe: null },
+      ],
     },
   ],
   settings,
@@ -42,11 +48,17 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       type: 'Lines box',
       ownedWith: { registryKind: 'lines.box', keyOf: (name) => name },
     },
+    {
+      prefix: 'scroll.',
+      kind: 'lines-scroll',
+      type: 'Lines scroll',
+      ownedWith: { registryKind: 'lines.scroll', keyOf: (name) => name },
+    },
   ],
   runsOn: 'controller',
   code: {
     loads: 'on-use',
-    hasDeclarations: ({ connectors }) => connectors.lines.boxes.length > 0,
+    hasDeclarations: ({ connectors }) => connectors.lines.boxes.length + connectors.lines.scrolls.length > 0,
     connections: ({ connectors }) => ({
       max: connectors.lines.connectionsMax,
       variable: 'CONNECTORS_LINES_CONNECTIONS_MAX',

@@ -12,17 +12,23 @@ import {
 import type { Broker } from '../../../src/core/broker-api.js';
 import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.js';
 import { PLAIN_VIEW } from '../../../src/core/ports/observer.js';
-import { boxDefinition, type LinesConfig } from './config.js';
+import { boxDefinition, scrollDefinition, type LinesConfig } from './config.js';
+import { createScroll, deleteScroll, SCROLL_KIND, SCROLL_PREFIX, scrollChannel } from './scrolls.js';
 import { openSession, type Counters } from './session.js';
-import { BOX_KIND, boxChannel, boxResources, createBox, deleteBox, PREFIX, stored } from './stored.js';
+import { BOX_KIND, boxChannel, createBox, deleteBox, linesResources, PREFIX, stored } from './stored.js';
 
 type Box = LinesConfig['boxes'][number];
+type Scroll = LinesConfig['scrolls'][number];
 
 const HOOKS: CoreHooks = {
   channels: {
     [PREFIX]: { view: { ...PLAIN_VIEW, leaseTerm: 'loan' }, guaranteesOf: () => FIRST_IN_FIRST_OUT },
+    [SCROLL_PREFIX]: { view: PLAIN_VIEW, guaranteesOf: () => FIRST_IN_FIRST_OUT },
   },
-  registryRules: { [BOX_KIND]: (name) => [{ kind: 'queue', access: 'write', channel: boxChannel(name) }] },
+  registryRules: {
+    [BOX_KIND]: (name) => [{ kind: 'queue', access: 'write', channel: boxChannel(name) }],
+    [SCROLL_KIND]: (name) => [{ kind: 'log', access: 'write', channel: scrollChannel(name) }],
+  },
   translators: stored.translators,
   routers: {},
 };
@@ -33,10 +39,14 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
       const counters = { requests_total: 0 };
       return {
         hooks: HOOKS,
-        resources: withOperations(boxResources(ownBroker.registry), undefined, {
-          'lines-box': { operations: boxOperations(ownBroker), publish, takesDelay: true },
+        resources: withOperations(linesResources(ownBroker.registry), undefined, {
+          'lines-box': { operations: boxOperations(ownBroker), publish: publishToBox, takesDelay: true },
+          'lines-scroll': { operations: scrollOperations(ownBroker), publish: publishToScroll },
         }),
-        declarations: declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
+        declarations: [
+          ...declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
+          ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', config.scrolls),
+        ],
         shared: counters,
         counters,
         clear: () => undefined,
@@ -48,7 +58,7 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
 }
 
 /** For the console's send form and `polymq send`. */
-const publish: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
+const publishToBox: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
   publishEach(messages, async (message) => {
     rejectGroups('Lines boxes', message);
     const { body, tags, delayMs = 0 } = message;
@@ -59,15 +69,38 @@ const publish: ResourceCollection['publish'] = ({ client, senderId, resource, me
     return outcome.id;
   });
 
+const publishToScroll: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
+  publishEach(messages, async (message) => {
+    rejectGroups('Lines scrolls', message);
+    const { body, tags } = message;
+    const [result] = await client.broker.append([
+      { channel: resource.channel, clientId: senderId, body, tags },
+    ]);
+    if (result === undefined) throw new Error('The append had no result');
+    return result.id;
+  });
+
 /** The configuration acts without a client, and may do everything. */
+const brokerOf = ({ client }: Actor, own: Broker): Broker => client?.broker ?? own;
+
 function boxOperations(own: Broker): ResourceOperations<Box> {
-  const brokerOf = ({ client }: Actor): Broker => client?.broker ?? own;
   return {
     schema: boxDefinition,
     idOf: ({ name }) => name,
-    create: (actor, { name, note }) => createBox(brokerOf(actor), name, note),
-    update: (actor, key, { note }) =>
-      brokerOf(actor).change([{ do: 'put', kind: BOX_KIND, key, value: { note } }]),
-    delete: (actor, { id }) => deleteBox(brokerOf(actor), id),
+    create: (actor, { name, note = '' }) => createBox(brokerOf(actor, own), name, note),
+    update(actor, key, { note }) {
+      const value = note === undefined ? own.registry.get(BOX_KIND, key)?.value : { note };
+      return brokerOf(actor, own).change([{ do: 'put', kind: BOX_KIND, key, value }]);
+    },
+    delete: (actor, { id }) => deleteBox(brokerOf(actor, own), id),
+  };
+}
+
+function scrollOperations(own: Broker): ResourceOperations<Scroll> {
+  return {
+    schema: scrollDefinition,
+    idOf: ({ name }) => name,
+    create: (actor, { name }) => createScroll(brokerOf(actor, own), name),
+    delete: (actor, { id }) => deleteScroll(brokerOf(actor, own), id),
   };
 }

@@ -2,8 +2,10 @@ import type { ProtocolClient } from '../../../src/connectors/kit/access/clients.
 import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
+import type { OutgoingMessage } from '../../../src/core/message.js';
 import { dropsConnection } from '../../../src/core/ports/faults.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
+import { createScroll, deleteScroll, SCROLL_KIND, scrollChannel } from './scrolls.js';
 import { BOX_KIND, boxChannel, createBox, deleteBox, PREFIX } from './stored.js';
 import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.js';
 
@@ -16,6 +18,10 @@ import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.js';
  *   TAKE box                 OK word colour tags, or only OK if the box is empty. The tags are a URL's query
  *                            string. The word is on loan until DONE or BACK
  *   DONE, BACK               acknowledge or requeue the last word that was taken
+ *
+ *   ROLL scroll, BURN scroll     create or delete a scroll
+ *   WRITE scroll word [colour]   OK id
+ *   READ scroll position         OK word colour tags next-position, or only OK at the end. Positions start at 1
  */
 
 /** Holds the longest token, and is small enough to read from a client that has not logged in. */
@@ -122,17 +128,15 @@ class Requests {
         return [];
       }
       default:
-        throw new BrokerError('invalid-argument', 'Unknown request');
+        return scrollRequest(client, [verb, name, word, colour]);
     }
   }
 }
 
 async function put(client: ProtocolClient, name: string, word: string, colour: string): Promise<string> {
   const { broker, clientId } = client;
-  const body = Buffer.from(word, 'latin1');
   try {
-    const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
-    const [outcome] = await broker.send([{ channel: box(client, 'write', name), clientId, body, origin }]);
+    const [outcome] = await broker.send([messageOf(box(client, 'write', name), clientId, [word, colour])]);
     if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
     return outcome.id;
   } catch (caught) {
@@ -159,6 +163,42 @@ function reportRefused(
   }));
 }
 
+type Words = readonly (string | undefined)[];
+
+async function scrollRequest(
+  client: ProtocolClient,
+  [verb, name = '', ...rest]: Words,
+): Promise<readonly string[]> {
+  const { broker, clientId } = client;
+  switch (verb) {
+    case 'ROLL':
+      await createScroll(broker, name);
+      return [];
+    case 'BURN':
+      scroll(client, 'write', name);
+      await deleteScroll(broker, name);
+      return [];
+    case 'WRITE': {
+      const results = await broker.append([messageOf(scroll(client, 'write', name), clientId, rest)]);
+      return results.map(({ id }) => id);
+    }
+    case 'READ': {
+      const [channel, fromSequence] = [scroll(client, 'read', name), Number(rest[0])];
+      if (!Number.isSafeInteger(fromSequence) || fromSequence < 1)
+        throw new BrokerError('invalid-argument', 'A position is a whole number from 1');
+      const [event] = await broker.readLog({ channel, fromSequence, max: 1, consumer: clientId });
+      return event === undefined ? [] : [...wordsOf(event.message), String(event.sequence + 1)];
+    }
+    default:
+      throw new BrokerError('invalid-argument', 'Unknown request');
+  }
+}
+
+function messageOf(channel: ChannelName, clientId: string, [word = '', colour = '']: Words): OutgoingMessage {
+  const origin = { protocol: 'lines', bytes: Buffer.from(colour, 'latin1') };
+  return { channel, clientId, body: Buffer.from(word, 'latin1'), origin };
+}
+
 /** Other protocols may send any bytes, so those that would end a word or a line are percent-encoded. */
 function wordsOf({ body, tags }: Delivery['message']): readonly string[] {
   const word = (bytes: Buffer): string => bytes.toString('latin1').replace(/[ \r\n]/g, encodeURIComponent);
@@ -172,4 +212,11 @@ function box(client: ProtocolClient, access: 'read' | 'write', name: string): Ch
   client.require('queue', access, channel);
   if (client.broker.registry.get(BOX_KIND, name) !== undefined) return channel;
   throw new BrokerError('not-found', `There is no box '${name}'`);
+}
+
+function scroll(client: ProtocolClient, access: 'read' | 'write', name: string): ChannelName {
+  const channel = scrollChannel(name);
+  client.require('log', access, channel);
+  if (client.broker.registry.get(SCROLL_KIND, name) !== undefined) return channel;
+  throw new BrokerError('not-found', `There is no scroll '${name}'`);
 }

@@ -13,6 +13,7 @@ import { channelName, type ChannelName } from '../../../src/core/channel-name.js
 import type { Translator } from '../../../src/core/message.js';
 import { ON_CONTROLLER } from '../../../src/core/ports/placement.js';
 import type { Change, RegistryView } from '../../../src/core/registry/types.js';
+import { SCROLL_PREFIX, scrollCollection } from './scrolls.js';
 
 export const BOX_KIND = 'lines.box';
 export const PREFIX = 'lines.';
@@ -49,7 +50,7 @@ const description: KindDescription = {
   fields: [field('name', 'text', 'One word.', KEY_FIELD), field('note', 'text', 'What the box is for.')],
 };
 
-export function boxResources(registry: RegistryView): ConnectorResources {
+export function linesResources(registry: RegistryView): ConnectorResources {
   const boxes = registryCollection<{ readonly note: string }>(registry, BOX_KIND, (name, { note }) => ({
     kind: 'lines-box',
     id: name,
@@ -61,15 +62,19 @@ export function boxResources(registry: RegistryView): ConnectorResources {
     queueDeletion: 'Remove it from connectors.lines.boxes.',
     describe: () => ({ definition: { name, note }, links: [] }),
   }));
+  const scrolls = scrollCollection(registry);
   return {
-    collections: [{ kind: 'lines-box', description, ...boxes }],
-    find: (channel) => (channel.startsWith(PREFIX) ? boxes.get(channel.slice(PREFIX.length)) : undefined),
+    collections: [{ kind: 'lines-box', description, ...boxes }, scrolls],
+    find(channel) {
+      if (channel.startsWith(PREFIX)) return boxes.get(channel.slice(PREFIX.length));
+      return channel.startsWith(SCROLL_PREFIX) ? scrolls.get(channel.slice(SCROLL_PREFIX.length)) : undefined;
+    },
   };
 }
 
 export const stored: StoredData = {
   translators: { lines: translate },
-  resources: ({ registry }) => boxResources(registry),
+  resources: ({ registry }) => linesResources(registry),
   placement: (registry) => (_kind, channel) =>
-    boxResources(registry).find(channel) ? ON_CONTROLLER : undefined,
+    linesResources(registry).find(channel) ? ON_CONTROLLER : undefined,
 };

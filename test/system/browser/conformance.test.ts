@@ -1,7 +1,7 @@
 import { useBroker } from '../../conformance/support/brokers.js';
 import { chromium, type Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { EACH_DRIVER, openQueue } from '../../conformance/support/clients.js';
+import { EACH_QUEUE_DRIVER, openQueue } from '../../conformance/support/clients.js';
 import { urlOf } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
@@ -23,7 +23,7 @@ describe.skipIf(found === undefined)('Visible: the console', () => {
 
   const show = (hash: string, ready: string): Promise<void> => showView(page, { name: '', hash, ready });
 
-  it.each(EACH_DRIVER)('shows a queue, a message and a connection of %s', async (_, driver) => {
+  it.each(EACH_QUEUE_DRIVER)('shows a queue, a message and a connection of %s', async (_, driver) => {
     const { client, name } = await openQueue(driver, broker());
     await client.send(name, 'hello', 'crimson');
 

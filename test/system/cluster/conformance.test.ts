@@ -37,8 +37,9 @@ describe.skipIf(natsMissing !== undefined)('every connector in a cluster', () =>
     for (const { driver, name } of queues) {
       // Calls fail until the survivor has taken over. These two leave the messages alone, so they can be repeated.
       const channel = driver.channelOf(name);
-      const peek = () => new AdminApi(survivor).call('GET', `queues/${channel}/messages?max=10`);
-      await expect.poll(peek, PATIENT).toHaveProperty('messages.length', 2);
+      const [channels, list] = driver.isLog ? ['logs', 'events'] : ['queues', 'messages'];
+      const peek = () => new AdminApi(survivor).call('GET', `${channels}/${channel}/${list}?max=10`);
+      await expect.poll(peek, PATIENT).toHaveProperty(`${list}.length`, 2);
       const { client } = await vi.waitFor(() => openQueue(driver, survivor), PATIENT);
       expect(await takeAll(client, name, 2), driver.name).toEqual(['first red', 'last blue']);
     }
