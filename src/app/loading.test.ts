@@ -85,6 +85,12 @@ describe('a broker loads what is on', () => {
     expect(optional).toEqual([]);
   });
 
+  it('and the MCP SDK only when `polymq mcp` runs', () => {
+    const sdk = '@modelcontextprotocol/server';
+    expect(packagesOf(loadedWith([...SERVE, 'src/app/cli/mcp/command.ts']))).not.toContain(sdk);
+    expect(packagesOf(loadedWith(['src/app/cli/mcp/server.ts']))).toContain(sdk);
+  });
+
   it('and on a single node no cluster code', () => {
     expect([...loadedWith(SERVE)].filter((file) => /^src\/(app\/)?cluster\//.test(file))).toEqual([]);
   });

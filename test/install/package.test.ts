@@ -1,8 +1,10 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connectClient } from '../support/clients/mcp.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { program } from '../support/harness/foreign.js';
 import { dashboardScript, demo, freshClone, installInto, launch, root, run } from './project.js';
@@ -114,6 +116,13 @@ describe('the installed library', () => {
     symlinkSync(join(root, 'node_modules/@types'), join(project, 'node_modules/@types'));
     const tsc = [process.execPath, join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict'];
     expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', ...kits])).out).toBe('');
+  });
+
+  it('has the libraries that `polymq mcp` needs', async () => {
+    const { client } = await connectClient(
+      new StdioClientTransport({ command: process.execPath, args: [main, 'mcp'] }),
+    );
+    expect((await client.listTools()).tools.map(({ name }) => name)).toContain('trace');
   });
 
   it('still runs as dist/app/main.js', async () => {

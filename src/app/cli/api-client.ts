@@ -238,9 +238,12 @@ export function inPath(name: string): string {
 }
 
 /** A path with those of the parameters that have a value. */
-export function withQuery(path: string, parameters: Readonly<Record<string, string | undefined>>): string {
-  const given = Object.entries(parameters).filter(
-    (entry): entry is [string, string] => entry[1] !== undefined,
+export function withQuery(
+  path: string,
+  parameters: Readonly<Record<string, string | number | undefined>>,
+): string {
+  const given = Object.entries(parameters).flatMap(([name, value]): [string, string][] =>
+    value === undefined ? [] : [[name, String(value)]],
   );
   return `${path}?${new URLSearchParams(given).toString()}`;
 }

@@ -2,7 +2,11 @@ import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.js';
 import { CommandFailure, escaping, EXIT, written, type Terminal } from './output.js';
 
-type Define = (program: Command, terminal: Terminal) => void;
+type Define = (
+  program: Command,
+  terminal: Terminal,
+  programFor: (argv: readonly string[]) => Promise<Command>,
+) => void;
 
 interface CommandModule {
   /** First words of a command line that are its own. */
@@ -39,6 +43,11 @@ const MODULES: readonly CommandModule[] = [
   { names: ['trace'], load: async () => (await import('./trace.js')).traceCommand },
   { names: ['alias'], load: async () => (await import('./alias.js')).aliasCommand },
   { names: ['cluster'], load: async () => (await import('./cluster.js')).clusterCommand },
+  { names: ['mcp'], load: async () => (await import('./mcp/command.js')).mcpCommand },
+  {
+    names: ['completion', '__complete'],
+    load: async () => (await import('./completion/command.js')).completionCommands,
+  },
 ];
 
 const HELP_WORDS: readonly string[] = ['-h', '--help', 'help'];
@@ -49,18 +58,24 @@ function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {
   return named.length === 0 ? MODULES : named;
 }
 
-/** Runs one command line; gives the exit code. */
-export async function runProgram(argv: readonly string[], outputs: Terminal): Promise<number> {
-  const terminal = escaping(outputs);
+/** The program with the commands that a command line needs. */
+async function programFor(argv: readonly string[], terminal: Terminal): Promise<Command> {
   const program = new Command('polymq')
     .version(VERSION, '-v, --version')
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.error })
     .showHelpAfterError('(Add --help to see the available commands and options.)');
   const modules = modulesFor(argv);
-  for (const { load } of modules) (await load())(program, terminal);
+  for (const { load } of modules) (await load())(program, terminal, (other) => programFor(other, terminal));
   if (modules === MODULES || argv.some((word) => HELP_WORDS.includes(word)))
     (await import('./protocol-help.js')).addProtocolsToHelp(program);
+  return program;
+}
+
+/** Runs one command line; gives the exit code. */
+export async function runProgram(argv: readonly string[], outputs: Terminal): Promise<number> {
+  const terminal = escaping(outputs);
+  const program = await programFor(argv, terminal);
   const ending = await failureOf(program.parseAsync([...argv], { from: 'user' }));
   const output = await failureOf(written(terminal));
   // A command that stopped because of its output has the same lines twice.

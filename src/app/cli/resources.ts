@@ -155,7 +155,7 @@ function changingCommands(define: Define, terminal: Terminal): void {
 }
 
 /** The path of the resource with this id or, failing that, with this name. */
-async function pathOf(api: ApiClient, kind: string, name: string): Promise<string> {
+export async function pathOf(api: ApiClient, kind: string, name: string): Promise<string> {
   const query = { kind, search: name, max: String(CANDIDATES_MAX) };
   const { resources } = await api.get(listAnswer, withQuery('resources', query));
   const ids = resources.some(({ id }) => id === name)

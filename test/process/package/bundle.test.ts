@@ -1,8 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { run } from '../../install/project.js';
 import { buildInto } from '../../support/broker/built-package.js';
+import { connectClient } from '../../support/clients/mcp.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 
@@ -66,6 +68,9 @@ describe('the bundled command', () => {
     const api = `http://127.0.0.1:${(await start(['--all'])).port('api')}`;
     for (const path of ['/metrics', '/api/v1/queues', '/api/v1/openapi.json'])
       expect((await fetch(api + path)).status, path).toBe(200);
+    const args = [join(installed, 'dist/app/main.js'), 'mcp', '--api', api];
+    const { call } = await connectClient(new StdioClientTransport({ command: process.execPath, args }));
+    expect(await call('list_connections')).toMatchObject({ isError: false, data: { total: 0 } });
   });
 });
 

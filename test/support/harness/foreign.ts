@@ -181,6 +181,8 @@ export function foreignTools(): readonly ForeignTool[] {
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
     { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },
+    { name: 'zsh', found: program('zsh'), debianPackages: ['zsh'] },
+    { name: 'fish', found: program('fish'), debianPackages: ['fish'] },
     { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },
     { name: 'Wine', found: program('wine', ''), debianPackages: ['wine', 'wine64'] },
     { name: 'systemd-analyze', found: program('systemd-analyze'), debianPackages: ['systemd'] },
