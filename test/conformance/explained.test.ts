@@ -144,6 +144,9 @@ describe.each(EACH_QUEUE_DRIVER)('Explained: %s', (_, driver) => {
     await expect(client.send(name, word.padEnd(driver.tooLarge.bytes, 'x'), 'red')).rejects.toThrow();
     const found = await refusalWith(word);
     expect(found).toMatchObject({ resource: entry, reason: expect.stringMatching(/\d{4} ?(bytes|\)|\.)/) });
+    expect(await api().call('GET', `trace?text=${word}&problems=true`)).toMatchObject({
+      messages: [{ outcome: { state: 'refused', resource: entry } }],
+    });
     expect(String(found['body']).length).toBeLessThanOrEqual(16 * 1024);
   });
 

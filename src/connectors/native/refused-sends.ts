@@ -1,9 +1,8 @@
 import type { ResourceKind } from '../../core/access/resource.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { NO_TAGS } from '../../core/message.js';
 import { plainContentOf } from '../../core/ports/observer.js';
-import { fieldInBeginning } from '../kit/grpc/message-beginning.js';
+import { bodyInBeginning, fieldInBeginning } from '../kit/grpc/message-beginning.js';
 import type { KnownNames } from '../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../kit/refusals/refused-sends.js';
 import type { NativeService } from './service.js';
@@ -79,12 +78,12 @@ export function cutSend(operation: string, beginning: Uint8Array = Buffer.alloc(
   const layout = LAYOUTS.get(operation);
   if (layout === undefined) return undefined;
   const message = layout.within === undefined ? beginning : fieldInBeginning(beginning, layout.within);
-  const body = fieldInBeginning(message, layout.body);
+  const messages = bodyInBeginning(message, layout.body);
   return {
     resource: fieldInBeginning(message, layout.channel).toString(),
     resourceKind: layout.kind,
     messageId: fieldInBeginning(message, 1).toString(),
     sender: fieldInBeginning(message, layout.clientId).toString(),
-    messages: body.length === 0 ? [] : [() => ({ body, attributes: NO_TAGS })],
+    messages,
   };
 }

@@ -104,6 +104,8 @@ export type MissedRoute = Pick<MessageEvent, 'target' | 'reason'>;
 /** A message as the clients of a resource see it. */
 export interface MessageContent {
   readonly body: Uint8Array;
+  /** The size of the whole body, if `body` is only the beginning of a refused message. */
+  readonly bodyBytes?: number | undefined;
   /** Message attributes, headers or tags, by the names that the protocol's clients use. */
   readonly attributes: Tags;
   /** Reads the message's further fields, under the names that a search of its queue uses. */

@@ -170,6 +170,9 @@ export class MessageSearch {
         ? { unknown: NO_ALIAS_VIEW }
         : this.conditions.verdictOn(shown ?? own);
     });
+    const refused = entry.event === 'refused' ? this.#store.ownContentAt(entry.sequence) : undefined;
+    if (refused !== undefined && refused.body.length < refused.bodyBytes)
+      verdicts.push({ unknown: 'the trace has only the beginning of its body' });
     return verdicts.includes(true) || (verdicts.find((verdict) => verdict !== false) ?? false);
   }
 }

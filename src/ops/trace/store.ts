@@ -115,8 +115,8 @@ export class TraceStore {
     this.#bytes += slot.bytes;
     if (content !== undefined) {
       const bytesMax = memoryMaxBytes * BODY_SHARE_MAX;
-      slot.bodyBytes = content.body.length;
-      this.#keep(slot, slot.bodyBytes <= bytesMax ? content : cut(content, bytesMax));
+      slot.bodyBytes = content.bodyBytes ?? content.body.length;
+      this.#keep(slot, content.body.length <= bytesMax ? content : cut(content, bytesMax));
     }
     if (keepsContent) this.#links.link(slot, content !== undefined);
     while (this.#bytes > memoryMaxBytes && this.#first < slot.sequence) this.#forgetOldest();
@@ -134,12 +134,16 @@ export class TraceStore {
     return sequence >= this.#first && sequence < this.#next ? this.#slot(sequence) : undefined;
   }
 
-  /** The message of an event, if the store has all of it. The body is not copied, so it is valid only until the next event is added. */
+  /**
+   * The message of an event, if the store has all of it, or the beginning of a refused one.
+   * The body is not copied, so it is valid only until the next event is added.
+   */
   contentOf({ sequence, contentAt }: TraceEntry): KeptContent | undefined {
     const own = this.#slot(sequence);
     const holder = own.chunk === undefined && contentAt >= this.#first ? this.#slot(contentAt) : own;
     const { chunk, bodyStart, bodyEnd, attributes, properties, aliased } = holder;
-    if (chunk === undefined || bodyEnd - bodyStart < holder.bodyBytes) return undefined;
+    const isCut = bodyEnd - bodyStart < holder.bodyBytes;
+    if (chunk === undefined || (isCut && holder.event !== 'refused')) return undefined;
     return { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes, properties, aliased };
   }
 

@@ -151,6 +151,8 @@ describe('a refused send leaves an event', () => {
     expect(await mq.refusal('A-16')).toMatchObject({ reason: saying(/blocked.*memory/) });
     await other.purgeQueue('work');
     await channel.waitForConfirms();
+    const found = await fetch(mq.url('api', '/api/v1/trace?text=A-16'));
+    expect(await found.json()).toMatchObject({ messages: [{ outcome: { state: saying(/waiting|stuck/) } }] });
   });
 });
 
@@ -175,6 +177,14 @@ describe('waits', () => {
       'A matching send to sqs.ordres was refused: The specified queue does not exist. (did you mean sqs.orders?)',
     );
     await expect(mq.waitForMessage({ text: 'A-19', ...NOW })).rejects.not.toThrow('A matching send');
+  });
+
+  it('do not vouch for the part of a refused body that was cut off', async () => {
+    const mq = await start();
+    await expect(mq.send('ordres', `${'x'.repeat(20_000)}A-21`)).rejects.toThrow();
+    await expect(mq.expectNoMessage({ event: 'refused', text: 'A-21', ...NOW })).rejects.toThrow(
+      'only the beginning',
+    );
   });
 
   it('do not vouch for refusals that were left out, until the next reset', async () => {

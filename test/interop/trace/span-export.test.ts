@@ -53,6 +53,21 @@ const sendOne = async (sdk: SdkClients, more = {}) =>
   sdk.queues.send(await sdk.queues.create({}, 'orders'), 'x', more);
 
 describe('the export of spans', () => {
+  it("shows a refused send as a failed send in the producer's trace", async () => {
+    const spans = await spansOf(async (sdk) => {
+      const url = await sdk.queues.create({}, 'orders');
+      const MessageAttributes = { traceparent: { DataType: 'String', StringValue: traceparent } };
+      await expect(
+        sdk.queues.send(url.replace('orders', 'ordres'), 'x', { MessageAttributes }),
+      ).rejects.toThrow();
+    });
+    expect(spans).toMatchObject([{ name: 'send ordres', traceId: TRACE_ID, status: { code: 2 } }]);
+    expect(attributesOf(spans[0])).toMatchObject({
+      'error.type': 'refused',
+      'polymq.suggestion': 'sqs.orders',
+    });
+  });
+
   it("joins a fan-out to the producer's traceparent, with the messaging attributes", async () => {
     let id: string | undefined;
     const spans = await spansOf(async (sdk) => {

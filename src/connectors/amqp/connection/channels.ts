@@ -204,7 +204,8 @@ export class Channels {
   #report(command: Command, caught: unknown): void {
     if (command.kind === 'method') return;
     const { publish, properties, body } = command;
-    reportRefusedPublish(this.#host, { route: publish.args, properties, body }, caught);
+    const bodyBytes = command.kind === 'oversize' ? command.size : undefined;
+    reportRefusedPublish(this.#host, { route: publish.args, properties, body, bodyBytes }, caught);
   }
 
   #run(open: OpenChannel, command: Command): Promise<void> | undefined {

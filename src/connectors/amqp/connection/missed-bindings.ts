@@ -23,6 +23,9 @@ const ITEM_BYTES = 8;
 /** The lists that some event's memory already counts. */
 const COUNTED = new WeakSet<BindingList>();
 
+/** The way through one exchange alone, which its publishes share, so that each keeps little alive. */
+const ALONE = new WeakMap<BindingList, readonly Passed[]>();
+
 /** An exchange that a message went through, with the bindings that it had then. */
 interface Passed {
   readonly exchange: Exchange;
@@ -47,12 +50,13 @@ export function missedBindings(place: Place, routed: Routed): MissedRoutes | und
   const exchange = vhost.exchanges.get(publish.args.exchange);
   if (exchange === undefined) return undefined;
   const list = vhost.bindingList(exchange.name);
-  let passed: readonly Passed[] = [{ exchange, list }];
+  let passed = ALONE.get(list);
   if (list.leadsToExchange || exchange.alternate !== undefined)
     passed = vhost
       .exchangesVisited(exchange, keysOf(publish, read), () => decodeProperties(read.bytes))
       .map((one) => ({ exchange: one, list: vhost.bindingList(one.name) }));
   else if (list.bindings.length <= queues.length) return undefined;
+  else if (passed?.[0]?.exchange !== exchange) ALONE.set(list, (passed = [{ exchange, list }]));
   return new MissedBindings(place.topology.mapping, vhost.name, passed, routed);
 }
 

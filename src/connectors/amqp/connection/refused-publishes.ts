@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { MessageContent, MessageEvents } from '../../../core/ports/observer.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { KnownNames } from '../../kit/refusals/nearest-name.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
@@ -28,6 +28,11 @@ interface Route {
   readonly routingKey: string;
 }
 
+interface RefusedPublish extends Pick<MessageContent, 'body' | 'bodyBytes'> {
+  readonly route: Route;
+  readonly properties: Uint8Array;
+}
+
 /** The exchange of a publish. The default exchange has no name of its own in access rules, so the queue that the key names stands for it. */
 export function addresseeOf({ exchange, routingKey }: Route): string {
   if (exchange !== '') return exchange;
@@ -48,16 +53,15 @@ export function knownNames({ topology, vhost, identity, access }: RefusalHost, r
 /** Reports a publish that was refused before it was routed. */
 export function reportRefusedPublish(
   host: RefusalHost,
-  { route, properties, body }: { route: Route; properties: Uint8Array; body: Uint8Array },
+  { route, properties, body, bodyBytes }: RefusedPublish,
   caught: unknown,
 ): void {
   if (!host.events.isObserved) return;
   host.clients.clientOf(host.identity.user).reportRefused(brokerErrorOf(caught), () => {
-    const content = publishedContent(body, properties, () => route);
     return {
       resource: channelOf(host.topology.mapping, host.vhost.name, addresseeOf(route)),
       messageId: messageIdIn(properties),
-      messages: [() => content],
+      messages: [() => ({ ...publishedContent(body, properties, () => route), bodyBytes })],
       known: () => knownNames(host, route),
     };
   });

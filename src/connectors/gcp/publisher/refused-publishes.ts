@@ -1,9 +1,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS } from '../../../core/message.js';
 import type { MessageContent } from '../../../core/ports/observer.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import { fieldInBeginning } from '../../kit/grpc/message-beginning.js';
+import { bodyInBeginning, fieldInBeginning } from '../../kit/grpc/message-beginning.js';
 import { UNNAMED } from '../../kit/refusals/excerpt.js';
 import { keysOf } from '../../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
@@ -56,9 +55,9 @@ export function reportRefusedPublish(
 
 /** A publish of which only the beginning of the binary request was read. */
 export function cutPublish(catalog: Catalog, beginning: Uint8Array): RefusedSend {
-  const body = fieldInBeginning(fieldInBeginning(beginning, FIELDS.messages), FIELDS.data);
+  const messages = bodyInBeginning(fieldInBeginning(beginning, FIELDS.messages), FIELDS.data);
   const topic = fieldInBeginning(beginning, FIELDS.topic).toString();
-  return refusedPublish(catalog, topic, body.length === 0 ? [] : [() => ({ body, attributes: NO_TAGS })]);
+  return refusedPublish(catalog, topic, messages);
 }
 
 export function refusedPublish(

@@ -52,9 +52,10 @@ export function excerptOf(read: () => MessageContent): Excerpt | undefined {
     const properties = Object.fromEntries(fitting(Object.entries(whole.readProperties?.() ?? {})));
     const attributes = fitting(whole.attributes);
     const body = whole.body.subarray(0, REFUSED_BYTES_MAX);
-    isCut ||= body.length < whole.body.length;
+    const bodyBytes = whole.bodyBytes ?? whole.body.length;
+    isCut ||= body.length < bodyBytes;
     const bytes = body.length + REFUSED_BYTES_MAX - charsLeft;
-    return { content: { body, attributes, readProperties: () => properties }, bytes, isCut };
+    return { content: { body, bodyBytes, attributes, readProperties: () => properties }, bytes, isCut };
   } catch {
     return undefined;
   }

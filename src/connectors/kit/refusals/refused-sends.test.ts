@@ -75,7 +75,7 @@ describe('refused sends', () => {
     refuse({ messages: Array.from({ length: 100 }, () => () => content) });
     expect(seen[0]?.content?.().body).toHaveLength(REFUSED_BYTES_MAX);
     expect(seen[0]?.content?.().attributes.get('a')).toHaveLength(REFUSED_BYTES_MAX - 1);
-    expect(seen[0]?.reason).toContain(`first ${REFUSED_BYTES_MAX} bytes`);
+    expect(seen[0]?.reason).toContain('only the beginning');
     expect(seen.length).toBeLessThan(20);
   });
 

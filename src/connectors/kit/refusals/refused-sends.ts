@@ -12,7 +12,7 @@ import {
   type MessageEvents,
 } from '../../../core/ports/observer.js';
 import { Allowance } from './allowance.js';
-import { cut, excerptOf, legalName, REFUSED_BYTES_MAX } from './excerpt.js';
+import { cut, excerptOf, legalName } from './excerpt.js';
 import { nearestName, type KnownNames } from './nearest-name.js';
 
 /** A send that a client got an error for. */
@@ -115,7 +115,7 @@ export class RefusedSends {
       const read = messages[i];
       const excerpt = read && excerptOf(read);
       for (const one of allowances) one.spend(1 + (excerpt?.bytes ?? 0) / REFUSAL_LIMITS.bytesPerEvent);
-      const note = excerpt?.isCut === true ? ` (the trace has its first ${REFUSED_BYTES_MAX} bytes)` : '';
+      const note = excerpt?.isCut === true ? ' (the trace has only the beginning of the message)' : '';
       events.emit({
         ...shared,
         messageId: send.messageId ? cut(send.messageId) : ids.uuid(),

@@ -78,7 +78,10 @@ export function isAside({ event, target }: Pick<TracedEvent, 'event' | 'target'>
   return event === 'fault' || (event === 'filtered' && target !== undefined);
 }
 
-/** The failures, newest first. A dead letter that has come back, by a redrive or through a retry queue, is none. */
+/**
+ * The failures, newest first. A dead letter that has come back, by a redrive or through a retry queue, is none, and neither is a refused
+ * message that was stored later.
+ */
 function failuresIn(events: readonly TracedEvent[]): readonly TracedEvent[] {
   const firstArrivals = new Map<string | undefined, number>();
   const lastArrivals = new Map<string, number>();
@@ -90,11 +93,11 @@ function failuresIn(events: readonly TracedEvent[]): readonly TracedEvent[] {
   }
   const hasComeBack = ({ resource, target }: TracedEvent, index: number): boolean =>
     (lastArrivals.get(resource) ?? -1) > index || (firstArrivals.get(target) ?? Infinity) < index;
-  return events
-    .filter(
-      (event, index) => isFailure(event) && !(event.event === 'dead-lettered' && hasComeBack(event, index)),
-    )
-    .reverse();
+  const isOver = (event: TracedEvent, index: number): boolean =>
+    event.event === 'refused'
+      ? (lastArrivals.get(event.target ?? event.resource) ?? -1) > index
+      : event.event === 'dead-lettered' && hasComeBack(event, index);
+  return events.filter((event, index) => isFailure(event) && !isOver(event, index)).reverse();
 }
 
 function outcomeAfter(last: TracedEvent): Outcome {
