@@ -143,7 +143,10 @@ describe.each(EACH_QUEUE_DRIVER)('Explained: %s', (_, driver) => {
     const word = `large-${name}`;
     await expect(client.send(name, word.padEnd(driver.tooLarge.bytes, 'x'), 'red')).rejects.toThrow();
     const found = await refusalWith(word);
-    expect(found).toMatchObject({ resource: entry, reason: expect.stringMatching(/\d{4} ?(bytes|\)|\.)/) });
+    expect(found).toMatchObject({
+      resource: entry,
+      reason: expect.stringMatching(/too long|shorter than|larger than|exceeds|at most/),
+    });
     expect(await api().call('GET', `trace?text=${word}&problems=true`)).toMatchObject({
       messages: [{ outcome: { state: 'refused', resource: entry } }],
     });

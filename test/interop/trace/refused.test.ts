@@ -174,7 +174,7 @@ describe('waits', () => {
     await expect(mq.send('ordres', 'A-18')).rejects.toThrow();
     await mq.expectNoMessage({ text: 'A-18', ...NOW });
     await expect(mq.waitForMessage({ channel: 'sqs.orders', text: 'A-18', ...NOW })).rejects.toThrow(
-      'A matching send to sqs.ordres was refused: The specified queue does not exist. (did you mean sqs.orders?)',
+      'A matching send to sqs.ordres was refused: The specified queue does not exist (did you mean sqs.orders?)',
     );
     await expect(mq.waitForMessage({ text: 'A-19', ...NOW })).rejects.not.toThrow('A matching send');
   });

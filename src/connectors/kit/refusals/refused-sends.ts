@@ -121,7 +121,7 @@ export class RefusedSends {
         messageId: send.messageId ? cut(send.messageId) : ids.uuid(),
         target: send.target,
         client: sender,
-        reason: reason + note,
+        reason: reason.replace(/\.$/, '') + note,
         content: excerpt && (() => excerpt.content),
       });
     }
