@@ -54,7 +54,7 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** Class and method of what is asked, and of its answer. */
+/** The class and method of the request, and of its reply. */
 type MethodPair = readonly [number, number, number, number];
 
 /** One AMQP 0-9-1 connection with one channel, on a frame layer of its own. */
@@ -101,7 +101,7 @@ export class AmqpConnection {
     await this.#call(CHANNEL, [85, 10, 85, 11], [Buffer.from([0])]);
   }
 
-  /** Declares a queue that outlives restarts; with `passive` only looks. Resolves with its message count. */
+  /** Declares a durable queue or, with `passive`, only checks that it exists. Resolves with its message count. */
   async declareQueue(name: string, passive = false): Promise<number> {
     const bits = passive ? 1 : 2;
     const answer = await this.#call(
@@ -125,7 +125,7 @@ export class AmqpConnection {
     await this.#call(CHANNEL, [40, 20, 40, 21], [reserved(), shortText(name), Buffer.from([0])]);
   }
 
-  /** Binds without an answer: whatever is asked next is answered behind it. */
+  /** Binds with no-wait. The reply to the next request shows that the binding is done. */
   bindQueue(queue: string, exchange: string, key: string): void {
     const args = [
       reserved(),
@@ -172,7 +172,10 @@ export class AmqpConnection {
     this.#out.write(ackFrame(tag, multiple));
   }
 
-  /** Resolves when the server has taken nearly all that was written: how a publisher without confirms is held back. */
+  /**
+   * Resolves when the server has read nearly all that was written. This is the back-pressure for a publisher without
+   * confirms.
+   */
   async drained(): Promise<void> {
     this.#out.flush();
     if (!this.#socket.writableNeedDrain) return;

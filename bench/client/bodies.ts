@@ -1,4 +1,4 @@
-// Bodies that differ from each other, for measures in which a server may compress: one text over and over would flatter it.
+// Varied bodies for servers that compress. One repeated text would make compression look too good.
 import { createHash } from 'node:crypto';
 import { BODY_BYTES, SEQUENCE_DIGITS } from './body.js';
 
@@ -46,7 +46,7 @@ class Dice {
   #state = 1;
 
   below(bound: number): number {
-    // Park and Miller's.
+    // The Park-Miller random number generator.
     this.#state = (this.#state * 48_271) % 0x7fff_ffff;
     return this.#state % bound;
   }
@@ -56,7 +56,7 @@ class Dice {
   }
 }
 
-/** What `make` makes of each body, by the number of a message. */
+/** Applies `make` to each body, and returns a lookup by message number. */
 export function inTurn<T>(kind: BodyKind, make: (body: string) => T): (sequence: number) => T {
   const made = variedBodies(kind).map((body) => make(body));
   return (sequence) => made[sequence % COUNT] as T;

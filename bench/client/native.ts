@@ -22,7 +22,7 @@ export interface NativePoll {
   readonly transactionId: string;
   readonly messages: readonly NativeReceived[];
   readonly error: string;
-  /** The server says that it goes, and answers nothing with it. */
+  /** The server announces its shutdown in a response that answers no request. */
   readonly isGoodbye: boolean;
 }
 
@@ -180,7 +180,7 @@ export class Downstream {
     this.#call.write(this.#request(ACK_ALL).text(10, transactionId).finish());
   }
 
-  /** Is answered, when the acknowledgement is durable. */
+  /** The broker replies once the acknowledgement is durable. */
   ackAllConfirmed(transactionId: string): void {
     const confirm = new ProtoWriter().text(1, 'polymq.confirm').text(2, 'true').finish();
     this.#call.write(this.#request(ACK_ALL).text(10, transactionId).bytes(12, confirm).finish());

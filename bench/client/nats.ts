@@ -37,7 +37,7 @@ export class NatsConnection {
     this.#socket.destroy();
   }
 
-  /** Publishes with a place for the answer. `body` must not change before the turn ends. */
+  /** Publishes with a reply subject. `body` must not change before the tick ends. */
   publish(subject: string, body: Uint8Array, answered: Answered): void {
     const number = ++this.#published;
     this.#waiting.set(number, answered);
@@ -100,7 +100,7 @@ export class NatsConnection {
   }
 }
 
-/** Whether an answer of JetStream says that it did not do it. */
+/** Whether a JetStream response reports an error. */
 export function isRefusal(answer: string): boolean {
   return answer === '' || answer.includes('"error"');
 }

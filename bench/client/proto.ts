@@ -22,7 +22,7 @@ export class ProtoWriter {
     return this.bytes(field, Buffer.from(value));
   }
 
-  /** Offset of the next byte: where a field's value written next will stand, less its head. */
+  /** The offset of the next byte. The next field's value starts there, after its tag and length. */
   get length(): number {
     return this.#bytes;
   }

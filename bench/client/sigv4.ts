@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { signingKey, type SigningKey } from '../../src/connectors/aws/wire/signing-key.js';
 
-/** The one pair of keys that servers which check signatures are told. */
+/** The access key and secret that signature-checking servers are configured with. */
 export const ACCESS_KEY = 'AKIABENCH';
 export const SECRET_KEY = 'bench/secret+of+no+account';
 

@@ -14,7 +14,7 @@ export function openSocket(port: number, host = LOOPBACK): Promise<Socket> {
   });
 }
 
-/** Gathers what is written in one turn of the event loop into one system call. */
+/** Collects the writes of one event-loop tick into one system call. */
 export class TurnWriter {
   readonly #socket: Socket;
   #parts: Uint8Array[] = [];
@@ -25,7 +25,7 @@ export class TurnWriter {
     this.#socket = socket;
   }
 
-  /** `part` must not change before the turn ends. */
+  /** `part` must not change before the tick ends. */
   write(part: Uint8Array): void {
     this.#parts.push(part);
     this.#bytes += part.length;
@@ -44,7 +44,7 @@ export class TurnWriter {
   }
 }
 
-/** Bytes that arrived and are not used up: one buffer, joined only when a unit is cut by a packet's end. */
+/** Received bytes that are not parsed yet. Chunks are joined only when a frame spans two of them. */
 export class Inbox {
   bytes: Buffer = Buffer.alloc(0);
   at = 0;

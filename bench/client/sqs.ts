@@ -69,7 +69,7 @@ export class SqsConnection {
 
   /** Head and body of a request. */
   request(action: string, body: string): string {
-    // A receive says the same each time.
+    // Every receive request is identical.
     let last = this.#last.get(action);
     if (last?.body !== body)
       this.#last.set(action, (last = { body, request: whole(this.signer(action), body) }));
@@ -154,7 +154,7 @@ export class SendTemplate {
     return this.request.subarray(at, at + bytes);
   }
 
-  /** Signs the first `count` batches, before their time is measured: all templates of one kind are alike. */
+  /** Signs the first `count` batches before the timing starts. All templates of one kind share these signatures. */
   signAhead(count: number): Signatures {
     const bytes = Buffer.alloc(count * SIGNATURE_CHARS);
     for (let i = 0; i < count; i++) {

@@ -10,7 +10,7 @@ import { Usage } from './usage.js';
 const LOOP_DELAY_RESOLUTION_MS = 1;
 const WARM_UP_SECONDS = 2;
 
-/** Durable sends with so many outstanding, beside the same batches written raw in the same run. */
+/** Durable sends at a given concurrency, compared with raw writes of the same batches in the same run. */
 export const coreSend: CoreMeasure = async (job) => {
   const figures: CoreFigure[] = [];
   const delays: number[] = [];

@@ -8,7 +8,7 @@ import { makeQueue, message, openStore, sendAll } from './store.js';
 const PAUSE_MS = 5;
 const WARM_UP_SENDS = 100;
 
-/** One durable send at a time, by turns with a raw write + fdatasync of the same size. */
+/** One durable send at a time, alternating with a raw write and fdatasync of the same size. */
 export const coreSingle: CoreMeasure = async (job) => {
   const broker = await openStore(join(job.folder, 'single'));
   const queue = await makeQueue(broker, 'bench');

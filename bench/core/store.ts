@@ -73,7 +73,7 @@ export function dropPageCache(folder: string): boolean {
   });
 }
 
-/** Whether so many seconds from now are not over; by a timer, for a look at the clock costs a twentieth of a send. */
+/** Whether `seconds` have not passed yet. It uses a timer, because reading the clock costs a twentieth of a send. */
 export function within(seconds: number): () => boolean {
   let goesOn = true;
   setTimeout(() => (goesOn = false), seconds * 1000);

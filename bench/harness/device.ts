@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { percentile } from './stats.js';
 
 const MESSAGE_BYTES = 1024;
-/** One file a run: blocks of files deleted before would be had again at once, and the file would not really grow. */
+/** One file for each run, because the blocks of a deleted file would be reused and the file would not really grow. */
 const FILE_BYTES_MAX = 4 * 1024 * 1024 * 1024;
 
 export interface DeviceFigures {

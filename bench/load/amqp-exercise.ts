@@ -6,7 +6,7 @@ import { expect, sleep, waitUntil } from './job.js';
 
 const UNCONFIRMED_MAX = 1000;
 const PREFETCH = 500;
-/** How long what was published without confirms may be on its way. */
+/** How long messages that were published without confirms may take to arrive. */
 const COUNT_SECONDS_MAX = 10;
 /** Publishes without confirms in one turn of the event loop. */
 const UNCONFIRMED_TURN = 64;
@@ -16,14 +16,17 @@ export interface ExerciseOptions {
   readonly ledger: Ledger;
   /** Durable queues; each has a consumer on a connection of its own. */
   readonly queues: readonly string[];
-  /** Without them the server is asked at the end what it has. */
+  /** Without confirms, the server's message count is checked at the end. */
   readonly confirms: boolean;
   readonly template: (sequence: number) => PublishTemplate;
-  /** Which copy of a message its place among the queues is; undefined: it does not belong there. Default: the only one. */
+  /**
+   * Maps a queue's index to the number of the message's copy, or to undefined if the queue should not get it. Default:
+   * one copy.
+   */
   readonly copyOf?: (sequence: number, queue: number) => number | undefined;
   /** What is needed besides the queues, on the publishing connection. */
   readonly declare?: (publisher: AmqpConnection) => Promise<void>;
-  /** Takes everything away again; default: deletes the queues. */
+  /** Deletes the resources. Default: deletes the queues. */
   readonly remove?: (publisher: AmqpConnection) => Promise<void>;
 }
 
@@ -100,7 +103,7 @@ export class Exercise {
     this.#publisher.publish(bytes);
   }
 
-  /** Publishes as fast as is taken until the time is over, then waits until the server has all of it. */
+  /** Publishes as fast as the server accepts until the time is over, then waits until the server has every message. */
   async publishFor(seconds: number, messagesMax: number): Promise<void> {
     const { ledger, confirms } = this.#options;
     const end = performance.now() + seconds * 1000;

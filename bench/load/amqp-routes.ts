@@ -61,7 +61,7 @@ async function bindAll(publisher: AmqpConnection): Promise<void> {
   await publisher.declareQueue(TOPIC_QUEUES[0] ?? '', true);
 }
 
-/** What a cut drain left goes, also what comes back from its consumers a moment later. */
+/** Removes what an abandoned drain left, including messages that its consumers requeue a moment later. */
 async function purgeAll(publisher: AmqpConnection): Promise<void> {
   for (let purged = 1; purged > 0;) {
     purged = 0;

@@ -80,7 +80,7 @@ export const amqpFlood: Load = async (context) => {
   return { phases: [{ ...flood, latencyMs: latencies(ledger) }], ...(await exercise.finish()) };
 };
 
-/** 200 persistent publishes a second: the way from publish to delivery. */
+/** 200 persistent publishes a second, to measure the latency from publish to delivery. */
 export const amqpLatency: Load = async (context) => {
   const { job } = context;
   const ledger = new Ledger(true);

@@ -6,7 +6,7 @@ import { PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
 
 /** A work queue with three replicas as an application has it: NATS's own client publishes, and consumes with an acknowledgement of each. */
 export const jetStreamClientBoth: Load = async ({ job, label }) => {
-  // Here, so that the other loads' generator does not carry it.
+  // Imported here, so that the generator of the other loads does not load it.
   const { jetstream, jetstreamManager } = await import('@nats-io/jetstream');
   const { connect } = await import('@nats-io/transport-node');
   const options = { servers: `127.0.0.1:${String(job.port)}`, noAsyncTraces: true };

@@ -118,7 +118,7 @@ export function expect(condition: boolean, what: string, answer?: unknown): asse
   throw new Error(answer === undefined ? what : `${what}: ${text.slice(0, 400)}`);
 }
 
-/** Calls `send` at `perSecond` for `seconds`; late ticks are made up, so the rate holds. */
+/** Calls `send` at `perSecond` for `seconds`. Late ticks are made up for, so that the rate holds. */
 export async function paced(perSecond: number, seconds: number, send: () => void): Promise<void> {
   const start = performance.now();
   const total = Math.floor(perSecond * seconds);

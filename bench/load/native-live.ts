@@ -5,7 +5,7 @@ import { expect, paced, phase, waitUntil, type Load, type LoadJob } from './job.
 import { latencies } from './sqs.js';
 
 const SUBSCRIBERS = 10;
-/** Events that the slowest subscriber may be behind: plain events are not confirmed, so the sender counts on them. */
+/** How many events the slowest subscriber may lag. Plain events are not confirmed, so the sender paces itself by this. */
 const AHEAD_MAX = 512;
 const REQUESTS_PER_SECOND = 200;
 
@@ -91,7 +91,7 @@ class Listener {
   }
 }
 
-/** 200 queries a second and one responder: the way there and back. */
+/** 200 queries a second and one responder, to measure the round-trip latency. */
 export const nativeRequests: Load = async ({ job, label }) => {
   const ledger = new Ledger(true);
   const channel = `bench.${label}`;

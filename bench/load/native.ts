@@ -23,7 +23,7 @@ import {
 import { latencies } from './sqs.js';
 
 const REQUESTS_OPEN = 64;
-/** The same messages under way in hundreds. */
+/** The same number of messages in flight, in batches of 100. */
 const HUNDREDS_OPEN = 16;
 const POLL_MESSAGES = 256;
 const POLL_WAIT_MS = 1000;
@@ -41,7 +41,7 @@ interface Upstream {
 export const nativeUpstream: Load = (context) =>
   sendThenDrain(context, 'upstream in tens', { batch: 10, open: REQUESTS_OPEN });
 
-/** The same in hundreds. */
+/** The same in batches of 100. */
 export const nativeUpstream100: Load = (context) =>
   sendThenDrain(context, 'upstream in hundreds', { batch: 100, open: HUNDREDS_OPEN });
 
@@ -104,7 +104,7 @@ export async function nativeBoth(
   return { phases: [run], counts: ledger.counts(), drained: ledger.received >= ledger.confirmed };
 }
 
-/** 200 SendQueueMessage a second, one downstream that always waits: the way from send to delivery. */
+/** 200 SendQueueMessage calls a second and one waiting downstream, to measure the latency from send to delivery. */
 export const nativeLatency: Load = async ({ job, label }) => {
   const ledger = new Ledger(true);
   const channel = `bench.${label}`;

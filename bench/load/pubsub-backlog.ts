@@ -69,7 +69,7 @@ async function drain(
     );
     return ledger.received - before;
   });
-  // It waits for its last acknowledgements a fixed while, which is longer than a shallow backlog takes.
+  // It waits a fixed time for its last acknowledgements, which is longer than a shallow backlog takes to drain.
   await puller?.stop();
   return drained;
 }

@@ -56,7 +56,7 @@ async function publishThenPull({ job, label }: RunContext, batch: number): Promi
   return { phases: [publish, pull], counts: ledger.counts(), drained };
 }
 
-/** 200 publishes a second with the pull streams open: the way from publish to pull. */
+/** 200 publishes a second with the pull streams open, to measure the latency from publish to pull. */
 export const pubsubLatency: Load = async ({ job, label }) => {
   const ledger = new Ledger(true);
   const connections = await openAll(job.port);

@@ -54,7 +54,7 @@ async function publishThenDrain({ job, label }: RunContext, raw: boolean) {
     const end = performance.now() + job.drainSecondsMax * 1000;
     const drains = queues.map(() => new Drain(ledger.confirmed, () => performance.now() < end));
     const runs = connections.map(async (connection, index) => {
-      // Each begins with another queue, and helps with the others then.
+      // Each connection starts with a different queue, and then helps with the others.
       for (let i = 0; i < QUEUES; i++) {
         const at = (index + i) % QUEUES;
         const queue = queues[at];
@@ -101,7 +101,7 @@ async function subscribed(
     copy,
     numberIn: (body) => {
       expect(body.length > BODY_BYTES, 'no envelope', body);
-      // Behind the field's colon some put blanks.
+      // Some servers put spaces after the field's colon.
       const at = body.indexOf('"', body.indexOf(MESSAGE_FIELD) + MESSAGE_FIELD.length) + 1;
       return readSequence(Buffer.from(body.slice(at, at + SEQUENCE_DIGITS), 'latin1'), 0);
     },

@@ -4,7 +4,7 @@ import { phase, type Load } from './job.js';
 import { receiveAndDelete, sqsQueue } from './sqs-drain.js';
 import { BATCH_MAX, first, sendAll, sqsSenders } from './sqs.js';
 
-/** Two for each partition of a cluster as it comes. */
+/** Two for each partition of a default cluster. */
 const QUEUES = 30;
 /** Connections of each queue that send, and as many that receive. */
 const EACH = 4;
@@ -12,8 +12,9 @@ const EACH = 4;
 const AHEAD_MAX = 5_000;
 
 /**
- * SQS in tens on many queues: send, receive and delete at once. Each queue's connections go to all nodes in turn, as behind a load
- * balancer that knows nothing: with two nodes, half of the requests come to the one that does not own their queue.
+ * Concurrent SQS sends, receives and deletes in batches of ten on many queues. Each queue's connections go to the nodes
+ * round-robin, as behind a plain load balancer. With two nodes, half of the requests reach the node that does not lead
+ * their queue.
  */
 export const sqsSpread: Load = async ({ job, label }) => {
   const ports = job.ports ?? [job.port];
@@ -35,7 +36,7 @@ export const sqsSpread: Load = async ({ job, label }) => {
     }),
   );
   const received = Promise.all(receiving);
-  // Heard at the next pause, or at the end.
+  // An error is thrown at the next pause, or at the end.
   received.catch(() => undefined);
   const pause = (): Promise<unknown> =>
     Promise.race([received, new Promise((resolve) => setTimeout(resolve, 2))]);

@@ -7,7 +7,7 @@ const RECEIVE_MAX = 10;
 
 export interface SqsQueue {
   readonly url: string;
-  /** Which of a message's copies comes by it. */
+  /** The number of the message's copy that this queue gets. */
   readonly copy: number;
   /** Where in a body the number of the message stands. */
   readonly numberIn: (body: string) => number;
@@ -54,7 +54,7 @@ export async function receiveAndDelete({ connection, queue, ledger, waitSeconds 
   return messages.length;
 }
 
-/** Empties a queue of so many messages by several connections: none of them asks for what another is about to get. */
+/** Drains a known number of messages over several connections, without requesting more than are left. */
 export class Drain {
   #left: number;
   readonly #goOn: () => boolean;
@@ -68,7 +68,7 @@ export class Drain {
     while (this.#left > 0 && this.#goOn()) {
       const asked = Math.min(this.#left, RECEIVE_MAX);
       this.#left -= asked;
-      // Not in one statement: it would add to what was left before the wait.
+      // Two statements, because `+=` would read the count before the `await`.
       const got = await receiveAndDelete({ connection, queue, ledger, waitSeconds: 0 });
       this.#left += asked - got;
     }

@@ -105,7 +105,7 @@ async function sendThenDrain(context: RunContext, batch: number, connectionsCoun
   return { phases: [send, drain], counts: ledger.counts(), drained };
 }
 
-/** 200 single sends a second, two long-polling receivers: the way from send to receive. */
+/** 200 single sends a second and two long-polling receivers, to measure the latency from send to receive. */
 export const sqsLatency: Load = async ({ job, label }) => {
   const ledger = new Ledger(true);
   const connections = await openAll(job.port, SENDERS_AT_LOW_LOAD);
@@ -198,7 +198,7 @@ export function sqsSenders(
   }));
 }
 
-/** Signing costs the generator as much as all else it does, so it is done before. */
+/** Signing costs the generator as much as all its other work, so it is done in advance. */
 export function signAhead(senders: readonly Sender[], job: LoadJob): Signatures {
   const { template } = first(senders);
   const messages = Math.min(job.messagesMax, Math.ceil(job.seconds * SIGNED_AHEAD_PER_SECOND));

@@ -118,14 +118,14 @@ function cluster(name: string, shape: Shape, asked: readonly number[]): Contende
   };
 }
 
-const TWO_OWNERS: Shape = { nodes: ['owner', 'owner'] };
+const TWO_LEADERS: Shape = { nodes: ['owner', 'owner'] };
 const WITH_GATEWAY: Shape = { nodes: ['owner', 'gateway'] };
 const APART: Shape = { ...WITH_GATEWAY, isApart: true };
 
 /** The leader of the controller partition in a cluster of two nodes. */
-export const clusterOwner = cluster('cluster-owner', TWO_OWNERS, [0]);
+export const clusterOwner = cluster('cluster-owner', TWO_LEADERS, [0]);
 /** The other node, which forwards AMQP connections to that leader. */
-export const clusterOther = cluster('cluster-other', TWO_OWNERS, [1]);
+export const clusterOther = cluster('cluster-other', TWO_LEADERS, [1]);
 /** The node that leads all partitions, beside a gateway. */
 export const soleOwner = cluster('cluster-owner', WITH_GATEWAY, [0]);
 export const gateway = cluster('cluster-gateway', WITH_GATEWAY, [1]);
@@ -137,7 +137,7 @@ export const onePartition = cluster(
   { nodes: ['owner'], partitions: 1, isLimited: true },
   [0],
 );
-export const twoNodes = cluster('two-nodes', { ...TWO_OWNERS, isLimited: true }, [0, 1]);
+export const twoNodes = cluster('two-nodes', { ...TWO_LEADERS, isLimited: true }, [0, 1]);
 
 async function startCluster(shape: Shape, main: string): Promise<Server> {
   const nats = await startNats();

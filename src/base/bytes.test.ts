@@ -30,7 +30,7 @@ function read(bytes: Uint8Array, shape: readonly Value[]): unknown[] {
   return out;
 }
 
-describe('bytes', () => {
+describe('ByteWriter and ByteReader', () => {
   it('read back what was written, from a buffer that grows', () => {
     fc.assert(
       fc.property(fc.array(value, { maxLength: 30 }), (values) => {
@@ -45,7 +45,7 @@ describe('bytes', () => {
     expect(utf8(Uint8Array.from([0x2d, 0xc3, 0xa4]), 1, 3)).toBe('ä');
   });
 
-  it('write long texts and those that are not ASCII from some place on', () => {
+  it('write long texts and non-ASCII texts', () => {
     for (const text of [
       '',
       'x'.repeat(47),
@@ -58,7 +58,7 @@ describe('bytes', () => {
     }
   });
 
-  it('throw at the end of what is there, wherever it was cut', () => {
+  it('throw on input that is truncated at any offset', () => {
     fc.assert(
       fc.property(fc.array(value, { minLength: 1, maxLength: 5 }), fc.nat(), (values, cut) => {
         const bytes = write(values);
@@ -67,7 +67,7 @@ describe('bytes', () => {
     );
   });
 
-  it('skip blocks, and refuse those that claim too much and numbers without an end', () => {
+  it('skip blocks, and refuse an oversized block and an unterminated varint', () => {
     const r = new ByteReader(
       write([
         { as: 'block', value: new Uint8Array(9) },

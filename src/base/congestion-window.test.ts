@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CongestionWindow } from './congestion-window.js';
 
-it('grows while it is used and answers are quick, and is halved by each slow one, down to one', () => {
+it('grows while it is in use and responses are quick, and halves on each slow response, down to the minimum', () => {
   const window = new CongestionWindow(1, 6);
   const sizes = (count: number, tookMs: number, underWay?: number) =>
     Array.from({ length: count }, () => {

@@ -9,7 +9,7 @@ const step = fc.oneof(
 );
 
 describe('deadline heap', () => {
-  it('holds what a plain map would', () => {
+  it('behaves like a plain map of deadlines', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
         const heap = new DeadlineHeap();
@@ -41,7 +41,7 @@ describe('deadline heap', () => {
     );
   });
 
-  it('knows nothing of handles it never saw', () => {
+  it('has no deadline for an unknown handle', () => {
     const heap = new DeadlineHeap();
     heap.remove(1_000_000);
     expect([heap.of(1_000_000), heap.next, heap.pop(Infinity)]).toEqual([undefined, Infinity, -1]);

@@ -12,8 +12,8 @@ function thrownBy(act: () => unknown): unknown {
   throw new Error('nothing was thrown');
 }
 
-describe('what the system said about a file', () => {
-  it('is told without its call and path', () => {
+describe('the reason for a file error', () => {
+  it('omits the system call and the path', () => {
     const folder = temporaryFolder();
     try {
       const missing = thrownBy(() => readFileSync(`${folder.path}/a, open`));
@@ -28,7 +28,7 @@ describe('what the system said about a file', () => {
     }
   });
 
-  it('is told as it is when it is of another kind', () => {
+  it('is the whole message for any other error', () => {
     const coded = Object.assign(new Error('injected'), { code: 'EROFS' });
     expect([reasonOf(coded), pathOf(coded)]).toEqual(['injected (EROFS)', undefined]);
     expect([reasonOf(new Error('oh')), pathOf(new Error('oh'))]).toEqual(['oh', undefined]);

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { IdTable } from './id-table.js';
 
-describe('a table by ids', () => {
-  it('is a map whose values come by rising ids', () => {
+describe('IdTable', () => {
+  it('behaves like a Map whose values are in ascending order of their ids', () => {
     const operation = fc.record({
       id: fc.oneof(fc.nat(30), fc.nat(5000), fc.constantFrom(1023, 1024, 70_000)),
       what: fc.constantFrom('set', 'delete'),
@@ -30,7 +30,7 @@ describe('a table by ids', () => {
     );
   });
 
-  it('forgets what was deleted while it is walked', () => {
+  it('skips what is deleted during an iteration', () => {
     const table = new IdTable<{ readonly id: number }>();
     for (let id = 0; id < 3000; id++) table.set(id, { id });
     for (const { id } of table.values()) table.delete(id);

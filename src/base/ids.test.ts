@@ -13,14 +13,14 @@ describe('ids', () => {
     expect(one.uuid()).not.toBe(new SeededIds(0).uuid());
   });
 
-  it('of the system are never the same', () => {
+  it('from the system are unique', () => {
     const ids = new SystemIds();
     expect(ids.uuid()).toMatch(UUID);
     expect(ids.uuid()).not.toBe(ids.uuid());
     expect(ids.bytes(16)).toHaveLength(16);
   });
 
-  it('of the system are UUIDs of version 4, all bits but six random, over many draws', () => {
+  it('from the system are version 4 UUIDs with 122 random bits', () => {
     const ids = new SystemIds();
     const all = Array.from({ length: 2_000 }, () => ids.uuid());
     expect(all.filter((id) => !UUID.test(id))).toEqual([]);
@@ -35,7 +35,7 @@ describe('ids', () => {
 });
 
 describe('silent log', () => {
-  it('takes everything and says nothing', () => {
+  it('accepts every call and logs nothing', () => {
     const log = silentLog.child({ a: 1 });
     for (const level of ['debug', 'info', 'warn', 'error'] as const) log[level]('x');
     expect(log.child({})).toBe(silentLog);

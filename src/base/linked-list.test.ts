@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { SeededIds } from './ids.js';
 import { LinkedList, type Link } from './linked-list.js';
 
-it('is a Set while values come and leave, some of them twice', () => {
+it('behaves like a Set while values are added and removed, some of them twice', () => {
   const random = new SeededIds(7);
   const [list, model] = [new LinkedList<number>(), new Set<number>()];
   const links: Link<number>[] = [];

@@ -19,7 +19,7 @@ describe('percent codec', () => {
     );
   });
 
-  it('reads nothing else', () => {
+  it('refuses text that it could not have written', () => {
     for (const text of ['%', '%4', '%41', '%2e', '%zz', 'a.b', '%FF', 'é', '%C3']) {
       expect(percentDecode(text), text).toBeUndefined();
     }

@@ -11,7 +11,7 @@ function world(): { clock: ManualClock; scheduler: Scheduler; timeouts: Timeouts
 }
 
 describe('scheduler', () => {
-  it('keeps one timer for any number of deadlines, and none for none', () => {
+  it('uses one timer for any number of deadlines, and none without deadlines', () => {
     const { clock, scheduler, timeouts, start } = world();
     scheduler.poke();
     expect(clock.pending).toBe(0);
@@ -24,7 +24,7 @@ describe('scheduler', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('moves its timer forward for an earlier deadline only', () => {
+  it('resets its timer only for an earlier deadline', () => {
     const { clock, scheduler, timeouts, start } = world();
     const ran: string[] = [];
     timeouts.set(start + 500, () => ran.push('late'));
@@ -38,7 +38,7 @@ describe('scheduler', () => {
     expect(ran).toEqual(['late']);
   });
 
-  it('handles what is overdue within its grain, and what a callback sets too', () => {
+  it('handles overdue deadlines within its grain, including those that a callback sets', () => {
     const { clock, scheduler, timeouts, start } = world();
     const ran: string[] = [];
     timeouts.set(start - 1000, () => {
@@ -63,7 +63,7 @@ describe('scheduler', () => {
 });
 
 describe('clocks', () => {
-  it('run timers in the order of their times, then of their setting', () => {
+  it('run timers in order of time, and equal ones in the order in which they were set', () => {
     const clock = new ManualClock(0);
     const ran: string[] = [];
     clock.after(20, () => ran.push('b'));

@@ -3,14 +3,14 @@ import { ManualClock } from './clock.js';
 import { deferred } from './deferred.js';
 import { within } from './within.js';
 
-it('ends with the work, and leaves no timer', async () => {
+it('resolves when the work finishes, and leaves no timer', async () => {
   const clock = new ManualClock();
   await within(clock, 10, Promise.resolve());
   await expect(within(clock, 10, Promise.reject(new Error('no')))).rejects.toThrow('no');
   expect(clock.pending).toBe(0);
 });
 
-it('ends with the time, and a later failure is heard by nobody', async () => {
+it('resolves at the timeout, and ignores a later failure', async () => {
   const [clock, work] = [new ManualClock(), deferred()];
   const waited = within(clock, 10, work.promise);
   clock.advance(10);

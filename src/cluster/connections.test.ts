@@ -14,18 +14,18 @@ const HEAD: ConnectionHead = {
   secure: false,
 };
 
-/** Two nodes. `owner` is the current leader. */
+/** Two nodes. `leader` is the current leader. */
 function cluster() {
   const clock = new ManualClock();
   const net = new Map<string, MemoryBus>();
-  const state: { owner: string | undefined; asked: number } = { owner: undefined, asked: 0 };
+  const state: { leader: string | undefined; asked: number } = { leader: undefined, asked: 0 };
   const node = (id: string): ForwardedConnections => {
     const self = { id };
     const coordinator = {
       self,
       leaderOf: () => {
         state.asked++;
-        return Promise.resolve(state.owner === undefined ? undefined : { id: state.owner });
+        return Promise.resolve(state.leader === undefined ? undefined : { id: state.leader });
       },
     } as unknown as Coordinator;
     const bus = new MemoryBus(self, net);
@@ -45,7 +45,7 @@ async function pass(clock: ManualClock, ms: number): Promise<void> {
 describe('forwarded connections', () => {
   it("reach the leader with their header, followed by the client's bytes unchanged", async () => {
     const { state, one, two } = cluster();
-    state.owner = 'two';
+    state.leader = 'two';
     let seen: ConnectionHead | undefined;
     two.serve(async (head, stream) => {
       seen = head;
@@ -60,7 +60,7 @@ describe('forwarded connections', () => {
 
   it('are served locally when this node is the leader', async () => {
     const { state, one } = cluster();
-    state.owner = 'one';
+    state.leader = 'one';
     expect(await one.open(HEAD, 0)).toBe('here');
   });
 
@@ -69,7 +69,7 @@ describe('forwarded connections', () => {
     let way: BusStream | 'here' | undefined;
     void one.open(HEAD, 3000).then((found) => (way = found));
     await pass(clock, 1000);
-    state.owner = 'two';
+    state.leader = 'two';
     await pass(clock, 1000);
     expect(way).toBeUndefined();
     two.serve(() => new Promise(() => undefined));
@@ -90,13 +90,13 @@ describe('forwarded connections', () => {
 
   it("cache the leader's identity, and look it up again when the leader does not answer", async () => {
     const { clock, state, one, two } = cluster();
-    state.owner = 'two';
+    state.leader = 'two';
     const unserve = two.serve(() => new Promise(() => undefined));
     for (let i = 0; i < 50; i++) await one.open(HEAD, 0);
     expect(state.asked).toBe(1);
     unserve();
     await expect(one.open(HEAD, 0)).rejects.toMatchObject({ kind: 'unavailable' });
-    state.owner = 'one';
+    state.leader = 'one';
     expect(await one.open(HEAD, 0)).toBe('here');
     await pass(clock, 1000);
     await one.open(HEAD, 0);
@@ -108,7 +108,7 @@ describe('forwarded connections', () => {
     async (text) => {
       expect(decodeHead(Buffer.from(text))).toBeUndefined();
       const { state, one, two } = cluster();
-      state.owner = 'two';
+      state.leader = 'two';
       let served = false;
       two.serve(() => Promise.resolve(void (served = true)));
       const way = (await one.open(JSON.parse('{"listener":1}') as ConnectionHead, 0)) as BusStream;

@@ -36,7 +36,7 @@ async function open(limits: Partial<CoreLimits> = {}, before?: World, laterMs = 
   return { broker, journal, faults, clock };
 }
 
-/** Everything is on disk, nothing is said goodbye to: the records alone make the next broker. */
+/** Flushes and then crashes, so that the next broker is recovered from the journal's records alone. */
 async function replay(world: World): Promise<World> {
   await world.journal.flush();
   return open({}, world);
@@ -49,8 +49,8 @@ async function kindOf(done: Promise<unknown>): Promise<string> {
   );
 }
 
-describe('bounds of the core', () => {
-  it('refuse what is too large or too many, each by its name', async () => {
+describe("the core's limits", () => {
+  it('refuse what is too large or too many, and name the limit', async () => {
     const { broker, faults } = await open({
       messageBytesMax: 10,
       batchMax: 2,
@@ -92,7 +92,7 @@ describe('bounds of the core', () => {
     expect(await kindOf(broker.change([]))).toBe('draining');
   });
 
-  it('refuse sends while memory is short, and take them again', async () => {
+  it('refuse sends while memory is short, and accept them again afterwards', async () => {
     const { broker } = await open({ memoryBytesMax: 2048 + 40 });
     await broker.change([{ do: 'create-queue', channel: queue }]);
     await broker.send([message('1')]);
@@ -101,7 +101,7 @@ describe('bounds of the core', () => {
     expect(await kindOf(broker.send([message('2')]))).toBe('ok');
   });
 
-  it('refuse names that are none, wherever they come in', async () => {
+  it('refuse invalid names in every operation', async () => {
     const { broker } = await open();
     await broker.change([{ do: 'create-queue', channel: queue, settings: { subChannelMarks: ['.g.'] } }]);
     const [bad, badSub] = await broker.send([message('x', on('a b')), message('x', on('q.g.*'))], {
@@ -239,7 +239,7 @@ describe('changes', () => {
     expect((await replay(world)).broker.queueStats(on('late'))?.ready).toBe(1);
   });
 
-  it('go on when a watcher fails', async () => {
+  it('continue when a watcher throws', async () => {
     const { broker } = await open();
     broker.registry.watch('k', () => {
       throw new Error('a bug');
@@ -266,7 +266,7 @@ describe('a broker', () => {
     expect(new Set(ids).size).toBe(ids.length);
   });
 
-  it('waits for the routers before it dead-letters what the process that died held', async () => {
+  it('waits for the routers before it dead-letters messages that were in flight at a crash', async () => {
     let world = await open();
     const deadLetter = { target: { route: 'r:dead' }, reasons: ['expired'] } as const;
     await world.broker.change([
@@ -314,7 +314,7 @@ describe('a broker', () => {
     expect(world.broker.queueStats(queue)).toMatchObject({ ready: 0, delayed: 0, inFlight: 0 });
   });
 
-  it('goes on when a checkpoint fails, and refuses one it does not know', async () => {
+  it('continues when a checkpoint fails, and refuses a checkpoint of an unknown format', async () => {
     const { broker, faults } = await open();
     faults.failNextCheckpoint = new BrokerError('internal', 'no');
     await broker.checkpoint();

@@ -39,7 +39,7 @@ describe('channel name', () => {
 });
 
 describe('broker error', () => {
-  it('passes through, and hides what is none of it', () => {
+  it('passes through unchanged, and hides the details of other errors', () => {
     const error = new BrokerError('limit', 'too many');
     expect(BrokerError.from(error)).toBe(error);
     const cause = new Error('secret');

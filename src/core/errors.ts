@@ -2,7 +2,7 @@
  * What can go wrong, in words no protocol owns. Each connector maps every kind to its own wire's codes in one table.
  *
  * - `limit`: a named bound was reached; trying again unchanged fails again.
- * - `unavailable`: not now (no space, shutting down, not the owner); the same call may succeed later.
+ * - `unavailable`: not now (no space, shutting down, not the leader); the same call may succeed later.
  * - `lease-lost`: the token no longer owns its message; nothing was changed.
  */
 export type ErrorKind =

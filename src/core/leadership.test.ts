@@ -11,7 +11,7 @@ const channel = 'orders' as ChannelName;
 const lease = { kind: 'lease', leaseMs: 60_000 } as const;
 const ACK = { kind: 'ack' } as const;
 
-/** A broker whose right to speak comes and goes. */
+/** A broker whose leadership the test can take away and restore. */
 describe('a broker that may no longer be the leader', () => {
   const leadership = { held: true };
   let clock: ManualClock;
@@ -33,7 +33,7 @@ describe('a broker that may no longer be the leader', () => {
     broker.receive({ channel, max: 1, waitMs, dispatchMode: lease });
   const unavailable = { kind: 'unavailable' };
 
-  it('does not call it damage when a body is gone that its successor may have discarded', async () => {
+  it('does not report damage for a missing body that its successor may have discarded', async () => {
     const journal = createMemoryJournal({ peekBytesMax: 0 });
     broker = await openBroker({ journal, clock, log: silentLog, leadership });
     await broker.change([{ do: 'create-queue', channel }]);
@@ -73,7 +73,7 @@ describe('a broker that may no longer be the leader', () => {
     expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
   });
 
-  it('does later what holders decided whose leases have no end, for they may never come again', async () => {
+  it('defers the settlements of leases without expiry, because their holders may never repeat them', async () => {
     const endless = { kind: 'lease', leaseMs: 0 } as const;
     const held = await broker.receive({ channel, max: 2, waitMs: 0, dispatchMode: endless });
     leadership.held = false;
@@ -88,7 +88,7 @@ describe('a broker that may no longer be the leader', () => {
     expect(broker.queueStats(channel)).toMatchObject({ ready: 1, inFlight: 0, acknowledged: 1 });
   });
 
-  it('hands nothing to those who wait already, and goes on when it is the owner after all', async () => {
+  it('delivers nothing to waiting receivers, and continues when it turns out to be the leader', async () => {
     await receive();
     const taken: string[] = [];
     const consumer = broker.consume({
@@ -109,7 +109,7 @@ describe('a broker that may no longer be the leader', () => {
     expect(taken).toEqual(['b', 'a']);
   });
 
-  it('tells those who read a log nothing, and goes on when it is the owner after all', async () => {
+  it('delivers nothing to the readers of a log, and continues when it turns out to be the leader', async () => {
     const log = 'events' as ChannelName;
     clock = new ManualClock();
     // The bodies are read from the disk.
@@ -145,7 +145,7 @@ describe('a broker that may no longer be the leader', () => {
     expect([seen, await ended]).toEqual([[1], 'precondition']);
   });
 
-  it('takes no credit for what it read and did not hand over', async () => {
+  it('uses no credit for a message that it read but did not deliver', async () => {
     clock = new ManualClock();
     broker = await openBroker({
       journal: createMemoryJournal({ peekBytesMax: 0 }),
@@ -164,7 +164,7 @@ describe('a broker that may no longer be the leader', () => {
         taken.push(...deliveries.map((one) => Buffer.from(one.message.body).toString())),
       onCancel: () => undefined,
     });
-    // The body is asked for in one turn and comes in a later one.
+    // The body is requested in one tick and arrives in a later one.
     await Promise.resolve();
     leadership.held = false;
     await new Promise((resolve) => setImmediate(resolve));

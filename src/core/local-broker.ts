@@ -50,8 +50,8 @@ import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspect } from './queue/inspect/inspector.js';
 
 /**
- * The broker over one partition that this process owns. Every method that changes something, or whose answer somebody acts upon, asks
- * first whether this process still owns it: an owner that was paused beyond its lease must not confirm what its successor does not know.
+ * The broker of one partition that this process leads. Every method that changes something, or whose answer a client acts on, first
+ * checks the leadership. A leader that was paused beyond its node lease must not confirm what its successor does not know.
  */
 export class LocalBroker implements OpenBroker {
   readonly registry: RegistryView;

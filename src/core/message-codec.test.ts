@@ -70,7 +70,7 @@ describe('message codec', () => {
     }
   });
 
-  it('asks the translator of its origin once, for what the message itself does not say', () => {
+  it("asks its origin's translator once for the fields that the message itself lacks", () => {
     const translator = vi.fn(() => ({
       id: 'theirs',
       metadata: 'm',
@@ -106,7 +106,7 @@ describe('message codec', () => {
     expect([unknown.id, unknown.hasOwnId, unknown.tags.size]).toEqual([mintedId(7, 9), false, 0]);
   });
 
-  it('mints ids that are version 8 UUIDs and never the same', () => {
+  it('generates unique version 8 UUIDs as ids', () => {
     const seen = new Set<string>();
     for (const channel of [1, 2, 0xffffffff]) {
       for (const sequence of [1, 2, 0xfff, 2 ** 32, Number.MAX_SAFE_INTEGER])

@@ -42,7 +42,7 @@ export function mintIdOf(channelId: number, partition: number): number {
   return (channelId + partition * CHANNELS_PER_PARTITION) >>> 0;
 }
 
-/** Writes `message`; the id of its first family (of its base) and its sequence there mint an id when it has none. */
+/** Writes `message`. If it has no id, one is derived from the id of its first queue and its sequence there. */
 export function encodeMessage(
   w: ByteWriter,
   message: OutgoingMessage & Partial<EncodedMessage>,
@@ -100,7 +100,7 @@ let commonChannel = -1;
 let commonHigh = -1;
 let common = '';
 
-/** The id of a message that was sent without one: a version 8 UUID made of its first family (or log) and sequence. */
+/** The id of a message that was sent without one: a version 8 UUID made of its first queue (or log) and sequence. */
 export function mintedId(channelId: number, sequence: number): string {
   const high = Math.floor(sequence / LOW_IDS);
   const low = sequence % LOW_IDS;

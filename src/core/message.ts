@@ -37,7 +37,7 @@ export interface OutgoingMessage {
   readonly origin?: Origin | undefined;
   /** 0–255; only queues with priority levels look at it. */
   readonly priority?: number | undefined;
-  /** Written unforced: nobody waits for the disk and a restart may drop it. */
+  /** Written without a sync: the sender does not wait for the disk, and a restart may lose it. */
   readonly transient?: boolean | undefined;
   /** Within the queue's dedup window, a second message with the same id answers with the first one's result. */
   readonly dedupId?: string | undefined;

@@ -10,9 +10,9 @@ import { expect } from 'vitest';
 export interface BrokerHarness {
   readonly clock: ManualClock;
   open(): Promise<OpenBroker>;
-  /** Ends the broker without its goodbye and opens the store again, with everything that was acknowledged as durable. */
+  /** Crashes the broker and reopens the store, with everything that was confirmed as durable. */
   crash(): Promise<OpenBroker>;
-  /** Where calls travel to another node: resolves when those so far are there, and what they caused is back. */
+  /** For a broker on another node: resolves when the calls so far have arrived and their effects have come back. */
   arrived?(): Promise<void>;
   dispose(): Promise<void>;
 }
@@ -30,7 +30,7 @@ export function message(body: string, more: Partial<OutgoingMessage> = {}): Outg
   return { channel: queue, body: Buffer.from(body), ...more };
 }
 
-/** A broker of its own for each test, with the calls most of them make. */
+/** A new broker for each test, with helpers for the common calls. */
 export class Fixture {
   harness!: BrokerHarness;
   broker!: OpenBroker;
@@ -46,13 +46,13 @@ export class Fixture {
     });
   }
 
-  /** Goes on in this very turn, unless calls have to travel first. */
+  /** Continues in the same tick, unless calls have to reach another node first. */
   async onceArrived(next: () => unknown): Promise<void> {
     if (this.harness.arrived !== undefined) await this.harness.arrived();
     next();
   }
 
-  /** Thrown at once, unless the call has to travel: then it comes by `onCancel`. */
+  /** Thrown synchronously or, if the broker is on another node, passed to `onCancel`. */
   async expectConsumerRefused(request: ConsumeRequest, why: RegExp): Promise<void> {
     if (this.harness.arrived === undefined) expect(() => this.broker.consume(request)).toThrow(why);
     else {

@@ -31,7 +31,7 @@ export async function memory(): Promise<BrokerHarness> {
   };
 }
 
-/** A store that outlives its brokers. One that has crashed goes on, unseen, until the end. */
+/** A store that outlives its brokers. A crashed broker keeps running, disconnected, until the test ends. */
 export function lasting(store: {
   readonly open: (life: number) => Promise<Journal>;
   readonly crash?: () => Promise<void>;
@@ -76,7 +76,7 @@ export async function disk(): Promise<BrokerHarness> {
   return lasting({
     open: () => openDiskJournal({ ...JOURNAL, directory }),
     crash: async () => {
-      // As a killed process leaves it: the system still has all that was written.
+      // As a killed process leaves it: the operating system still has everything that was written.
       const next = join(root, `store-${++copies}`);
       await cp(directory, next, { recursive: true, filter: (source) => !source.includes('lock') });
       directory = next;

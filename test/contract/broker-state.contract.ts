@@ -56,7 +56,7 @@ export function stateContract(f: Fixture): void {
       expect(read.map((event) => event.sequence)).toEqual([1]);
     });
 
-    it('keeps a durable position, one reader a name', async () => {
+    it('keeps a durable position for each reader name, with one reader at a time', async () => {
       await append('1', '2', '3');
       const request = { channel: log, start: { from: 'first' }, durable: 'me' } as const;
       const first = f.broker.subscribe(request);
@@ -86,7 +86,7 @@ export function stateContract(f: Fixture): void {
       expect(await f.ready(dead)).toEqual(['a2', 'a4']);
     });
 
-    it('lets go of old events by count, bytes and age', async () => {
+    it('trims old events by count, bytes and age', async () => {
       await f.broker.change([{ do: 'create-log', channel: log, settings: { retentionCount: 2 } }]);
       await append('1', '2', '3');
       expect(f.broker.logStats(log)).toMatchObject({ firstSequence: 2, lastSequence: 3, events: 2 });
@@ -105,7 +105,7 @@ export function stateContract(f: Fixture): void {
       const reading = subscription.next(1);
       const deleted = f.broker.change([{ do: 'delete-log', channel: log }]);
       const told = expect(reading).rejects.toMatchObject({ kind: 'not-found' });
-      // A change travels by way of home: an append that does not wait for it may be the first to arrive.
+      // A change goes through the controller, so an append that does not wait for it may arrive first.
       if (f.harness.arrived !== undefined) await deleted;
       const late = f.broker
         .append([message('2', { channel: log })])
@@ -178,7 +178,7 @@ export function stateContract(f: Fixture): void {
   });
 
   describe('after a crash', () => {
-    it('knows everything that was durable, and nothing that was gone', async () => {
+    it('keeps everything that was durable, and nothing that was deleted', async () => {
       await f.create(queue, { dedupWindowMs: 60_000, subChannelMarks: ['.g.'] });
       await f.create(on('memory'), { durable: false });
       await f.broker.change([

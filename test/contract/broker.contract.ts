@@ -48,7 +48,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(f.broker.queues('')).toEqual(['nowhere', queue]);
       });
 
-      it('lets a late holder acknowledge what nobody holds, whoever had it since', async () => {
+      it('lets a late holder acknowledge a message that is not leased now, whoever had it since', async () => {
         await f.create(queue);
         await f.send('1', '2');
         const lease = { dispatchMode: { kind: 'lease', leaseMs: 1000 } } as const;
@@ -70,7 +70,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(await f.ready()).toEqual([]);
       });
 
-      it('lets a late holder acknowledge nothing of another queue, whatever has the same number and place there', async () => {
+      it("does not let a late holder acknowledge another queue's message with the same number and slot", async () => {
         const other = on('other');
         await f.create(queue);
         await f.create(other);
@@ -78,7 +78,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const [token] = await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 1000 } });
         f.harness.clock.advance(1100);
         await f.broker.send([message('first', { channel: other })]);
-        // It stands behind all others with the second number of its queue by now, and goes.
+        // By now the message is at the tail with its queue's second sequence number. It is acknowledged here.
         const again = await f.receive();
         await f.broker.settle({ tokens: again, settlement: { kind: 'ack' } });
         await f.broker.send([message('second', { channel: other })]);
@@ -87,7 +87,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(f.broker.queueStats(other)).toMatchObject({ ready: 2 });
       });
 
-      it('hands a message to one holder, again when its lease ends, and forgets it when it is acknowledged', async () => {
+      it('leases a message to one holder, redelivers it when the lease ends, and removes it when it is acknowledged', async () => {
         await f.create(queue);
         await f.send('1');
         const [first] = await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 1000 } });
@@ -108,7 +108,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(f.broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
       });
 
-      it('puts a message back in its old place or behind all, counted or not, now or later', async () => {
+      it('requeues a message in its old place or at the tail, counted or not, immediately or later', async () => {
         await f.create(queue);
         await f.send('1', '2', '3');
         const take = async (): Promise<Delivery> => (await f.receive({ max: 1 }))[0]!;
@@ -118,7 +118,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         f.harness.clock.advance(100);
         await f.broker.settle({ tokens: [first], settlement: { kind: 'nack', to: 'tail' } });
         expect(await f.ready()).toEqual(['2', '3', '1']);
-        // Behind all others, and no younger: how long it is kept counts from when it came.
+        // At the tail, but its retention still counts from when it was sent.
         const peeked = await f.broker.peek(queue, 3);
         expect(peeked[2]?.enqueuedAt).toBe(first.enqueuedAt);
         const uncounted = await take();
@@ -128,7 +128,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         });
         const again = await take();
         expect([text(again), again.receiveCount]).toEqual(['2', 1]);
-        // The same count, and still another lease.
+        // The count is the same, but it is a different lease.
         expect(f.broker.holds(uncounted)).toBe(false);
         await f.broker.settle({ tokens: [again], settlement: { kind: 'nack', to: 'origin', delayMs: 500 } });
         expect(f.broker.queueStats(queue)).toMatchObject({ ready: 2, delayed: 1, inFlight: 0 });
@@ -182,7 +182,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(letters).toEqual(['somewhere:overflow', 'somewhere:expired', 'somewhere:rejected']);
       });
 
-      it('keeps a dead letter whose route nobody knows yet', async () => {
+      it('keeps a dead letter whose router is not registered yet', async () => {
         await f.create(dead);
         await f.create(queue, { deadLetter: { target: { route: 'late:x' }, reasons: ['expired'] } });
         await f.broker.send([message('1', { policy: { expirationMs: 100 } })]);
@@ -231,7 +231,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         ]);
       });
 
-      it('drops from the front what is too much once those who wait have had their share', async () => {
+      it('drops overflow from the front after the waiting receivers have been served', async () => {
         await f.create(queue, { maxLength: 2, overflow: 'drop-head' });
         await f.create(on('other'));
         const got: string[] = [];
@@ -253,21 +253,21 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(await f.ready()).toEqual(['8', '9']);
       });
 
-      it('counts what is on its way to the disk against the bytes of a queue that refuses', async () => {
+      it('counts uncommitted messages against the byte limit of a queue that refuses overflow', async () => {
         await f.create(queue, { maxLengthBytes: 100, overflow: 'reject' });
         const sends = ['a', 'b', 'c'].map((body) => f.broker.send([message(body.repeat(60))]));
         const outcomes = (await Promise.all(sends)).map(([outcome]) => outcome?.ok);
         expect(outcomes).toEqual([true, false, false]);
       });
 
-      it('bounds bytes of bodies, whatever else a message says', async () => {
+      it('applies the byte limit to bodies only', async () => {
         await f.create(queue, { maxLengthBytes: 10 });
         const tags = new Map([['key', 'a longer value than the bound']]);
         await f.broker.send(['aaaa', 'bbbb', 'cccc'].map((body) => message(body, { tags })));
         expect(await f.ready()).toEqual(['bbbb', 'cccc']);
       });
 
-      it('drops at once what comes back to a full queue, from the front', async () => {
+      it('drops from the front immediately when a message is requeued into a full queue', async () => {
         await f.create(queue, { maxLength: 2 });
         await f.send('1', '2');
         const [one] = await f.receive({ max: 1 });
@@ -276,7 +276,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.broker.settle({ tokens: [one!], settlement: nack });
         expect(f.broker.queueStats(queue)).toMatchObject({ ready: 2, inFlight: 0 });
         expect(await f.ready()).toEqual(['2', '3']);
-        // Before anybody who waits is served.
+        // Before any waiting receiver is served.
         await f.broker.change([{ do: 'update-queue', channel: queue, settings: { maxLength: 1 } }]);
         await f.send('4');
         const [held] = await f.receive({ max: 1 });
@@ -296,7 +296,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         consumer.cancel();
       });
 
-      it('counts nothing that came back and is kept longer than the queue keeps', async () => {
+      it("does not count a requeued message that is past the queue's retention", async () => {
         await f.create(queue, { retentionMs: 10_000 });
         await f.send('1', '2', '3', '4');
         const [early, late, delayed] = await f.receive({ max: 3 });
@@ -317,7 +317,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(await f.ready()).toEqual(['5']);
       });
 
-      it('says that a settlement is durable when it is, also to who asks a second time', async () => {
+      it('confirms a settlement only when it is durable, also when it is repeated', async () => {
         await f.create(queue);
         await f.send('1', '2');
         const tokens = await f.receive();
@@ -341,18 +341,18 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect((await f.receive({ channel: dead, max: 20 })).map(text)).toEqual(texts);
       });
 
-      it('counts nothing whose delay is longer than the queue keeps', async () => {
+      it("does not count a message whose delay is longer than the queue's retention", async () => {
         await f.create(queue, { retentionMs: 10_000 });
         await f.broker.send([message('late', { policy: { delayMs: 12_000 } })]);
         f.harness.clock.advance(11_000);
         await f.send('young');
-        // Its delay is over behind a younger one, where no look at the front finds it.
+        // Its delay ends behind a younger message, so checking only the front of the queue would miss it.
         f.harness.clock.advance(1500);
         expect(f.broker.queueStats(queue)).toMatchObject({ ready: 1, delayed: 0, expired: 1 });
         expect(await f.ready()).toEqual(['young']);
       });
 
-      it('keeps what came back by a retention that has changed', async () => {
+      it('applies a changed retention to requeued messages', async () => {
         await f.create(queue, { retentionMs: 10_000 });
         await f.send('1', '2', '3');
         const tokens = await f.receive({ max: 2 });
@@ -370,7 +370,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(await f.ready()).toEqual(['4']);
       });
 
-      it('drops what is kept longer than the queue keeps', async () => {
+      it("drops messages that are past the queue's retention", async () => {
         await f.create(queue, { retentionMs: 10_000 });
         await f.send('1');
         f.harness.clock.advance(6000);
@@ -392,7 +392,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(f.broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
       });
 
-      it('serves waiting receives in the order they came, and none that gave up', async () => {
+      it('serves waiting receives in order of arrival, and skips cancelled ones', async () => {
         await f.create(queue);
         const gone = new AbortController();
         const waits = [
@@ -435,7 +435,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.onceArrived(() => expect(got.slice(-2).sort()).toEqual(['b cancelled', 'c cancelled']));
       });
 
-      it('keeps an exclusive consumer alone', async () => {
+      it('admits no other consumer beside an exclusive one', async () => {
         await f.create(queue);
         const request = {
           channel: queue,
@@ -452,7 +452,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       });
     });
 
-    describe('families', () => {
+    describe('grouped queues', () => {
       const subChannelMarks = ['.g.'];
 
       it('dispatches message groups round-robin, each in order and to one consumer at a time', async () => {

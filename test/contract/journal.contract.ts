@@ -7,9 +7,9 @@ import type { Journal, JournalListener, Position } from '../../src/core/ports/jo
 export interface JournalHarness {
   /** Opens it; a test never has it open twice. */
   open(): Promise<Journal>;
-  /** Takes `journal` away without closing it: what it did not commit may be gone at the next `open`. */
+  /** Abandons `journal` without closing it, so uncommitted entries may be gone at the next `open`. */
   crash(journal: Journal): Promise<void>;
-  /** Makes the next commit of `journal` fail for want of space; nothing fails afterwards. */
+  /** Makes the next commit of `journal` fail for lack of space. Later commits succeed. */
   failNextGroup(journal: Journal): void;
   dispose(): Promise<void>;
 }
@@ -19,7 +19,7 @@ interface Replayed {
   readonly text: string;
 }
 
-/** What a listener was told. */
+/** Records the calls of a listener. */
 class Told implements JournalListener {
   readonly below: Position[] = [];
   readonly losses: { readonly from: Position; readonly error: BrokerError }[] = [];
@@ -164,7 +164,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect((await started()).seen.map((s) => s.text)).toEqual(['loose']);
     });
 
-    it('keeps the first ones of what a crash finds uncommitted, never one without those before it', async () => {
+    it('keeps only a prefix of the entries that are uncommitted at a crash', async () => {
       const { journal } = await fresh();
       for (let i = 0; i < 20; i++) journal.append(entry(`${i}`), i % 3 === 0);
       await harness.crash(journal);
@@ -172,7 +172,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect(seen.map((s) => s.text)).toEqual(Array.from({ length: seen.length }, (_, i) => `${i}`));
     });
 
-    it('never gives a position twice, over any number of openings', async () => {
+    it('never reuses a position, however often it is opened', async () => {
       harness = await make();
       let last = -1;
       for (let round = 0; round < 4; round++) {
@@ -278,7 +278,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect((await started()).seen.map((s) => s.text)).toEqual(texts);
     });
 
-    it('shows bytes in memory at once and reads the others', async () => {
+    it('returns bytes in memory from peek, and reads the others', async () => {
       const { journal, told } = await fresh();
       const position = journal.append(entry('fresh bytes'), true);
       expect(Buffer.from(journal.peek(position, 5) ?? []).toString()).toBe('fresh');
@@ -349,7 +349,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect(Buffer.from((await again.checkpoint())?.data ?? []).toString()).toBe('more');
     });
 
-    it('keeps discarded extents from no one who needs them, and everything else', async () => {
+    it('frees discarded extents and keeps the others', async () => {
       const { journal, told } = await fresh();
       const text = 'd'.repeat(Math.floor(journal.extentBytes / 2));
       const positions = Array.from({ length: 12 }, () => journal.append(entry(text), true));
@@ -417,7 +417,7 @@ export function journalContract(name: string, make: () => Promise<JournalHarness
       expect((await started()).seen).toHaveLength(10);
     });
 
-    it('counts', async () => {
+    it('counts its work in its stats', async () => {
       const { journal, told } = await fresh();
       const before = journal.stats();
       const position = journal.append(entry('x'), true);

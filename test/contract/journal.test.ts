@@ -58,7 +58,8 @@ async function disk(sync: 'always' | 'interval'): Promise<JournalHarness> {
         files,
       }),
     crash: async () => {
-      // As a killed process leaves it: the system still has all that was written. The old journal goes on, unseen.
+      // As a killed process leaves it: the operating system has everything that was written. The old journal keeps
+      // running.
       copies += 1;
       const next = join(root, `store-${copies}`);
       await copyStore(directory, next);

@@ -9,7 +9,7 @@ describe('LocalBus', () => {
     await bus.close();
   });
 
-  it('registers a service once, until it is taken back', () => {
+  it('refuses a second registration of a service until the first is removed', () => {
     const bus = new LocalBus();
     const remove = bus.serve('broker', {});
     expect(() => bus.serve('broker', {})).toThrow(/registered/);

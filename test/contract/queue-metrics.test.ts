@@ -39,7 +39,7 @@ function valueOf(text: string, metric: string, event?: string): number | undefin
     ?.value;
 }
 
-/** Makes each look at a queue take 20 microseconds, whatever the machine's speed, and calls `looked` before it. */
+/** Makes each read of a queue's stats take 20 microseconds, whatever the machine's speed, and calls `looked` first. */
 function onQueueStats(broker: Broker, looked: (name: string) => void): void {
   let now = performance.now();
   vi.spyOn(performance, 'now').mockImplementation(() => now);

@@ -22,8 +22,8 @@ import {
 } from './wires/index.js';
 
 /**
- * The promise of the product: one queue, known to each protocol by a name of its own; whatever any SDK sends, any other
- * receives, settles and sees redelivered.
+ * One queue has a name in each protocol. Whatever one SDK sends, every other SDK can receive, settle and see
+ * redelivered.
  */
 const QUEUE = 'orders';
 let broker: RunningBroker;
@@ -87,7 +87,7 @@ describe.each(cells)('%s to %s', (from, to) => {
     const producer = producers.get(from)!;
     const message = messageFor(producer, false);
     const before = stats().delivered;
-    // Where the wire tells no count, the queue's own stands in.
+    // If the protocol reports no delivery count, the queue's own count is used.
     const deliveries = (): number => stats().delivered - before;
     await producer.send(message);
     await using(to, async (consumer) => {
@@ -124,25 +124,28 @@ describe.each(cells)('%s to %s', (from, to) => {
 });
 
 describe('one message, four consumers', () => {
-  it.each(PRODUCERS)('from %s: each gives it back to the next, and the count goes on', async (from) => {
-    const producer = producers.get(from)!;
-    const message = messageFor(producer, false);
-    await producer.send(message);
-    for (const [index, name] of CONSUMERS.entries()) {
-      await using(name, async (consumer) => {
-        const received = await consumer.receive();
-        check(received, message, from, name);
-        expect(received.receiveCount ?? index + 1).toBe(index + 1);
-        expect(received.isRedelivered ?? index > 0).toBe(index > 0);
-        if (index < CONSUMERS.length - 1) {
-          // Closing the consumer requeues the message, as when a program stops. SQS needs an explicit requeue.
-          if (name === 'SQS') await received.requeue();
-        } else await received.accept();
-      });
-      await until(() => stats().inFlight === 0);
-    }
-    expect(stats()).toMatchObject(empty);
-  });
+  it.each(PRODUCERS)(
+    'from %s: each requeues it for the next, and the delivery count continues',
+    async (from) => {
+      const producer = producers.get(from)!;
+      const message = messageFor(producer, false);
+      await producer.send(message);
+      for (const [index, name] of CONSUMERS.entries()) {
+        await using(name, async (consumer) => {
+          const received = await consumer.receive();
+          check(received, message, from, name);
+          expect(received.receiveCount ?? index + 1).toBe(index + 1);
+          expect(received.isRedelivered ?? index > 0).toBe(index > 0);
+          if (index < CONSUMERS.length - 1) {
+            // Closing the consumer requeues the message, as when a program stops. SQS needs an explicit requeue.
+            if (name === 'SQS') await received.requeue();
+          } else await received.accept();
+        });
+        await until(() => stats().inFlight === 0);
+      }
+      expect(stats()).toMatchObject(empty);
+    },
+  );
 });
 
 describe('kubemq-js, the published client', () => {
@@ -152,7 +155,7 @@ describe('kubemq-js, the published client', () => {
   });
   afterAll(() => client.close());
 
-  it.each(PRODUCERS)('takes what %s sent, back and again', async (from) => {
+  it.each(PRODUCERS)('receives what %s sent, requeues it and receives it again', async (from) => {
     const producer = producers.get(from)!;
     const message = messageFor(producer, true);
     await producer.send(message);
@@ -175,7 +178,7 @@ describe('kubemq-js, the published client', () => {
     expect(stats()).toMatchObject(empty);
   });
 
-  it.each(CONSUMERS)('sends what %s takes', async (to) => {
+  it.each(CONSUMERS)('sends what %s receives', async (to) => {
     const body = Buffer.from(`kubemq-js ${randomUUID()}`);
     const sent = await client.send({ channel: QUEUE, metadata: 'from kubemq-js', body });
     expect(sent.isError).toBe(false);

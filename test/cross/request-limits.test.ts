@@ -15,7 +15,7 @@ const GZIP = { 'grpc-encoding': 'gzip' };
 const SQS_JSON = { 'x-amz-target': 'AmazonSQS.SendMessage' };
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
 
-/** So many empty fields with this tag. */
+/** Repeats an empty field with this tag. */
 const emptyFields = (tag: number, count: number): Buffer => Buffer.alloc(2 * count, Buffer.from([tag, 0]));
 const gzipMessage = (bytes: Buffer): Buffer => grpcMessage(gzipSync(bytes), true);
 

@@ -149,7 +149,7 @@ function checkProperties(list: Buffer, isValid: boolean): void {
 
 function parse(pieces: readonly Buffer[], isValid: boolean): Command[] {
   const commands: Command[] = [];
-  const faults: unknown[] = [];
+  const problems: unknown[] = [];
   const lists: Buffer[] = [];
   const reader = new CommandReader(
     {
@@ -160,14 +160,14 @@ function parse(pieces: readonly Buffer[], isValid: boolean): Command[] {
       },
       onOversize: (channel, { args }, { size }) =>
         commands.push([channel, encodeMethod('basic.publish', args), size]),
-      onError: (caught) => faults.push(caught),
+      onError: (caught) => problems.push(caught),
     },
     BODY_BYTES_MAX,
   );
   const parser = new FrameParser(reader);
   parser.setFrameMax(FRAME_BYTES_MAX);
   pieces.some((piece) => attempt(ReplyError, () => parser.push(piece)) instanceof ReplyError);
-  for (const fault of faults) if (isValid || !(fault instanceof ReplyError)) throw fault;
+  for (const problem of problems) if (isValid || !(problem instanceof ReplyError)) throw problem;
   for (const list of lists) checkProperties(list, isValid);
   return commands;
 }

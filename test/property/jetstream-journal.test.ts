@@ -11,10 +11,10 @@ import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
 
 const SEEDS = scaled(150);
 const FIRST_SEED = seedOr(1);
-/** By hand, as long as so many seeds take. */
+/** A manual run with more seeds may take as long as it needs. */
 const TIMEOUT_MS = Math.max(60_000, SEEDS * 1000);
 const EXTENT_BYTES = 8192;
-/** Short, so that owners give up what may yet be stored. */
+/** Short, so that leaders give up on writes that may still be stored. */
 const GIVE_UP_MS = 120;
 /** Small, so that large entries go in parts. */
 const PAYLOAD_BYTES_MAX = 4096;
@@ -23,8 +23,8 @@ const names = journalNames('sim', 0);
 
 type Servers = 'sound' | 'old' | 'differing' | 'current-differing';
 
-/** One owner, and what it was told. */
-class Owner {
+/** One leader, and what its journal reported to it. */
+class Leader {
   readonly appended: { readonly position: Position; readonly text: string }[] = [];
   committedBelow = 0;
   /** Positions that were reported lost, and whether something behind them was committed since. */
@@ -105,13 +105,13 @@ class Owner {
     this.appended.push({ position, text });
   }
 
-  /** What it may have told somebody is safe. */
+  /** Anything that it may have confirmed to a client must be durable. */
   confirmed(): { readonly position: Position; readonly text: string }[] {
     return this.appended.filter(({ position }) => position < this.committedBelow && !this.lost.has(position));
   }
 }
 
-/** Owners one after the other on a bad network; the one before may go on as if nothing were. */
+/** Runs successive leaders on a bad network. The previous leader may keep writing as if it still led. */
 async function run(seed: number, servers: Servers): Promise<void> {
   const random = randomFrom(seed);
   const clock = new ManualClock();
@@ -121,17 +121,17 @@ async function run(seed: number, servers: Servers): Promise<void> {
   stream.wrongShare = servers.endsWith('differing') ? 0.1 : 0;
   const connect = (): SimulatedConnection =>
     new SimulatedConnection({ stream, clock, random, payloadBytesMax: PAYLOAD_BYTES_MAX });
-  const owners: Owner[] = [];
+  const leaders: Leader[] = [];
   const rounds = 2 + random.below(3);
   let leaderEpoch = 0;
   for (let round = 0; round < rounds; round++) {
-    const owner = new Owner(`o${round}`, connect(), clock);
-    // A bucket that lost its newest revision gives the same claim to two.
+    const leader = new Leader(`o${round}`, connect(), clock);
+    // A bucket that lost its newest revision gives the same epoch to two leaders.
     if (round === 0 || random.chance(0.6)) leaderEpoch += 1;
-    await finish(clock, owner.open(leaderEpoch));
+    await finish(clock, leader.open(leaderEpoch));
     stream.wrongOneLeads = random.chance(1 / 3);
-    owners.push(owner);
-    owner.connection.faults = {
+    leaders.push(leader);
+    leader.connection.faults = {
       lost: random.next() * 0.2,
       ackLost: random.next() * 0.2,
       late: random.next() * 0.2,
@@ -140,35 +140,37 @@ async function run(seed: number, servers: Servers): Promise<void> {
     };
     const turns = 50 + random.below(300);
     for (let i = 0; i < turns; i++) {
-      for (const one of owners) if (random.chance(0.3)) one.append(random);
+      for (const one of leaders) if (random.chance(0.3)) one.append(random);
       await turn(clock);
     }
-    if (random.chance(0.5)) owner.connection.cut();
+    if (random.chance(0.5)) leader.connection.cut();
   }
-  for (const owner of owners) owner.connection.faults = NO_FAULTS;
+  for (const leader of leaders) leader.connection.faults = NO_FAULTS;
   for (let i = 0; i < 1500; i++) await turn(clock);
 
-  const last = new Owner('last', connect(), clock);
+  const last = new Leader('last', connect(), clock);
   await finish(clock, last.open(leaderEpoch + random.below(2)));
-  check(owners, last);
+  check(leaders, last);
   await finish(clock, last.readAll());
 }
 
-function check(owners: readonly Owner[], last: Owner): void {
+function check(leaders: readonly Leader[], last: Leader): void {
   const found = new Map(last.replayed);
   expect(found.size).toBe(last.replayed.length);
   expect(last.replayed.map(([position]) => position)).toEqual([...found.keys()].sort((a, b) => a - b));
-  owners.forEach((owner, i) => {
-    for (const { position, text } of owner.confirmed()) expect(found.get(position)).toBe(text);
-    // What one owner's state was built on is there for every later one.
-    for (const [position, text] of owner.replayed) expect(found.get(position)).toBe(text);
-    for (const position of owner.voided) expect(found.has(position)).toBe(false);
+  leaders.forEach((leader, i) => {
+    for (const { position, text } of leader.confirmed()) expect(found.get(position)).toBe(text);
+    // The entries that one leader's state was built on must exist for every later leader.
+    for (const [position, text] of leader.replayed) expect(found.get(position)).toBe(text);
+    for (const position of leader.voided) expect(found.has(position)).toBe(false);
     // In order, without one missing in between but those reported as lost.
     const mine = last.replayed.filter(([, text]) => text.startsWith(`o${i}/`)).map(([, text]) => text);
-    const upTo = owner.appended.findIndex(({ text }) => text === mine.at(-1));
-    const expected = owner.appended.slice(0, upTo + 1).filter(({ position }) => !owner.voided.has(position));
+    const upTo = leader.appended.findIndex(({ text }) => text === mine.at(-1));
+    const expected = leader.appended
+      .slice(0, upTo + 1)
+      .filter(({ position }) => !leader.voided.has(position));
     const late = expected.filter(({ text }) => !mine.includes(text));
-    expect(late.every(({ position }) => owner.lost.has(position))).toBe(true);
+    expect(late.every(({ position }) => leader.lost.has(position))).toBe(true);
   });
 }
 
@@ -178,13 +180,17 @@ describe.each<[string, Servers]>([
   ['has a replica with lost messages in the place of stored ones', 'differing'],
   ['has such a replica, and refuses a message that expects another sequence', 'current-differing'],
 ])('the journal with lost, late and doubled messages, on a stream that %s', (_how, servers) => {
-  it(`keeps what it confirmed and fences who it must, ${SEEDS} seeds`, { timeout: TIMEOUT_MS }, async () => {
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-      try {
-        await run(seed, servers);
-      } catch (error) {
-        throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
+  it(
+    `keeps what it confirmed and fences former leaders, ${SEEDS} seeds`,
+    { timeout: TIMEOUT_MS },
+    async () => {
+      for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+        try {
+          await run(seed, servers);
+        } catch (error) {
+          throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
+        }
       }
-    }
-  });
+    },
+  );
 });

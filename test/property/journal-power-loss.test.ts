@@ -10,7 +10,7 @@ import { scaled } from '../support/harness/switches.js';
 
 const EXTENT_BYTES = 4096;
 const DIRECTORY = '/store';
-/** Arenas of this size are used again; little of each is, so that they come round soon. */
+/** Arenas of this size are reused. Only a little of each is filled, so that they are reused soon. */
 const ARENA_BYTES = 1 << 20;
 const ARENA_PART_BYTES = 16 * 1024;
 
@@ -18,7 +18,7 @@ interface Written {
   readonly position: Position;
   readonly payload: Buffer;
   readonly synced: boolean;
-  /** What the journal was given: it is the journal's, and says the same until it is known what became of it. */
+  /** The buffer that was appended. It belongs to the journal, and must not change until its outcome is known. */
   readonly entry: Uint8Array;
 }
 
@@ -91,7 +91,10 @@ class Store {
   #clock = new ManualClock();
   /** All that was appended and not reported lost, in order. */
   #written: Written[] = [];
-  /** What it would be with entries that were reported lost, while nothing behind them is durable: a restart may find those. */
+  /**
+   * Alternative histories with entries that were reported lost. A restart may find those until a later entry is
+   * durable.
+   */
   #doubtful: Written[][] = [];
   /** Everything in front of this was reported committed. */
   #committed = 0;
@@ -106,7 +109,7 @@ class Store {
   #arenaUsed = 0;
   #views: { readonly found: Uint8Array; readonly payload: Buffer }[] = [];
 
-  /** `scale`: entries and extents are so many times as large as the steps say. */
+  /** `scale` multiplies the sizes of entries and extents in the steps. */
   constructor(seed: number, sync: 'always' | 'interval', scale: number) {
     this.#scale = scale;
     this.#extentBytes = EXTENT_BYTES * scale;
@@ -145,7 +148,7 @@ class Store {
       replayed.push({ position, payload: Buffer.from(payload) }),
     );
 
-    // In order, byte for byte, nothing missing in front of what must be there, nothing invented behind.
+    // The entries must be in order and identical, with none of the required ones missing and none invented.
     const last = replayed.at(-1)?.position ?? -1;
     const written =
       this.#doubtful.find((branch) => branch.some((entry) => entry.position === last)) ?? this.#written;
@@ -175,7 +178,7 @@ class Store {
       lost: (lostFrom) => {
         if (journal !== this.#journal) return;
         if (this.#written.some((entry) => headerOf(entry) >= lostFrom)) this.#doubtful.push(this.#written);
-        // Who hears of it may want to write it once more.
+        // The listener may want to append the lost entry again.
         for (const one of this.#written) {
           if (headerOf(one) < lostFrom) continue;
           expect(one.payload.equals(one.entry.subarray(ENTRY_HEADER_BYTES))).toBe(true);
@@ -279,7 +282,7 @@ class Store {
     this.#doubtful = this.#doubtful.filter((branch) => branch.some((entry) => entry === last));
   }
 
-  /** A clean close keeps everything, unless the disk would not have it. */
+  /** A clean close keeps everything, unless the disk refused it. */
   #afterClose(): void {
     if (this.disk.capacityBytes === Number.POSITIVE_INFINITY && this.disk.failingSyncs === 0)
       this.#isDurable(this.#written.length);
@@ -295,7 +298,7 @@ class Store {
     return this.#arena.subarray(this.#arenaUsed - bytes, this.#arenaUsed);
   }
 
-  /** What somebody saw stays as it is, whatever becomes of the memory it lay in. */
+  /** Bytes that were returned must not change when their arena is reused. */
   async #look(journal: Journal, pick: number): Promise<void> {
     for (const { found, payload } of this.#views) expect(payload.equals(found)).toBe(true);
     const one = this.#written[pick % Math.max(1, this.#written.length)];
@@ -309,7 +312,7 @@ class Store {
     const found =
       journal.peek(position, payload.length) ??
       (await journal.read(position, payload.length).catch(() => undefined));
-    // What is refused after a failure is nowhere, and reported a little later.
+    // An entry that is refused after a failure is not stored, and is reported a little later.
     if (found === undefined) expect(this.#hasFailed).toBe(true);
     else this.#views.push({ found, payload });
   }
@@ -350,7 +353,7 @@ async function check(
 }
 
 const runs = scaled(150);
-/** By hand, as long as so many runs take. */
+/** A manual run with more runs may take as long as it needs. */
 const TIMEOUT_MS = Math.max(120_000, runs * 1000);
 
 describe('the journal on a disk that loses its power', () => {

@@ -61,7 +61,7 @@ describe('varints', () => {
 });
 
 describe('unknown fields', () => {
-  it('of every wire type are passed over', () => {
+  it('of every wire type are skipped', () => {
     const writer = new BinaryWriter();
     writer.tag(1, WireType.Varint).uint64(2n ** 63n);
     writer.tag(2, WireType.Bit64).fixed64(7n);

@@ -3,7 +3,7 @@ import { World, type Pulled } from '../contract/pubsub/fixture.js';
 import { randomFrom, type Random } from '../support/harness/random.js';
 import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.js';
 
-/** Each run has thousands of operations: fewer of them than of the core's own. */
+/** Each run has thousands of operations, so there are fewer runs than in the core's tests. */
 const SHARE = 5;
 const STEPS = 60;
 const KEYS = ['a', 'b', 'c', 'd'];
@@ -30,7 +30,7 @@ interface Consumer {
   readonly subscription: string;
   /** Acknowledged, and surely on disk: must never come again. */
   readonly gone: Set<number>;
-  /** Acknowledged in this life: must not come again before a crash. */
+  /** Acknowledged since the last start, so it must not be redelivered before a crash. */
   readonly acked: Set<number>;
   /** Acknowledged before a crash, or on the way to it: may come again. */
   readonly either: Set<number>;
@@ -96,7 +96,7 @@ class Run {
       numbers.map((number) => ({ data: Buffer.from(String(number)), orderingKey })),
     );
     for (const number of numbers) this.#fates.get(number)!.confirmed = true;
-    // The journal is one log: what was said before is on disk with this.
+    // The journal is one log, so this confirmation makes everything before it durable too.
     this.#consumers.forEach(({ acked, gone }, i) => {
       for (const number of before[i]!) if (acked.delete(number)) gone.add(number);
     });
@@ -151,7 +151,7 @@ class Run {
     await this.#world.ack(subscription, ...some);
     for (const number of numbers) {
       either.delete(number);
-      // With exactly-once delivery an answer says that it is on disk.
+      // With exactly-once delivery, a successful response means that the acknowledgement is durable.
       (subscription === 'exact' ? gone : acked).add(number);
     }
   }
@@ -175,7 +175,7 @@ class Run {
     return live[this.#random.below(Math.max(live.length, 1))];
   }
 
-  /** A power cut, perhaps with publishes and acknowledgements on their way. */
+  /** A power failure, possibly with publishes and acknowledgements in progress. */
   async #crash(): Promise<void> {
     if (this.#random.chance(0.6)) {
       this.#world.faults.holdCommits = true;
@@ -194,10 +194,10 @@ class Run {
     }
   }
 
-  /** Takes everything there is: all that must be there, in order, once. */
+  /** Consumes everything, and checks that each required message arrives once and in order. */
   async drain(): Promise<void> {
     const world = this.#world;
-    // Leases of lives before end, too.
+    // Leases from before the restarts expire too.
     world.clock.advance(EXTENSION_MS + LEASE_MS);
     for (const consumer of this.#consumers) {
       const { subscription, gone, acked, either } = consumer;

@@ -44,7 +44,7 @@ const directory = (): readonly [string, string] => [
 ];
 const file = (): string => join(folder.path, 'file');
 
-describe('a path of a command line that is no good is named, with the reason and nothing else', () => {
+describe('an unusable path on the command line is reported with only the path and the reason', () => {
   it.each(['verify', 'repair'])('polymq store %s', async (command) => {
     for (const [path, reason] of [...bad, [file(), 'not a directory (ENOTDIR)'] as const])
       expect(await run(['store', command, path])).toEqual([1, `polymq: ${path} cannot be read: ${reason}\n`]);

@@ -77,7 +77,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
         };
       },
     },
-    partitionOf: (site) => node.access.catalog.partitionOf(site),
+    partitionOf: (target) => node.access.catalog.partitionOf(target),
     cluster: () => ({ ...membership.status(), partitions: partitionsOf(node, membership) }),
     // Trouble in one partition is no outage of this node: it still serves the others, and every other node would fail the same calls.
     readiness: () =>
@@ -113,10 +113,10 @@ function partitionsOf(node: ClusterNode, membership: Membership): readonly Clust
     .map((member) => ({ id: member.id, ...reportOf(member) }));
   const standbys = membership.status().members.filter(({ role }) => role === 'standby' || role === 'loading');
   return Array.from({ length: node.partitionCount }, (_, partition) => {
-    const owners = reports.flatMap(({ id, owns }) =>
+    const leaders = reports.flatMap(({ id, owns }) =>
       owns.filter((one) => one.partition === partition).map((one) => ({ owner: id, ...one })),
     );
-    const [latest] = owners.sort((a, b) => b.epoch - a.epoch);
+    const [latest] = leaders.sort((a, b) => b.epoch - a.epoch);
     const followers = reports.flatMap(({ id, follows }) =>
       follows.filter((one) => one.partition === partition).map(({ lag }) => ({ id, lag })),
     );

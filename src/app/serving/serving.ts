@@ -33,7 +33,7 @@ import { VERSION } from '../version.js';
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
   readonly readiness: () => Readiness;
-  readonly partitionOf?: (site: RoutingTarget) => number;
+  readonly partitionOf?: (target: RoutingTarget) => number;
 };
 
 /** The client-facing parts that both composition roots share: security, connectors and the API port. */

@@ -49,11 +49,11 @@ describe('what the connectors say of a stopped store', () => {
   it('is where their channels belong', () =>
     withSubscriptions(({ registry }) => {
       const queues = ['amqp.default.q', 'sns.t.s.1', 'gcp.sub.some', 'gcp.sub.orphan', 'sqs.q', 'plain'];
-      const sites = queues.map((name) => targetsBy(registry)('queue', on(name)));
-      expect(sites).toEqual(['home', 'home', { log: TOPIC }, undefined, undefined, undefined]);
+      const targets = queues.map((name) => targetsBy(registry)('queue', on(name)));
+      expect(targets).toEqual(['home', 'home', { log: TOPIC }, undefined, undefined, undefined]);
     }));
 
-  it('is which subscriptions get a letter for their topic', () =>
+  it('is which subscriptions get an outbox message for their topic', () =>
     withSubscriptions(async (broker) => {
       restoreRouting([broker]);
       const body = Buffer.from('dead');
@@ -64,7 +64,7 @@ describe('what the connectors say of a stopped store', () => {
       expect(ready).toEqual([2, 1, 0, 0]);
     }));
 
-  it('is where a letter goes that a full AMQP queue refuses', async () => {
+  it('is where an outbox message goes that a full AMQP queue refuses', async () => {
     const text = (value: string) => ({ tag: 'S', value: Buffer.from(value) }) as const;
     const table: FieldTable = new Map(
       Object.entries({

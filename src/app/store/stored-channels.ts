@@ -12,7 +12,7 @@ export function targetsBy(registry: RegistryView): TargetOf {
   return (kind, name) =>
     CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix))
       ? ON_CONTROLLER
-      : rules.map((rule) => rule(kind, name)).find((site) => site !== undefined);
+      : rules.map((rule) => rule(kind, name)).find((target) => target !== undefined);
 }
 
 /** Sets up the translators and the routing that decide where an outbox message ends up. */

@@ -166,7 +166,7 @@ export class Leaderships {
       if (state.isOver) return;
       state.isOver = true;
       await this.#free(name, stored).catch((error: unknown) =>
-        log.warn('Failed to release leadership immediately', { leadership: name, error: String(error) }),
+        log.warn('Failed to release leadership immediately', { claim: name, error: String(error) }),
       );
       lose('released');
     };

@@ -106,10 +106,10 @@ describe('a consumer on another node', () => {
   it.each([auto, endless, timed])(
     'loses nothing when it is cancelled while deliveries are in transit: %o',
     async (dispatchMode) => {
-      const { remote, local, owner, fill, stats } = await start();
+      const { remote, local, leader, fill, stats } = await start();
       const { consumer, got, cancels } = consume(remote, { dispatchMode });
       await quiet();
-      const release = owner.hold();
+      const release = leader.hold();
       await fill(['a', 'b']);
       expect(stats()?.inFlight).toBe(2);
       consumer.cancel();
@@ -124,9 +124,9 @@ describe('a consumer on another node', () => {
     ['large', 10_000, 1_000, 250],
     ['empty', 0, 10_000, 2 * PARTITION_LIMITS.windowMessages],
   ])('leaves %s messages in their queue while its link is slow', async (_, bytes, count, most) => {
-    const { remote, owner, fill, stats } = await start({ congestedBytes: 50_000 });
+    const { remote, leader, fill, stats } = await start({ congestedBytes: 50_000 });
     await fill(Array.from({ length: count }, () => 'x'.repeat(bytes)));
-    const release = owner.hold();
+    const release = leader.hold();
     const { got } = consume(remote);
     await quiet();
     expect(stats()?.inFlight).toBeGreaterThan(0);
@@ -159,9 +159,9 @@ describe('an aborted receive from another node', () => {
   it.each([auto, timed])(
     'requeues the deliveries in transit without counting them: %o',
     async (dispatchMode) => {
-      const { remote, local, owner, fill, stats } = await start();
+      const { remote, local, leader, fill, stats } = await start();
       await fill(['a']);
-      const release = owner.hold();
+      const release = leader.hold();
       const caller = new AbortController();
       const waiting = remote.receive({ channel, max: 1, waitMs: 0, dispatchMode, signal: caller.signal });
       await quiet();
@@ -229,10 +229,10 @@ describe('a partition whose leadership ends', () => {
   });
 
   it('rejects with NotHere the calls that a closing leader has not read', async () => {
-    const { remote, owner, caller } = await start();
+    const { remote, leader, caller } = await start();
     caller.hold();
     const unread = failureOf(remote.send([{ channel, body: Buffer.from('x') }]));
-    await owner.links.close();
+    await leader.links.close();
     expect(await unread).toBeInstanceOf(NotHere);
   });
 });
@@ -292,12 +292,12 @@ describe('a link that breaks', () => {
   );
 
   it('requeues deliveries in `auto` mode that never arrived', async () => {
-    const { remote, local, owner, fill } = await start();
+    const { remote, local, leader, fill } = await start();
     await fill(['a']);
-    owner.hold();
+    leader.hold();
     const lost = failureOf(take(remote, 1, auto));
     await quiet();
-    owner.cut();
+    leader.cut();
     await lost;
     await quiet();
     expect(counted(await take(local, 9))).toEqual(['a2']);

@@ -161,7 +161,7 @@ const SCRIPTS: Record<string, Script> = {
 
 describe('a partition of another node', () => {
   it.each(Object.entries(SCRIPTS))('answers exactly as it does on its leader: %s', async (_, script) => {
-    const { world, local, remote, owner } = await attachedPair();
+    const { world, local, remote, leader } = await attachedPair();
     const direct = await testPartition(world.clock);
     await Promise.all([prepare(local), prepare(direct)]);
     const run = async (p: Partition): Promise<unknown[]> => {
@@ -173,7 +173,7 @@ describe('a partition of another node', () => {
       return notes;
     };
     expect(await run(remote)).toStrictEqual(await run(direct));
-    expect(owner.errors).toEqual([]);
+    expect(leader.errors).toEqual([]);
   });
 
   it('cannot be attached on a node that does not lead it', async () => {

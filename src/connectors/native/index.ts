@@ -181,7 +181,7 @@ class NativeConnector implements ListeningConnector {
     await this.#idle();
   }
 
-  /** Calls that were cut hear of it a moment later, and give back what they held. */
+  /** Calls that were cut off are cancelled a moment later, and then requeue the messages that they held. */
   async #idle(): Promise<void> {
     await within(this.#context.clock, NATIVE_LIMITS.stopMs, this.#sessions.idle());
   }

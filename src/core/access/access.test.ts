@@ -136,7 +136,7 @@ describe('a client behind a policy', () => {
     });
   });
 
-  it('sends what is allowed of a batch, and refuses the rest at its place', async () => {
+  it('sends the allowed messages of a batch, and reports a refusal for each of the others', async () => {
     const { broker, gate: own, client } = await gate();
     const outcomes = await client('writer').broker.send(
       [
@@ -252,7 +252,7 @@ describe('a client behind a policy', () => {
     },
   );
 
-  it('lists and counts only what it may know of', async () => {
+  it('lists and counts only the channels that it may see', async () => {
     const { broker, client } = await gate();
     await broker.change([
       { do: 'create-queue', channel: name('jobs') },
@@ -265,7 +265,7 @@ describe('a client behind a policy', () => {
     expect(client('nobody').broker.queues('')).toEqual([]);
   });
 
-  it('hears of a wildcard only what it may read', async () => {
+  it('gets only the events of readable channels from a wildcard subscription', async () => {
     const { broker, client } = await gate([
       ...RULES.filter(({ clientId }) => clientId !== 'reader'),
       { clientId: 'reader', channel: 'a\\.(\\*|public)', kinds: ['events'], accesses: ['read'] },
@@ -289,7 +289,7 @@ describe('a client behind a policy', () => {
     );
   });
 
-  it('registry entries need what their connector says, and of others the right to a queue named after them', async () => {
+  it('registry entries need the access that their connector registered, or else access to a queue named after them', async () => {
     const { gate: own, client } = await gate([
       ...RULES,
       { clientId: 'maker', channel: 'topic\\.t', kinds: ['log'], accesses: ['write'] },
@@ -304,7 +304,7 @@ describe('a client behind a policy', () => {
     await expect(put('x.other', 'l')).rejects.toBeInstanceOf(AccessDenied);
   });
 
-  it('a replaced policy holds at once, and ends what it no longer allows', async () => {
+  it('a new policy applies immediately, and ends what it no longer allows', async () => {
     const { broker, gate: own, client } = await gate();
     await broker.change([{ do: 'create-queue', channel: name('jobs') }]);
     const reader = client('reader');
@@ -328,7 +328,7 @@ describe('a client behind a policy', () => {
     expect(await reader.broker.peek(name('jobs'), 1)).toHaveLength(1);
   });
 
-  it('a replaced policy ends what waits, with the refusal; what comes is for others', async () => {
+  it('a new policy ends a long poll with the refusal, and later messages go to other clients', async () => {
     const { broker, gate: own, client } = await gate();
     await broker.change([
       { do: 'create-queue', channel: name('jobs') },
@@ -350,7 +350,7 @@ describe('a client behind a policy', () => {
     expect(await client('owner').broker.receive({ ...wanted, waitMs: 0 })).toHaveLength(1);
   });
 
-  it('a wait ends with its signal, and is no longer looked at then', async () => {
+  it('a long poll ends when its signal aborts, and is no longer tracked', async () => {
     const { broker, gate: own, client } = await gate();
     await broker.change([{ do: 'create-queue', channel: name('jobs') }]);
     const { broker: reader } = client('reader');
@@ -364,7 +364,7 @@ describe('a client behind a policy', () => {
     expect(own.refusals.every(({ count }) => count === 0)).toBe(true);
   });
 
-  it('what is for connectors is refused', async () => {
+  it('operations that are meant for connectors are refused', async () => {
     const { client } = await gate();
     const { broker } = client('owner');
     expect(() => broker.setFanOut(name('jobs'), [])).toThrow('only to connectors');
@@ -374,7 +374,7 @@ describe('a client behind a policy', () => {
 });
 
 describe('an open gate', () => {
-  it('gives the broker itself', async () => {
+  it('returns the unchecked broker', async () => {
     const { broker } = await gate();
     const open = new OpenGate(broker);
     expect(open.enabled).toBe(false);

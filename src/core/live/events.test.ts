@@ -6,7 +6,7 @@ import { LIVE_LIMITS } from './limits.js';
 import type { LiveMessage } from './types.js';
 
 describe('events', () => {
-  it('come to every subscriber whose pattern matches, with the time the broker took them', () => {
+  it('reach every subscriber whose pattern matches, with the time at which the broker accepted them', () => {
     const { live, clock } = service();
     const [exact, one, rest, other] = ['a.b', 'a.*', 'a.>', 'b'].map((pattern) => listen(live, pattern));
     expect(live.publish(event('a.b', '1'))).toBe(3);
@@ -16,7 +16,7 @@ describe('events', () => {
     expect(exact?.messages[0]).toMatchObject({ channel: 'a.b', sentAt: clock.now() });
   });
 
-  it('come to one member of each group', () => {
+  it('reach one member of each group', () => {
     const { live } = service();
     const members = [listen(live, 'a', 'g'), listen(live, 'a', 'g'), listen(live, 'a', 'g')];
     const second = listen(live, 'a', 'h');
@@ -27,7 +27,7 @@ describe('events', () => {
     expect(alone.messages).toHaveLength(9);
   });
 
-  it('pass over a member that has no room while another has', () => {
+  it('skip a member that has no room while another has', () => {
     const { live } = service();
     const [slow, quick] = [listen(live, 'a', 'g'), listen(live, 'a', 'g')];
     slow.open = false;
@@ -35,7 +35,7 @@ describe('events', () => {
     expect(quick.messages).toHaveLength(4);
   });
 
-  it('wait for a slow subscriber, in order, and go on when it takes again', () => {
+  it('are buffered in order for a slow subscriber, and delivered when it reads again', () => {
     const { live } = service();
     const sink = new Inbox<LiveMessage>();
     const subscription = live.subscribe({ pattern: 'a', group: '', sink });
@@ -50,7 +50,7 @@ describe('events', () => {
     expect(live.stats()).toMatchObject({ published: 3002, delivered: 3002, dropped: 0 });
   });
 
-  it('are dropped, counted, and told of once when a full subscriber takes none within its grace', () => {
+  it('are dropped, counted and logged once when a full subscriber reads nothing for the grace period', () => {
     const warnings: string[] = [];
     const log = { ...silentLog, warn: (message: string) => void warnings.push(message) };
     const { live, clock } = service({ log });
@@ -73,7 +73,7 @@ describe('events', () => {
     expect(sink.bodies.at(-1)).toBe('again');
   });
 
-  it('wait without condition as many as the sink says', () => {
+  it('are always buffered up to the number that the sink sets', () => {
     const { live, clock } = service();
     const sink = Object.assign(new Inbox<LiveMessage>(), { bufferMessages: 2, open: false });
     live.subscribe({ pattern: 'a', group: '', sink });
@@ -85,7 +85,7 @@ describe('events', () => {
     expect(live.stats().dropped).toBe(1);
   });
 
-  it('are bounded in bytes that wait for one subscriber', () => {
+  it('are buffered up to a byte limit for each subscriber', () => {
     const { live } = service();
     const sink = listen(live, 'a');
     sink.open = false;
@@ -117,13 +117,13 @@ describe('events', () => {
     expect([byAlias.messages.length, byName.messages.length]).toEqual([2, 2]);
   });
 
-  it('refuse names and patterns that are none', () => {
+  it('refuse invalid names and patterns', () => {
     const { live } = service();
     expect(() => live.publish(event('a.*'))).toThrow(/wild|contain/);
     expect(() => listen(live, 'a.>.b')).toThrow(/a wildcard must be/);
   });
 
-  it('leave figures also of a channel that was forgotten and is used again', () => {
+  it('are counted again for a channel whose stats were dropped', () => {
     const { live } = service();
     live.publish(event('a'));
     live.forget('events', 'a' as ChannelName);
@@ -132,7 +132,7 @@ describe('events', () => {
     expect(live.activity('events')).toMatchObject([{ channel: 'a', inMessages: 1 }]);
   });
 
-  it('leave figures of their channels', () => {
+  it('are counted in the stats of their channels', () => {
     const { live, clock } = service();
     listen(live, 'a');
     listen(live, 'a.*');

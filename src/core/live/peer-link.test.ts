@@ -9,7 +9,7 @@ import type { LiveMessage, LiveRequest } from './types.js';
 
 const index = (): Promise<void> => new Promise(setImmediate);
 
-/** Nodes joined by lines that can be cut; what is sent arrives in the same turn. */
+/** Nodes joined by links that can be cut. A message arrives in the tick in which it is sent. */
 class Net {
   readonly #nodes = new Map<string, LivePeerHandlers>();
   readonly #down = new Set<string>();
@@ -22,7 +22,7 @@ class Net {
       self,
       attach: (handlers) => {
         for (const [name, other] of this.#nodes) {
-          // As a coordinator tells them: after the fact.
+          // Like a coordinator, it notifies the nodes after the change.
           queueMicrotask(() => {
             other.joined(self);
             handlers.joined(name);
@@ -57,12 +57,12 @@ class Net {
     this.#down.delete(member);
   }
 
-  /** What only one node is told by its coordinator. */
-  tell(node: string, news: 'joined' | 'left', member: string): void {
-    this.#nodes.get(node)?.[news](member);
+  /** Reports a membership change to only one node. */
+  tell(node: string, change: 'joined' | 'left', member: string): void {
+    this.#nodes.get(node)?.[change](member);
   }
 
-  /** What is sent to the member from now on stays on its way, in `held`. */
+  /** From now on, messages to the member are held back in `held`. */
   hold(member: string | undefined): void {
     this.#holds = member;
   }
@@ -115,7 +115,7 @@ describe('several nodes', () => {
     expect(answer?.stamp).toBe(1n);
   });
 
-  it('forget a node that leaves, and tell one that missed something', async () => {
+  it('forget a node that leaves, and resend their subscriptions to one that missed an update', async () => {
     const { net, clock, nodes } = await cluster();
     const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
     const atB = listen(b, 'x', 'g');
@@ -133,7 +133,7 @@ describe('several nodes', () => {
     expect(atC.messages.length).toBe(6);
   });
 
-  it('learn all again of a member that one of them alone had dropped', async () => {
+  it('exchange all subscriptions again after only one of them had dropped the other', async () => {
     const { net, nodes } = await cluster();
     const [a, b] = nodes as [LiveService, LiveService];
     const before = listen(b, 'x');
@@ -144,7 +144,7 @@ describe('several nodes', () => {
     expect([before.messages.length, meanwhile.messages.length]).toEqual([1, 1]);
   });
 
-  it('try a member that does not serve ever more seldom, tell it all as soon as it does, and stop when closed', async () => {
+  it('back off from a member that does not serve, send it everything once it does, and stop when closed', async () => {
     const { net, clock, nodes } = await cluster();
     const [a] = nodes as [LiveService];
     const atA = listen(a, 'x');
@@ -167,7 +167,7 @@ describe('several nodes', () => {
     expect(await sentWithin(20_000)).toBe(0);
   });
 
-  it('put right what a change did that was given up for lost, and came after all', async () => {
+  it('correct the effect of an update that timed out and arrived after all', async () => {
     const { net, clock, nodes } = await cluster();
     const [a, b] = nodes as [LiveService, LiveService];
     const first = b.subscribe({ pattern: 'x', group: '', sink: new Inbox() });
@@ -183,7 +183,7 @@ describe('several nodes', () => {
     expect(second.messages.length).toBe(1);
   });
 
-  it('say when the others know of a subscription, and do not wait for ever', async () => {
+  it('report when the others know of a subscription, and stop waiting after a timeout', async () => {
     const { net, clock, nodes } = await cluster();
     const [, b] = nodes as [LiveService, LiveService];
     expect(b.announced()).toBeUndefined();
@@ -203,7 +203,7 @@ describe('several nodes', () => {
     expect(known).toEqual(['x', 'y']);
   });
 
-  it('pass on to its group alone what waited for a member that left', async () => {
+  it('reroute the buffered messages of a member that left to its group only', async () => {
     const { nodes } = await cluster();
     const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
     const stuck = Object.assign(new Inbox<LiveMessage>(), { open: false });
@@ -215,7 +215,7 @@ describe('several nodes', () => {
     expect([other.bodies, alone.bodies]).toEqual([['waits'], ['waits']]);
   });
 
-  it('take an answer through a third node, and carry whatever a command says of a cache', async () => {
+  it("route a reply through a third node, and pass on a command's cache settings unchanged", async () => {
     const { nodes } = await cluster();
     const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
     const sink = new Inbox<LiveRequest>();
@@ -227,7 +227,7 @@ describe('several nodes', () => {
     expect(text(await pending.reply)).toBe('by c');
   });
 
-  it('add up what channels did, without a node that is silent, and forget them together', async () => {
+  it('sum their channel stats without a silent node, and drop them on all nodes', async () => {
     const { net, clock, nodes } = await cluster();
     const [a, b, c] = nodes as [LiveService, LiveService, LiveService];
     const x = 'x' as ChannelName;

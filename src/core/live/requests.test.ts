@@ -47,7 +47,7 @@ describe('requests', () => {
     expect([a.messages.length, b.messages.length, commands.messages.length]).toEqual([2, 2, 0]);
   });
 
-  it('end without an answer when their time is over, not before', async () => {
+  it('end without a reply at their timeout, and not before', async () => {
     const { live, clock } = service();
     let answer: LiveReply | undefined | 'waits' = 'waits';
     void live.request(request('nobody')).reply.then((got) => (answer = got));
@@ -95,7 +95,7 @@ describe('requests', () => {
     expect(text(await asked.reply)).toBe('from the other');
   });
 
-  it('wait in vain when a responder had them and left', async () => {
+  it('time out when the responder that received them leaves', async () => {
     const { live, clock } = service();
     const inbox = new Inbox<LiveRequest>();
     const leaving = live.serve({ kind: 'queries', channel: 'q' as ChannelName, group: '', sink: inbox });
@@ -106,7 +106,7 @@ describe('requests', () => {
     expect(await asked.reply).toBeUndefined();
   });
 
-  it('are answered from the cache for as long as the caller said, each channel for itself', async () => {
+  it("are answered from the cache for the caller's time to live, separately for each channel", async () => {
     const { live, clock } = service();
     const inbox = responder(live, 'q', { answer: reply() });
     const other = responder(live, 'q2', { answer: reply() });
@@ -151,7 +151,7 @@ describe('requests', () => {
     expect(() => live.request(request('q'))).toThrow('is shutting down');
   });
 
-  it('need a time, and addresses of answers may be anything', () => {
+  it('need a timeout, and tolerate any reply address', () => {
     const { live } = service();
     expect(() => live.request(request('q', { timeoutMs: 0 }))).toThrow('needs a timeout');
     for (const to of ['', 'x', 'reply.x.y', 'reply.bG9jYWw.none', 'reply..']) live.reply(to, reply());

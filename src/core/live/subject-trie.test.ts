@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isWild, patternProblem, SubjectTrie } from './subject-trie.js';
 
-/** The rules as the contract tells them, token by token. */
+/** A naive matcher that applies the wildcard rules token by token. */
 function matches(pattern: string, subject: string): boolean {
   const wanted = pattern.split('.');
   const tokens = subject.split('.');
@@ -51,7 +51,7 @@ describe('SubjectTrie', () => {
     );
   });
 
-  it('takes ">" alone for everything, and keeps nothing of what was removed', () => {
+  it('matches everything with ">" alone, and frees removed patterns', () => {
     const trie = new SubjectTrie<string>();
     trie.add('>', 'all');
     trie.add('a.*.c', 'one');
@@ -65,11 +65,11 @@ describe('SubjectTrie', () => {
 });
 
 describe('patterns', () => {
-  it.each(['a', 'a.*', '*', '>', 'a.>', '*.*.c', 'a.*.>'])('%s is one', (each) => {
+  it.each(['a', 'a.*', '*', '>', 'a.>', '*.*.c', 'a.*.>'])('%s is valid', (each) => {
     expect(patternProblem(each)).toBeUndefined();
   });
 
-  it.each(['', 'a*', 'a.b>', '>.a', 'a.>.b', 'a b', 'a.', 'a.**', '**', 'a;b'])('"%s" is none', (each) => {
+  it.each(['', 'a*', 'a.b>', '>.a', 'a.>.b', 'a b', 'a.', 'a.**', '**', 'a;b'])('"%s" is invalid', (each) => {
     expect(patternProblem(each)).toBeDefined();
   });
 

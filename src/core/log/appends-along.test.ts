@@ -45,7 +45,7 @@ async function messages(broker: OpenBroker, channel = QUEUE): Promise<readonly s
 }
 
 describe('events appended in the entry of a send', () => {
-  it('are there with its messages, after a restart too, and in the order of plain appends', async () => {
+  it('are stored with its messages, also after a restart, and in order with plain appends', async () => {
     const { broker, journal } = await made();
     await broker.append([message(LOG, 'a')]);
     await broker.send([message(QUEUE, 'm')], { append: [message(LOG, 'b'), message(LOG, 'c')] });
@@ -82,7 +82,7 @@ describe('events appended in the entry of a send', () => {
     expect(await events((await opened(journal.image())).broker)).toEqual(['1 before', '2 b', '3 d']);
   });
 
-  it('stay out when the batch is refused as a whole, and go in when one message is', async () => {
+  it('are not stored when the whole batch is refused, but are when one message is', async () => {
     const { broker } = await made();
     await broker.send([message(FULL, 'only')]);
     const append = [message(LOG, 'x')];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { EventIndex } from './event-index.js';
 
 describe('event index', () => {
-  it('is an array of places with a first number', () => {
+  it('behaves like an array of positions that starts at a given sequence number', () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.tuple(fc.constant('push' as const), fc.integer({ min: 1, max: 3000 })) },
       { weight: 2, arbitrary: fc.tuple(fc.constant('trim' as const), fc.nat(100)) },
@@ -49,7 +49,7 @@ describe('event index', () => {
     );
   });
 
-  it('moves an event to another place', () => {
+  it('moves an event to another position', () => {
     const index = new EventIndex();
     index.push(1, 2, 3);
     index.setPosition(1, 9);

@@ -4,7 +4,7 @@ import { BrokerError } from '../errors.js';
 import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.js';
 
 describe('rewinding a queue', () => {
-  it('brings back what was settled, takes what was not, in the order of the log', async () => {
+  it('restores settled messages and replaces unsettled ones, in the order of the log', async () => {
     const world = await new World().open();
     await world.append('1', '2', '3', '4');
     const [first, second] = await world.receive();
@@ -16,7 +16,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual(['1', '2', '3']);
   });
 
-  it('looks at filter and key again, and keeps ordered channels in order', async () => {
+  it('applies the filter and the key again, and keeps ordered groups in order', async () => {
     const world = await new World().open();
     await world.append('1a', '2-', '3a', '4b');
     await world.broker.settle({ tokens: await world.receive(), settlement: { kind: 'ack' } });
@@ -52,7 +52,7 @@ describe('rewinding a queue', () => {
     },
   );
 
-  it('puts what is on its way behind what it brings back', async () => {
+  it('puts messages that are still being written after the restored ones', async () => {
     const world = await new World().open();
     await world.append('1a', '2a');
     await world.drain();
@@ -76,7 +76,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual([]);
   });
 
-  it('bounds what it brings back, never what is there', async () => {
+  it('limits the restored messages, but never those already in the queue', async () => {
     const world = await new World().open();
     await world.append('1', '2', '3', '4', '5');
     await world.broker.settle({
@@ -87,7 +87,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual(['1', '3', '4', '5']);
   });
 
-  it('keeps or drops what is no event of the log as it is told', async () => {
+  it('keeps or drops messages that are not from the log, as requested', async () => {
     const world = await new World().open();
     await world.broker.send([{ channel: queue, body: Buffer.from('own') }]);
     await world.append('1');
@@ -100,10 +100,10 @@ describe('rewinding a queue', () => {
     await expect(world.rewind({ log: on('none') })).rejects.toMatchObject({ kind: 'not-found' });
   });
 
-  it('knows its copies again when their bodies are being moved as it begins', async () => {
+  it('recognises its copies when compaction is moving their bodies as it begins', async () => {
     const world = await new World({ cleanBelowShare: 0.9 }).open(1024);
     await world.append('1', '2');
-    // Begins another extent: the first holds little.
+    // Starts a new extent, which leaves the first one sparse.
     await world.append(`${'3'.repeat(900)}-`);
     world.faults.holdCommits = true;
     const moved = world.broker.checkpoint();
@@ -120,7 +120,7 @@ describe('rewinding a queue', () => {
     expect(world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
   });
 
-  it('is there after a commit that failed', async () => {
+  it('survives a failed commit', async () => {
     const world = await new World().open();
     await world.append('1');
     await world.drain();
@@ -132,7 +132,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual(['1', '2']);
   });
 
-  it('keeps a dead letter on its way in that has to be written again', async () => {
+  it('keeps an incoming dead letter whose entry has to be written again', async () => {
     const world = await new World().open();
     const memory = on('memory');
     const deadLetter = { target: { channel: queue }, reasons: ['rejected'] } as const;
@@ -149,7 +149,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual(['letter']);
   });
 
-  it('gives what nobody had room for one number, which its acknowledgement is known by after a start', async () => {
+  it('gives an early send that no consumer had credit for one sequence number, so its acknowledgement survives a restart', async () => {
     const world = await new World().open();
     const nobody = {
       credit: 0,
@@ -172,7 +172,7 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual([]);
   });
 
-  it('lets an id be sent again whose message was lost on its way in', async () => {
+  it('accepts a deduplication id again if its message was lost before it was stored', async () => {
     const world = await new World().open();
     await world.broker.change([{ do: 'update-queue', channel: queue, settings: { dedupWindowMs: 60_000 } }]);
     const message = { channel: queue, body: Buffer.from('m'), dedupId: 'x' };
@@ -196,7 +196,7 @@ describe('rewinding a queue', () => {
     fc.record({ do: fc.constantFrom('restart' as const, 'checkpoint' as const, 'snapshot' as const) }),
   );
 
-  // As one piece of work, and in slices that are smaller than nearly all there is.
+  // Once as a single slice, and once in slices that are smaller than almost every queue.
   it.each([1000, 3])(
     'leaves exactly what was asked for, whatever came before: slices of %i',
     async (most) => {

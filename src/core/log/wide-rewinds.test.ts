@@ -6,7 +6,7 @@ describe('a wide rewind', () => {
   const EVENTS = 1000;
   const SLICE = 10;
 
-  it('lets others have their turns, and is one step all the same', async () => {
+  it('yields to other work, and is still atomic', async () => {
     const world = await new World({ rewindSliceMax: SLICE }).open();
     await world.broker.change([{ do: 'create-queue', channel: on('other') }]);
     await world.append(...numbered(EVENTS));
@@ -20,7 +20,7 @@ describe('a wide rewind', () => {
       await turn();
       turns++;
       if (turns % 20 !== 0) continue;
-      // What others ask for is done in the turn it is asked in.
+      // Other requests are served in the tick in which they are made.
       await world.broker.send([{ channel: on('other'), body: Buffer.from('x') }]);
       const [other] = await world.broker.receive({
         channel: on('other'),
@@ -37,7 +37,7 @@ describe('a wide rewind', () => {
       expect(await world.receive(1)).toEqual([]);
     }
     expect(await rewound).toMatchObject({ restored: EVENTS, removed: 0 });
-    // The events are looked at, staged and let in: a slice a turn.
+    // The events are scanned, staged and enqueued in slices, one per tick.
     expect(turns).toBeGreaterThanOrEqual((3 * EVENTS) / SLICE);
     expect(sent).toBeGreaterThan(10);
     const expected = [...numbered(EVENTS), ...appended];
@@ -47,24 +47,24 @@ describe('a wide rewind', () => {
     expect(await world.drain()).toEqual(expected);
   });
 
-  it('takes what the queue holds, leases included, a slice a turn', async () => {
+  it("removes the queue's messages, including leased ones, one slice per tick", async () => {
     const world = await new World({ rewindSliceMax: SLICE }).open();
     await world.append(...numbered(200));
     const held = await world.receive(50);
     const rewound = world.rewind({ wants: (sequence) => sequence > 150 });
-    // Acknowledged before its turn comes: gone for good either way.
+    // Acknowledged before the rewind reaches it. It is removed either way.
     await world.broker.settle({ tokens: held.slice(0, 1), settlement: { kind: 'ack' } });
     expect(await rewound).toMatchObject({ kept: 50, restored: 0 });
     const late = await world.broker.settle({ tokens: held.slice(1, 3), settlement: { kind: 'ack' } });
     expect(late.refused).toEqual([0, 1]);
-    // Their clocks went with them.
+    // Their deadlines were removed too.
     world.clock.advance(120_000);
     expect(world.broker.queueStats(queue)).toMatchObject({ ready: 50, inFlight: 0 });
     expect(await world.drain()).toEqual(numbered(200).slice(150));
     expect(world.broker.stats()).toMatchObject({ messages: 0 });
   });
 
-  it('does not bring back what is settled while it is under way, also after a restart', async () => {
+  it('does not restore a message that is settled while it runs, also after a restart', async () => {
     const world = await new World({ rewindSliceMax: SLICE }).open();
     await world.append(...numbered(200));
     const held = await world.receive(200);
@@ -91,7 +91,7 @@ describe('a wide rewind', () => {
     await world.append(...numbered(60));
     const held = await world.receive(60);
     const rewound = world.rewind({ wants: (_sequence, _storedAt, isHeld) => isHeld });
-    // Each is between two places while its body is read.
+    // Each is being moved between two queues while its body is read.
     const { journal } = world;
     const read = journal!.read.bind(journal);
     journal!.read = async (...args) => {
@@ -121,7 +121,7 @@ describe('a wide rewind', () => {
     expect(world.broker.stats()).toMatchObject({ messages: 0, liveBytes: bytes });
   });
 
-  it('is purged whole, and waits for the one before', async () => {
+  it('is purged completely, and waits for the previous rewind', async () => {
     const world = await new World({ rewindSliceMax: SLICE }).open();
     await world.append(...numbered(100));
     const first = world.rewind({ wants: (sequence) => sequence % 2 === 0 });
@@ -134,7 +134,7 @@ describe('a wide rewind', () => {
     expect(await world.drain()).toEqual([]);
   });
 
-  it('is there as a whole or not at all, whenever the power goes', async () => {
+  it('is applied completely or not at all, whenever the power fails', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.record({
@@ -156,13 +156,13 @@ describe('a wide rewind', () => {
           const wants = (sequence: number): boolean => sequence % 3 !== 0;
           const rewound = world.rewind({ wants });
           const state: { isOver: boolean } = { isOver: false };
-          // It may never hear what becomes of it.
+          // The caller may never learn the outcome.
           rewound.then(
             () => (state.isOver = true),
             () => undefined,
           );
           for (let i = 0; i < turns && !state.isOver; i++) await turn();
-          // In the middle it is refused or does not say half of it.
+          // A checkpoint taken during the rewind must not contain half of it.
           if (checkpoint) await world.broker.checkpoint();
           const wasOver = state.isOver;
           await world.crash(seed);
@@ -174,7 +174,7 @@ describe('a wide rewind', () => {
           const after = shown.filter((body) => wants(parseInt(body, 10)));
           const found = await drainable();
           if (wasOver || found.join() !== before.join()) expect(found).toEqual(after);
-          // What the crash left of it does no harm to the next one.
+          // What the crash left of it does not affect the next rewind.
           await world.rewind({});
           await world.restart();
           expect(await drainable()).toEqual(shown);

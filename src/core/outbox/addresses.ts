@@ -9,12 +9,18 @@ import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-parti
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Address, Handling, PartedEvents, OutboxPort, Posted } from '../queue/enqueue/outbox-port.js';
+import type {
+  Address,
+  Handling,
+  PartedEvents,
+  OutboxPort,
+  OutboxAcceptance,
+} from '../queue/enqueue/outbox-port.js';
 import type { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings, SendOutcome } from '../queue-types.js';
 import { sealed } from './outbox-messages.js';
 import type { Outboxes } from './outboxes.js';
-import { PostedMessage } from './posted-message.js';
+import { RemoteMessage } from './remote-message.js';
 
 /**
  * Uses the catalog to choose the outbox for each message. Messages for a channel that is placed on this
@@ -98,7 +104,7 @@ export class Addresses implements OutboxPort {
       if (message.channel !== name) place = this.forSend(message.channel);
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
-      else if (place !== undefined) outcomes[i] = new PostedMessage(this, place, message);
+      else if (place !== undefined) outcomes[i] = new RemoteMessage(this, place, message);
     });
   }
 
@@ -114,8 +120,8 @@ export class Addresses implements OutboxPort {
     }
   }
 
-  isPosted(outcome: Acceptance): outcome is Posted {
-    return outcome instanceof PostedMessage;
+  isRemote(outcome: Acceptance): outcome is OutboxAcceptance {
+    return outcome instanceof RemoteMessage;
   }
 
   sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined {

@@ -16,7 +16,10 @@ const STEPS = 150;
 const FAILED = new BrokerError('unavailable', 'the disk failed');
 const IGNORE = (): undefined => undefined;
 
-/** Every message gets from partition 1 to `q` in partition 2, one way or another, and leaves a witness in the entry that it is sent in. */
+/**
+ * Every message travels from partition 1 to `q` in partition 2 by one of several paths. A witness message in the same
+ * entry shows whether it was sent.
+ */
 async function made(): Promise<Partitions> {
   const p = await Partitions.open({ peekBytesMax: 300 });
   const deadLetter = { target: { channel: named('q') }, reasons: ['rejected'] } as const;
@@ -41,7 +44,7 @@ async function rejectAll(p: Partitions): Promise<void> {
 
 async function disturb(p: Partitions, roll: (below: number) => number): Promise<void> {
   const partition = roll(3);
-  const { journal, broker } = p.owner(partition);
+  const { journal, broker } = p.leader(partition);
   const kind = roll(12);
   if (kind === 0) await p.crash(partition, roll(5));
   else if (kind === 1) journal.faults.failNextGroup = FAILED;
@@ -55,7 +58,7 @@ async function disturb(p: Partitions, roll: (below: number) => number): Promise<
 
 async function heal(p: Partitions): Promise<void> {
   p.link = WORKING;
-  for (const { journal } of [0, 1, 2].map((partition) => p.owner(partition))) {
+  for (const { journal } of [0, 1, 2].map((partition) => p.leader(partition))) {
     Object.assign(journal.faults, { holdCommits: false, failNextGroup: undefined });
     journal.commit();
   }
@@ -64,7 +67,7 @@ async function heal(p: Partitions): Promise<void> {
   await p.pass(3 * LONGEST_PAUSE_MS);
 }
 
-describe('letters, while journals fail, partitions crash and answers are lost at random', () => {
+describe('outbox messages, while journals fail, partitions crash and responses are lost at random', () => {
   it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
     'arrive once and in order: seed %i',
     async (seed) => {

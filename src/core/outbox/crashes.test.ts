@@ -27,7 +27,7 @@ async function made(options: Parameters<typeof Partitions.open>[0] = {}): Promis
   return p;
 }
 
-/** Letters a, b (an event) and c, which are durable in their outbox and have not left it. */
+/** The outbox messages a, b (an event) and c, which are durable in their outbox and not yet delivered. */
 async function waiting(options?: Parameters<typeof made>[0]): Promise<Partitions> {
   const p = await made(options);
   p.link = CUT;
@@ -37,7 +37,7 @@ async function waiting(options?: Parameters<typeof made>[0]): Promise<Partitions
   return p;
 }
 
-/** What the queue holds when all is well again and one more letter was sent. */
+/** The queue's messages after recovery and after one more outbox message was sent. */
 async function inTheEnd(p: Partitions): Promise<string> {
   p.link = WORKING;
   void p.at(1).send([message('q', 'z')]);
@@ -49,7 +49,7 @@ async function inTheEnd(p: Partitions): Promise<string> {
 const STEPS: Record<string, (p: Partitions) => Promise<void>> = {
   'before they leave': () => Promise.resolve(),
   'while the target writes them': async (p) => {
-    p.owner(2).journal.faults.holdCommits = true;
+    p.leader(2).journal.faults.holdCommits = true;
     p.link = WORKING;
     await p.pass(100);
   },
@@ -58,23 +58,23 @@ const STEPS: Record<string, (p: Partitions) => Promise<void>> = {
     await p.pass(100);
   },
   'before the source has written that they are gone': async (p) => {
-    p.owner(1).journal.faults.holdCommits = true;
+    p.leader(1).journal.faults.holdCommits = true;
     p.link = WORKING;
     await p.pass(100);
   },
 };
 
 function goOn(p: Partitions): void {
-  for (const { journal } of [p.owner(1), p.owner(2)]) {
+  for (const { journal } of [p.leader(1), p.leader(2)]) {
     journal.faults.holdCommits = false;
     journal.commit();
   }
 }
 
-describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_, step) => {
+describe.each(Object.entries(STEPS))('outbox messages arrive once and in order: %s', (_, step) => {
   const cases = [[1], [2], [1, 2]].flatMap((sides) => [0, 1, 2].map((seed) => ({ sides, seed })));
 
-  it.each(cases)('partitions $sides crash, with $seed loose entries kept', async ({ sides, seed }) => {
+  it.each(cases)('partitions $sides crash, with $seed unsynced entries kept', async ({ sides, seed }) => {
     const p = await waiting();
     await step(p);
     for (const deferred of sides) await p.crash(deferred, seed);
@@ -86,11 +86,11 @@ describe.each(Object.entries(STEPS))('letters arrive once and in order: %s', (_,
     const p = await waiting({ peekBytesMax: 0 });
     await step(p);
     p.link = CUT;
-    const { journal } = p.owner(2);
+    const { journal } = p.leader(2);
     const written = Promise.all([p.at(1).checkpoint(), p.at(2).checkpoint()]);
     await p.pass();
-    // The source hears nothing of what the target commits now.
-    for (const cut of p.owner(2).calls) cut();
+    // The source gets no acknowledgement for what the target commits now.
+    for (const cut of p.leader(2).calls) cut();
     goOn(p);
     await written;
     expect(await journal.checkpoint()).toBeDefined();
@@ -116,20 +116,20 @@ describe('the target', () => {
     });
   });
 
-  it('keeps a mark for each source', async () => {
+  it('keeps a high-water mark for each source', async () => {
     const p = await made();
     await p.at(1).send([message('q', 'a'), message('q', 'b')]);
     await p.at(0).send([message('q', 'c')]);
     expect(await p.bodies('q')).toEqual(['a', 'b', 'c']);
   });
 
-  it('takes its mark back with an entry that is lost', async () => {
+  it('rolls its high-water mark back when the entry is lost', async () => {
     const p = await waiting();
-    p.owner(2).journal.faults.failNextGroup = FAILED;
+    p.leader(2).journal.faults.failNextGroup = FAILED;
     expect([await inTheEnd(p), await p.bodies('log')]).toEqual(['abcz', ['b']]);
   });
 
-  it('leaves nothing behind of a batch of which one letter is refused', async () => {
+  it('stores nothing of a batch in which one message is refused', async () => {
     const p = await waiting({ limits: { subChannelsMax: 1 } });
     await p.at(2).send([message('q.g.held', 'held')]);
     void p.at(1).send([message('q.g.next', 'd')]);
@@ -145,19 +145,19 @@ describe('the target', () => {
 describe('the source', () => {
   it('delivers nothing while it does not hold leadership', async () => {
     const p = await waiting();
-    p.owner(1).leadership.held = false;
+    p.leader(1).leadership.held = false;
     p.link = WORKING;
     await p.pass(1000);
     expect(await p.bodies('q')).toEqual([]);
-    p.owner(1).leadership.held = true;
+    p.leader(1).leadership.held = true;
     expect(await inTheEnd(p)).toBe('abcz');
   });
 
-  it('lets no send overtake a move of the same turn', async () => {
+  it('lets no send overtake a move of the same tick', async () => {
     const p = await made();
     await p.at(1).send([message('from', 'moved'), message('q', 'first')]);
     const tokens = await p.take('from');
-    const { journal } = p.owner(1);
+    const { journal } = p.leader(1);
     journal.faults.holdCommits = true;
     void p.at(1).settle({ tokens, ...MOVE });
     void p.at(1).send([message('q', 'sent')]);
@@ -172,7 +172,7 @@ describe('the source', () => {
     const p = await made();
     await p.at(1).send([message('from', 'm'), message('q', 'a')]);
     const tokens = await p.take('from');
-    const { journal } = p.owner(1);
+    const { journal } = p.leader(1);
     Object.assign(journal.faults, { holdCommits: true, failNextGroup: FAILED });
     void p.at(1).settle({ tokens, ...MOVE });
     await p.pass();
@@ -183,7 +183,7 @@ describe('the source', () => {
     expect(await inTheEnd(p)).toBe('amz');
   });
 
-  it('gives the number of a transient letter to no other after a crash', async () => {
+  it('never reuses the number of a transient outbox message after a crash', async () => {
     const p = await made();
     await p.at(1).send([message('q', 'a', { transient: true })]);
     await p.crash(1);
@@ -191,19 +191,19 @@ describe('the source', () => {
   });
 });
 
-describe('bugs that are planted show', () => {
-  it('a letter that is acknowledged before the target is durable is lost', async () => {
+describe('planted bugs are detected', () => {
+  it('an outbox message that is acknowledged before the target is durable is lost', async () => {
     const p = await waiting();
-    p.owner(2).journal.faults.holdCommits = true;
+    p.leader(2).journal.faults.holdCommits = true;
     p.link = (arrive) => Promise.resolve(void arrive().catch(IGNORE));
     await p.pass(100);
     await p.crash(2);
     expect(await inTheEnd(p)).toBe('z');
   });
 
-  it('a mark that is not in the entry lets letters come twice', async () => {
+  it('a high-water mark outside the entry lets outbox messages arrive twice', async () => {
     const p = await waiting();
-    const { journal } = p.owner(2);
+    const { journal } = p.leader(2);
     const append = journal.append.bind(journal);
     journal.append = (bytes, synced) => {
       const at = ENTRY_HEADER_BYTES;

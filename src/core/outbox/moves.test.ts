@@ -114,7 +114,7 @@ describe('dead letters for other partitions', () => {
       expect(delivered).toBe(4);
     });
 
-    it('exceed it rather than get lost when they are to arrive at least once', async () => {
+    it('exceed it instead of being lost when they must arrive at least once', async () => {
       const deadLetter = { target: { route: 'r:' }, reasons: ['rejected'], atLeastOnce: true } as const;
       const p = await routedTo(FULL_AT_TWO, { deadLetter });
       await reject(p, 'q', 'a', 'b', 'c', 'd');
@@ -123,7 +123,7 @@ describe('dead letters for other partitions', () => {
     });
   });
 
-  it('are waited for by `lettersDelivered` while they are still being read', async () => {
+  it('are waited for by `outboxesDelivered` while they are still being read', async () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
     await Promise.all([p.queue('q', 1, deadLettersTo({ route: 'r:' })), p.log('log', 2)]);
     p.at(1).registerRouter('r', () => [{ channel: named('log'), toLog: true }]);
@@ -133,7 +133,7 @@ describe('dead letters for other partitions', () => {
     expect(p.at(2).logStats(named('log'))?.events).toBe(1);
   });
 
-  it('come of refusals at the door, of overflow and of the clock', async () => {
+  it('result from refused sends, overflow and expiry', async () => {
     const p = await Partitions.open();
     await p.queue('door', 1, { ...deadLettersTo('dead'), maxLength: 1, overflow: 'reject-dead-letter' });
     await p.queue('head', 1, { ...deadLettersTo('dead'), maxLength: 1, messageTtlMs: 100 });
@@ -143,7 +143,7 @@ describe('dead letters for other partitions', () => {
     await p.at(1).send([message('head', 'dropped'), message('head', 'expired')]);
     await p.pass();
     expect(await p.bodies('dead')).toEqual(['refused', 'dropped']);
-    // What was dropped has kept the end of its life.
+    // The dropped message has kept its expiry time.
     await p.pass(1000);
     expect(await p.bodies('dead')).toEqual(['refused', 'expired']);
   });
@@ -172,7 +172,7 @@ describe('dead letters for other partitions', () => {
     expect([await p.bodies('dead'), p.at(1).queueStats(named('dead'))?.ready]).toEqual([['a'], 0]);
   });
 
-  it('wait for a queue that is placed here and not made yet, and are not overtaken', async () => {
+  it('wait for a queue that is placed here but not created yet, and are not overtaken', async () => {
     const p = await Partitions.open();
     await p.queue('q', 1, deadLettersTo('dead'));
     p.queues.set('dead', { partition: 1, settings: DEFAULT_QUEUE_SETTINGS });
@@ -186,8 +186,8 @@ describe('dead letters for other partitions', () => {
   });
 });
 
-describe('a letter whose channel has changed on its way', () => {
-  it('is passed on to a third partition, or dropped when that is gone', async () => {
+describe('an outbox message whose channel has changed in transit', () => {
+  it('is forwarded to a third partition, or dropped if its channel is deleted', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('moved', 2), p.queue('gone', 2), p.queue('stays', 2), p.log('log', 2)]);
     p.link = CUT;
@@ -203,7 +203,7 @@ describe('a letter whose channel has changed on its way', () => {
     expect([p.at(2).stats().messages, p.at(1).stats().outboxMessages]).toEqual([1, 0]);
   });
 
-  it('is passed on to home when its queue is to be made', async () => {
+  it('is forwarded to the controller when its queue must be created', async () => {
     const p = await Partitions.open();
     await p.queue('q', 1, deadLettersTo('dead'));
     p.queues.set('dead', { partition: 1, settings: DEFAULT_QUEUE_SETTINGS });
@@ -228,7 +228,7 @@ describe('a log with fan-out targets elsewhere', () => {
     const large = 'b'.repeat(50_000);
     const events = [message('log', 'a', { policy: { delayMs: 999 } }), message('log', large)];
     const ids = (await p.at(1).append(events)).map(({ id }) => id);
-    for (const partition of [1, 2]) expect(p.owner(partition).journal.stats().bytes).toBeLessThan(60_000);
+    for (const partition of [1, 2]) expect(p.leader(partition).journal.stats().bytes).toBeLessThan(60_000);
     for (const name of ['near', 'far'])
       expect((await p.take(name)).map((one) => one.message.id)).toEqual(ids);
     expect((await p.take('some')).map((one) => [one.channel, one.message.id])).toEqual([
@@ -247,7 +247,7 @@ describe('a log with fan-out targets elsewhere', () => {
     }
   });
 
-  it('answers an append to logs here and elsewhere at the places of its events', async () => {
+  it('returns the results of an append to local and remote logs in the order of its events', async () => {
     const p = await Partitions.open();
     await Promise.all([p.log('near', 1), p.log('far', 2)]);
     const results = await p.at(1).append(['far', 'near', 'far', 'near'].map((log) => message(log, log)));

@@ -9,7 +9,7 @@ import { DELIVERY_WAIT_MS } from './outboxes.js';
 const GROUPS = { subChannelMarks: ['.g.'] };
 
 describe('a send with messages for another partition', () => {
-  it('has them arrive as they do here, with the id and the times that its sender was told', async () => {
+  it('delivers them like local ones, with the id and the times that the sender was given', async () => {
     const p = await Partitions.open();
     const settings = { ...GROUPS, maxPriority: 5, messageTtlMs: 9000, orderedDelayMsMax: 300 };
     await p.queue('near', 1, settings);
@@ -55,13 +55,13 @@ describe('a send with messages for another partition', () => {
       .send([message('out', 'a'), message('none', 'b')], { ...options, allOrNothing: true });
     expect(refused.map(({ ok }) => ok)).toEqual([false, false]);
     await p.pass();
-    const { journal } = p.owner(1);
+    const { journal } = p.leader(1);
     journal.faults.holdCommits = true;
     const before = journal.stats().entries;
     const sent = p.at(1).send([message('out', 'result')], options);
     await p.pass();
     expect(await p.bodies('out')).toEqual([]);
-    // The other one opens the outbox for home.
+    // The other one opens the outbox for the controller.
     expect(journal.stats().entries - before).toBe(2);
     journal.commit();
     await sent;
@@ -77,14 +77,14 @@ describe('a send with messages for another partition', () => {
     const first = message('a', 'x'.repeat(50_000));
     const copies = names.slice(1).map((name) => ({ ...first, channel: named(name), copyOf: first }));
     const sent = (await p.at(1).send([first, ...copies])) as SendResult[];
-    for (const partition of [1, 2]) expect(p.owner(partition).journal.stats().bytes).toBeLessThan(60_000);
+    for (const partition of [1, 2]) expect(p.leader(partition).journal.stats().bytes).toBeLessThan(60_000);
     await p.crash(2);
     const got = await Promise.all(names.map(async (name) => (await p.take(name))[0]?.message));
     expect(got.map((one) => one?.body.length)).toEqual([50_000, 50_000, 50_000, 50_000]);
     expect(new Set([...got, ...sent].map((one) => one?.id)).size).toBe(1);
   });
 
-  it('gets the largest batch through, in bounded parts and in order', async () => {
+  it('delivers the largest batch in order, in parts of limited size', async () => {
     const p = await Partitions.open({
       limits: { batchMax: 2500, messageBytesMax: 1 << 20, outboxMessagesMax: 10 },
     });
@@ -99,7 +99,7 @@ describe('a send with messages for another partition', () => {
     expect(await p.bodies('q')).toEqual(bodies);
   });
 
-  it('reaches queues that live in memory, and refuses a name that no channel can have', async () => {
+  it('reaches in-memory queues, and refuses an invalid channel name', async () => {
     const p = await Partitions.open();
     await p.queue('q', 0, { ...GROUPS, durable: false });
     const sent = await p.at(1).send([message('q.g.a b', 'bad'), message('q', 'good')]);
@@ -107,7 +107,7 @@ describe('a send with messages for another partition', () => {
     expect(await p.bodies('q')).toEqual(['good']);
   });
 
-  it('has a full queue refuse them when they come, and dead-letter them as it says', async () => {
+  it('lets a full queue refuse them on arrival, and dead-letter them by its settings', async () => {
     const p = await Partitions.open();
     const deadLetter = { target: { channel: named('dead') }, reasons: ['overflow'] } as const;
     await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
@@ -119,7 +119,7 @@ describe('a send with messages for another partition', () => {
     expect(found).toEqual([['a'], ['a'], ['q']]);
   });
 
-  it('has a full queue keep them while nobody can say where its dead letters go', async () => {
+  it('makes a full queue keep them while its dead-letter route is unknown', async () => {
     const p = await Partitions.open();
     const deadLetter = { target: { route: 'r:' }, reasons: ['overflow'] } as const;
     await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
@@ -136,8 +136,8 @@ describe('a send with messages for another partition', () => {
   });
 });
 
-describe('a partition that is away', () => {
-  it('holds up for a bounded time those who have letters for it, and nobody else', async () => {
+describe('an unreachable partition', () => {
+  it('delays only the senders that have outbox messages for it, and for a limited time', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('near', 1), p.queue('home', 0), p.queue('far', 2)]);
     expect(p.at(1).outboxesDelivered()).toBeUndefined();
@@ -164,7 +164,7 @@ describe('a partition that is away', () => {
     expect(channelNameProblem(';outbox.2')).toBeDefined();
   });
 
-  it('holds up nobody once the broker drains', async () => {
+  it('delays no sender once the broker drains', async () => {
     const p = await Partitions.open();
     await p.queue('far', 2);
     p.link = CUT;
@@ -177,12 +177,12 @@ describe('a partition that is away', () => {
     expect(await p.bodies('far')).toEqual([]);
   });
 
-  it('fills its outbox: senders are refused then, dead letters never', async () => {
+  it('fills its outbox, after which sends are refused but dead letters are not', async () => {
     const p = await Partitions.open({ limits: { outboxMessagesMax: 2 } });
     const deadLetter = { target: { channel: named('far') }, reasons: ['rejected'] } as const;
     await Promise.all([p.queue('near', 1, { deadLetter }), p.queue('far', 2), p.log('l', 1), p.log('fl', 2)]);
     p.at(1).setFanOut(named('l'), [{ queue: named('far') }]);
-    p.owner(2).journal.faults.lowSpace = true;
+    p.leader(2).journal.faults.lowSpace = true;
     void p.at(1).send([message('far', 'a'), message('far', 'b')]);
     await p.pass();
     const full = { kind: 'unavailable' };
@@ -191,7 +191,7 @@ describe('a partition that is away', () => {
     await expect(p.at(1).append([message('l', 'x')])).rejects.toMatchObject(full);
     await p.at(1).send([message('near', 'c')]);
     await p.at(1).settle({ tokens: await p.take('near'), settlement: { kind: 'reject' } });
-    p.owner(2).journal.faults.lowSpace = false;
+    p.leader(2).journal.faults.lowSpace = false;
     await p.pass(1000);
     expect([await p.bodies('far'), await p.bodies('l')]).toEqual([['a', 'b', 'c'], []]);
   });
@@ -213,7 +213,7 @@ describe('partitions of one cluster', () => {
     expect(ids).toEqual(['00000001', '00000002', '01000001', '01000002', '02000001', '02000002']);
   });
 
-  it('share the watermark of their node, and each tells its own memory', async () => {
+  it('share the memory watermark of their node, and each reports its own memory', async () => {
     const p = await Partitions.open({ limits: { memoryBytesMax: 100_000 } });
     await p.queue('q', 1);
     const own = p.at(1).memoryBytes;

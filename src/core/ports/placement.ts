@@ -37,12 +37,12 @@ export interface Placement {
   /** This node's id. */
   readonly node: string;
   /** Whether this node serves the target now. While it does, all of `Broker` works as on a single node. */
-  isHere(site: RoutingTarget): boolean;
+  isHere(target: RoutingTarget): boolean;
   /**
    * Whether this node leads the target's partition, even if it briefly cannot serve it. In-memory state for a
    * target is dropped when this becomes false.
    */
-  owns(site: RoutingTarget): boolean;
+  owns(target: RoutingTarget): boolean;
   /** Calls `seen` whenever `isHere` or `owns` may have changed. Returns a function that stops watching. */
   watch(seen: () => void): () => void;
   /**
@@ -58,10 +58,10 @@ export interface Placement {
    */
   call(
     service: string,
-    site: RoutingTarget,
+    target: RoutingTarget,
     body: Uint8Array,
     signal?: AbortSignal,
   ): Promise<Uint8Array | 'here'>;
   /** Like `call`, for a stream. It stays open when the target moves, so the serving node must end it. */
-  open(service: string, site: RoutingTarget): Promise<NodeStream | 'here'>;
+  open(service: string, target: RoutingTarget): Promise<NodeStream | 'here'>;
 }

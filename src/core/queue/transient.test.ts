@@ -7,7 +7,7 @@ import type { ChannelName } from '../channel-name.js';
 
 const channel = 'orders' as ChannelName;
 
-it('a transient message waits for no disk, and goes with the power unless a lasting one came behind it', async () => {
+it('a transient message does not wait for the disk, and is lost in a power failure unless a durable one followed it', async () => {
   let journal = createMemoryJournal();
   const open = async (): ReturnType<typeof openBroker> =>
     openBroker({ journal, clock: new ManualClock(), log: silentLog });

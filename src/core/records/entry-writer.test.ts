@@ -33,7 +33,7 @@ describe('entry writer', () => {
     );
   });
 
-  it('keeps a view good while it moves to a larger arena', () => {
+  it('keeps a view valid while it moves to a larger arena', () => {
     const w = new EntryWriter(64);
     w.begin(8);
     w.text('abc');

@@ -53,7 +53,7 @@ function write(w: EntryWriter, text: string): void {
 }
 
 describe('pipeline', () => {
-  it('tells operations in the order of their entries, those without one when what is before them is told', () => {
+  it('completes operations in the order of their entries, and one without an entry after those before it', () => {
     const { pipeline, commit, said } = world();
     pipeline.afterPending(operation(said, 'none'));
     write(pipeline.main, 'a');
@@ -68,7 +68,7 @@ describe('pipeline', () => {
     expect(pipeline.waiting()).toEqual([]);
   });
 
-  it('gathers side effects until the end of the turn, or until they have to go out', async () => {
+  it('collects side effects until the end of the tick, or until they must be appended', async () => {
     const { pipeline, commit, entries, said } = world();
     pipeline.deferred(1).bytes(Buffer.from('x'));
     pipeline.deferred(1).bytes(Buffer.from('y'));
@@ -80,7 +80,7 @@ describe('pipeline', () => {
     commit();
     expect(await entries()).toEqual(['xy', 'z']);
     expect(said).toContain('xy committed');
-    // `z` is written and not synced: whoever wants to know it on disk has that done.
+    // `z` is written but not synced, so a caller that needs it durable has to request a sync.
     pipeline.whenDurable(operation(said, 'z'));
     expect(said.at(-1)).not.toBe('z committed');
     await turn();
@@ -90,7 +90,7 @@ describe('pipeline', () => {
     expect(said.at(-1)).toBe('nothing committed');
   });
 
-  it('loses newest first, and writes what holds already again before all else', async () => {
+  it('fails lost operations newest first, and rewrites entries that already took effect before anything else', async () => {
     const { pipeline, faults, commit, entries, said } = world();
     const opening = new EntryWriter(64);
     write(opening, 'opened');
@@ -116,7 +116,7 @@ describe('pipeline', () => {
     expect(await entries()).toEqual(['opened', 'effect', 'd']);
   });
 
-  it('tries a journal that goes on failing with little, however much was lost, and loses the order of nothing', async () => {
+  it('retries a failing journal with small writes, however much was lost, and keeps the order', async () => {
     const { pipeline, journal, faults, commit, entries, said } = world();
     const append = vi.spyOn(journal, 'append');
     const many = 100;
@@ -146,7 +146,7 @@ describe('pipeline', () => {
     expect(said).toContain('last committed');
   });
 
-  it('writes everything that was lost before what cannot wait, in its order', async () => {
+  it('rewrites all lost entries in order before an entry that cannot wait', async () => {
     const { pipeline, faults, commit, entries, said } = world();
     for (const effect of ['one', 'two', 'three']) {
       pipeline.deferred(1).bytes(Buffer.from(effect));
@@ -170,7 +170,7 @@ describe('pipeline', () => {
     expect(await entries()).toEqual(['one', 'two', 'three', 'four']);
   });
 
-  it('forces what was written unsynced when the entry that was to force it is lost', () => {
+  it('syncs earlier unsynced entries when the entry that would have synced them is lost', () => {
     const { journal, pipeline, commit, faults, said } = world();
     write(pipeline.main, 'unsynced');
     pipeline.append(pipeline.main, false, undefined);
@@ -187,7 +187,7 @@ describe('pipeline', () => {
     expect(journal.stats().syncs).toBe(1);
   });
 
-  it('counts what is to be written again with its bytes, however long the journal fails', () => {
+  it('counts the bytes of entries that must be rewritten, however long the journal fails', () => {
     const { pipeline, faults, commit } = world();
     write(pipeline.main, 'x'.repeat(100_000));
     pipeline.appendKept(pipeline.main, { commit: () => undefined });

@@ -41,7 +41,7 @@ const METHODS = [
   ],
 ] as const;
 
-/** Writes what a visitor was told down, as plain data. */
+/** Records the calls of a visitor as plain data. */
 function told(payload: Uint8Array, position: number): unknown[] {
   const seen: unknown[] = [];
   const plain = (value: unknown): unknown => (value instanceof Uint8Array ? [...value] : value);
@@ -71,13 +71,13 @@ const enqueued = fc.record({
 
 interface Case {
   readonly write: (w: ByteWriter) => void;
-  /** What is told, given the position of the payload and the offset of the record in it. */
+  /** The expected visitor call, given the position of the payload and the record's offset in it. */
   readonly told: (position: number, offset: number) => unknown[];
 }
 
 const POSITION = 1000;
 
-/** A stored message with everything that stands before a body. */
+/** A stored message with every field that precedes a body. */
 function stored(body: Uint8Array): Uint8Array {
   const w = new ByteWriter();
   const origin = { protocol: 'test', bytes: Uint8Array.of(1, 2, 3) };
@@ -325,7 +325,7 @@ describe('records', () => {
     );
   });
 
-  it('that are cut or unknown are refused', () => {
+  it('that are truncated or unknown are refused', () => {
     fc.assert(
       fc.property(fc.oneof(...cases), fc.nat(), ({ write }, cut) => {
         const w = new ByteWriter();

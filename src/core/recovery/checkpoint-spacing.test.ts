@@ -17,7 +17,7 @@ async function sendOneByOne(broker: OpenBroker, count: number): Promise<void> {
     await broker.send([{ channel: QUEUE, body: Buffer.from('x') }], { createMissing: true });
 }
 
-it('a checkpoint is written after so many commits, however few bytes they have', async () => {
+it('a checkpoint is written after a fixed number of commits, however small they are', async () => {
   const broker = await open(new MemoryJournal(), 100);
   await sendOneByOne(broker, 90);
   expect(broker.stats().checkpoints).toBe(0);
@@ -25,18 +25,18 @@ it('a checkpoint is written after so many commits, however few bytes they have',
   expect(broker.stats().checkpoints).toBe(1);
 });
 
-it('what earlier owners committed since the last one counts', async () => {
+it('the commits of earlier leaders since the last checkpoint count too', async () => {
   const journal = new MemoryJournal();
   await sendOneByOne(await open(journal, 100), 90);
   const next = await open(new MemoryJournal({ image: journal.crash() }), 100);
   await sendOneByOne(next, 20);
-  // Not while the clients of the earlier one come back.
+  // Not while the previous leader's clients are reconnecting.
   expect(next.stats().checkpoints).toBe(0);
   await sendOneByOne(next, 10);
   expect(next.stats().checkpoints).toBe(1);
 });
 
-it('none is begun by a broker that rests', async () => {
+it('no checkpoint begins after `rest` was called', async () => {
   const broker = await open(new MemoryJournal(), 100);
   await broker.rest();
   await sendOneByOne(broker, 120);

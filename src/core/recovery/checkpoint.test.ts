@@ -96,7 +96,7 @@ describe('a checkpoint', () => {
     await broker.close();
   });
 
-  it('counts the bytes of what was on its way once: a queue takes no more after a restart than before', async () => {
+  it('counts the bytes of uncommitted messages once, so a queue accepts no more after a restart than before', async () => {
     const clock = new ManualClock();
     const faults: MemoryFaults = {};
     const journal = createMemoryJournal({ faults });

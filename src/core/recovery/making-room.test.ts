@@ -13,7 +13,7 @@ async function turns(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => void setImmediate(resolve));
 }
 
-it('what was consumed is given up when the store is nearly full, however little was written since the last checkpoint', async () => {
+it('consumed messages are freed when the store is nearly full, however little was written since the last checkpoint', async () => {
   const journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
   const clock = new ManualClock();
   const broker = await openBroker({ journal, clock, log: silentLog });
@@ -21,7 +21,7 @@ it('what was consumed is given up when the store is nearly full, however little 
   for (let i = 0; i < MESSAGES; i++) await broker.send([{ channel: QUEUE, body: Buffer.alloc(10_000, i) }]);
   journal.reportLackOfSpace();
   await turns();
-  // All of it waits for somebody.
+  // All of it is still unconsumed.
   expect(broker.stats().checkpoints).toBe(0);
 
   const taken = await broker.receive({
@@ -37,7 +37,7 @@ it('what was consumed is given up when the store is nearly full, however little 
   await turns();
   expect(journal.space().usedBytes).toBeLessThan(2 * EXTENT_BYTES);
 
-  // Not over and over, while others fill the disk.
+  // It does not repeat that while other programs fill the disk.
   journal.reportLackOfSpace();
   clock.advance(60_000);
   journal.reportLackOfSpace();

@@ -51,7 +51,7 @@ describe('the log line of a start', () => {
 });
 
 describe('bytes that something refers to', () => {
-  it('count a body once for the log and once for each queue that has it, after a restart too', async () => {
+  it('count a body once for the log and once for each queue that has it, also after a restart', async () => {
     const clock = new ManualClock();
     const log = 'topic' as ChannelName;
     const queues = ['a', 'b', 'c'] as ChannelName[];
@@ -90,7 +90,8 @@ describe('messages dispatched before a crash', () => {
       const journal = createMemoryJournal({});
       const first = await openBroker({ journal, clock, log: silentLog });
       await first.change([{ do: 'create-queue', channel, settings: { durable } }]);
-      // A message whose delay is over gets a new number, which is written and not synced. Of a queue in memory nothing is written.
+      // A message whose delay has ended gets a new sequence number, which is written but not synced. An in-memory queue
+      // writes nothing.
       const policy = { delayMs: durable ? 100 : 0 };
       await first.send([{ channel, body: Buffer.from('old'), policy }]);
       clock.advance(100);
@@ -117,7 +118,7 @@ describe('the id of a removed message group', () => {
   it.each([
     ['a queue that is being deleted', true],
     ['a queue in memory', false],
-  ])('brings nothing back into it that was sent to %s', async (_, durable) => {
+  ])('does not receive, after a restart, a copy that was sent to %s', async (_, durable) => {
     const clock = new ManualClock();
     const journal = createMemoryJournal({});
     const broker = await openBroker({ journal, clock, log: silentLog });
@@ -143,7 +144,7 @@ describe('the id of a removed message group', () => {
   });
 });
 
-it('numbers go on without a gap behind a broker that closed without a checkpoint', async () => {
+it('sequence numbers continue without a gap after a broker closed without a checkpoint', async () => {
   const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
   const message = { channel, body: Buffer.from('x') };
   const first = await openBroker({ journal, clock, log: silentLog, lastCheckpoint: () => false });
@@ -157,7 +158,7 @@ it('numbers go on without a gap behind a broker that closed without a checkpoint
   expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
 });
 
-it('numbers go on without a gap for a follower, which does not read the last checkpoint', async () => {
+it('sequence numbers continue without a gap for a follower, which does not read the last checkpoint', async () => {
   const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
   const message = { channel, body: Buffer.from('x') };
   const owner = await openBroker({ journal, clock, log: silentLog, leadership: { held: true } });

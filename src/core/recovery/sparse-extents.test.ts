@@ -56,7 +56,7 @@ async function takeMost(broker: OpenBroker, left = 2): Promise<void> {
   await broker.change([{ do: 'delete-log', channel: LOG }]);
 }
 
-/** Messages that come and go, until what was before lies well behind. */
+/** Sends and consumes messages until the earlier ones are several extents behind. */
 async function passBy(broker: OpenBroker): Promise<void> {
   const channel = 'passing' as ChannelName;
   await broker.change([{ do: 'create-queue', channel, settings: {}, ifMissing: true }]);
@@ -67,7 +67,7 @@ async function passBy(broker: OpenBroker): Promise<void> {
 const extentsOf = (journal: MemoryJournal): number[] => [...journal.extents()];
 
 describe('an extent with bodies that many subscriptions share', () => {
-  it('is copied forward when it holds little, and given up', async () => {
+  it('is compacted and discarded when it is sparse', async () => {
     const journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const broker = await published(journal);
     await takeMost(broker);
@@ -78,7 +78,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     expect(extentsOf(journal)).not.toContain(0);
   });
 
-  it('is left to the next owner by a close that writes no checkpoint: clients wait for that', async () => {
+  it('is left to the next leader by a close without a checkpoint, because clients are waiting', async () => {
     const journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const broker = await published(journal, BODY_BYTES, () => false);
     await takeMost(broker, 10);
@@ -96,7 +96,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     expect(reads).toHaveBeenCalledTimes(1);
   });
 
-  it.each(['running', 'replayed'])('likewise when they were sent as copies: %s', async (how) => {
+  it.each(['running', 'replayed'])('is compacted when the bodies were sent as copies: %s', async (how) => {
     let journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     let broker = await open(journal);
     await broker.change([{ do: 'create-log', channel: LOG }]);
@@ -119,7 +119,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     expect(extentsOf(journal)).not.toContain(0);
   });
 
-  it('likewise after a restart from a checkpoint', async () => {
+  it('is compacted after a restart from a checkpoint', async () => {
     const before = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const first = await published(before);
     await first.checkpoint();
@@ -133,7 +133,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     for (const channel of QUEUES) expect(broker.queueStats(channel)?.inFlight).toBe(2);
   });
 
-  it('likewise where its only body was copied to an extent that just had lost all others', async () => {
+  it('is compacted when its only body was copied to an extent that had just lost all others', async () => {
     const journal = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const broker = await published(journal, 2 * BODY_BYTES);
     await takeMost(broker, 1);
@@ -161,7 +161,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     for (const queue of QUEUES) expect(broker.queueStats(queue)?.inFlight).toBe(1);
   });
 
-  it('likewise where a crash followed on its bodies being copied', async () => {
+  it('is compacted when a crash followed the copying of its bodies', async () => {
     const before = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const first = await published(before);
     await takeMost(first);
@@ -178,8 +178,8 @@ describe('an extent with bodies that many subscriptions share', () => {
   });
 });
 
-describe('extents that nothing is shared in', () => {
-  it('are known after a restart, and not looked into', async () => {
+describe('extents without shared bodies', () => {
+  it('are known after a restart, and not scanned', async () => {
     const before = createMemoryJournal({ extentBytes: EXTENT_BYTES });
     const first = await open(before);
     const [channel] = QUEUES as [ChannelName];

@@ -39,7 +39,7 @@ const put = (key: string, more: { expected?: number; value?: unknown } = {}): Ch
   ...more,
 });
 
-describe('changes asked for at once', () => {
+describe('concurrent changes', () => {
   it('share a commit when they are about different things', async () => {
     const store = await open();
     const one = await commits(store, () => store.broker.change([put('alone')]));
@@ -59,7 +59,7 @@ describe('changes asked for at once', () => {
     await store.broker.close();
   });
 
-  it('about the same thing each see what the one before left', async () => {
+  it('to the same thing each see the result of the previous one', async () => {
     const { broker } = await open();
     const outcomes = await Promise.allSettled([
       broker.change([put('x', { expected: 0 })]),
@@ -88,13 +88,13 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('find a queue that the one before them deletes gone, under any of its names', async () => {
+  it('see that a queue is deleted by the previous change, under any of its names', async () => {
     const { broker } = await open();
     const settings = { subChannelMarks: ['.g.'] };
     await broker.change([{ do: 'create-queue', channel: on('family'), settings }]);
     await broker.change([{ do: 'set-alias', alias: on('other'), channel: on('family') }]);
     await broker.send([{ channel: on('family.g.one'), body: Buffer.from('m') }]);
-    // One by one: the member is gone with its family when it is made as a queue of its own.
+    // One at a time: the message group is deleted with its queue before it is created as a queue of its own.
     const outcomes = await Promise.allSettled([
       broker.change([{ do: 'delete-queue', channel: on('other') }]),
       broker.change([{ do: 'create-queue', channel: on('family.g.one') }]),
@@ -104,7 +104,7 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('delete a queue if it is empty: not with a message on its way, whose entry would be in front of theirs', async () => {
+  it('delete a queue only if it is empty, which it is not while an earlier send is uncommitted', async () => {
     const { broker, journal, faults } = await open();
     await broker.change([{ do: 'create-queue', channel: on('q') }]);
     faults.holdCommits = true;
@@ -123,11 +123,11 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('see an alias that the one before them makes', async () => {
+  it('see an alias that the previous change creates', async () => {
     const { broker } = await open();
     const outcomes = await Promise.allSettled([
       broker.change([{ do: 'set-alias', alias: on('name'), channel: on('real') }]),
-      // What has aliases can be none itself.
+      // A channel that has aliases cannot be an alias itself.
       broker.change([{ do: 'set-alias', alias: on('real'), channel: on('elsewhere') }]),
       broker.change([{ do: 'create-queue', channel: on('name') }]),
       broker.change([{ do: 'create-queue', channel: on('real') }]),
@@ -137,7 +137,7 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('are all lost with their commit, and those after them go on from what was there before', async () => {
+  it('are all lost with their commit, and later ones continue from the earlier state', async () => {
     const { broker, faults } = await open();
     await broker.change([put('x')]);
     faults.failNextGroup = new BrokerError('unavailable', 'the disk is full');
@@ -153,7 +153,7 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('leave a queue there that a dead letter is on its way to, even when making it failed', async () => {
+  it('keep a queue that a dead letter is being moved to, even when its creation failed', async () => {
     const { broker, journal, faults } = await open();
     const [from, to] = [on('from'), on('to')];
     const deadLetter = { target: { channel: to }, reasons: ['rejected'] } as const;
@@ -182,7 +182,7 @@ describe('changes asked for at once', () => {
     await broker.close();
   });
 
-  it('wait while others are under way: between two rounds a checkpoint can be written', async () => {
+  it('wait while others are in progress, so that a checkpoint can be written between two rounds', async () => {
     const { broker, journal, faults } = await open();
     faults.holdCommits = true;
     const early = broker.change([put('early')]);

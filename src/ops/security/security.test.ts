@@ -83,7 +83,7 @@ describe('tokens', () => {
     new SignJWT(claims).setProtectedHeader({ alg }).sign(key);
   const seconds = (): number => Math.floor(clock.now() / 1000);
 
-  it('are good until they end, also once they are known', async () => {
+  it('are valid until they expire, also when they are cached', async () => {
     const verifier = new TokenVerifier(config, clock);
     const token = await sign({ ClientID: 'alice', exp: seconds() + 60 });
     expect(verifier.known(token)).toBeUndefined();
@@ -111,12 +111,12 @@ describe('tokens', () => {
     ],
     ['nonsense', async () => 'nonsense'],
     ['too long', async () => 'x'.repeat(20_000)],
-  ])('%s are refused, all alike', async (_name, make) => {
+  ])('%s are refused with the same error', async (_name, make) => {
     const verifier = new TokenVerifier(config, clock);
     await expect(verifier.verify(await make())).rejects.toMatchObject({ message: 'the token is not valid' });
   });
 
-  it('are unknown after the key changed', async () => {
+  it('are removed from the cache when the key changes', async () => {
     const file = join(folder.path, 'key');
     writeFileSync(file, SECRET);
     const verifier = new TokenVerifier({ ...config, key: '', filePath: file }, clock);
@@ -130,7 +130,7 @@ describe('tokens', () => {
     await expect(verifier.verify(token)).rejects.toThrow();
   });
 
-  describe('that something began with', () => {
+  describe('that are watched', () => {
     const file = (): string => join(folder.path, 'watched-key');
     const watched = async (claims: Record<string, unknown>) => {
       writeFileSync(file(), SECRET);
@@ -142,12 +142,12 @@ describe('tokens', () => {
       const forget = verifier.watch(bearer, () => ends++);
       return { own, verifier, bearer, forget, ends: () => ends };
     };
-    /** Verifying takes turns of the event loop. */
+    /** Verification takes several ticks of the event loop. */
     const settled = async (isTrue: () => boolean): Promise<void> => {
       while (!isTrue()) await new Promise((resolve) => setImmediate(resolve));
     };
 
-    it('end it in their time, once', async () => {
+    it('end the watch once, when they expire', async () => {
       const { own, ends } = await watched({ exp: seconds() + 60 });
       own.advance(64_999);
       expect(ends()).toBe(0);
@@ -157,7 +157,7 @@ describe('tokens', () => {
       expect([ends(), own.pending]).toEqual([1, 0]);
     });
 
-    it('may last longer than a timer can be set for', async () => {
+    it('may last longer than the maximum timer delay', async () => {
       const years = 3 * 365 * 86_400;
       const { own, ends } = await watched({ exp: seconds() + years });
       own.advance(years * 1000);
@@ -166,7 +166,7 @@ describe('tokens', () => {
       expect(ends()).toBe(1);
     });
 
-    it('never end it without an end of their own, nor when it ended before', async () => {
+    it('never end the watch if they have no expiry, or if it was cancelled', async () => {
       const endless = await watched({});
       expect(endless.own.pending).toBe(0);
       const { own, forget, ends } = await watched({ exp: seconds() + 60 });
@@ -176,7 +176,7 @@ describe('tokens', () => {
       expect([ends(), endless.ends()]).toEqual([0, 0]);
     });
 
-    it('end it when the key changes to one that they are not signed with', async () => {
+    it('end the watch when the key changes to one that they are not signed with', async () => {
       const { own, verifier, bearer, ends } = await watched({ exp: seconds() + 60 });
       // A final line break does not change the key.
       writeFileSync(file(), `${SECRET}\n`);
@@ -269,7 +269,7 @@ describe('security', () => {
     clock.advance(5_000);
     clock.advance(5_000);
     expect(may()).toBe(true);
-    // Said once, not at every look.
+    // Logged once, not at every poll.
     expect(logged).toEqual(['Failed to reload a security file; the previous version stays in effect']);
     writeFileSync(join(folder.path, 'policy'), '[]');
     clock.advance(5_000);
@@ -279,7 +279,7 @@ describe('security', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('looks at certificate files from time to time, and keeps the old ones while the new ones do not fit together', async () => {
+  it('polls the certificate files, and keeps the old ones while the new ones do not match', async () => {
     const authority = await TestAuthority.create();
     const [first, second] = await Promise.all([authority.server(), authority.server()]);
     const { certificate, key } = first;

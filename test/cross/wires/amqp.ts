@@ -59,7 +59,7 @@ function received(channel: Channel, message: ConsumeMessage): Received {
     attributes,
     metadata: (headers as Record<string, string | undefined>)[METADATA_HEADER],
     id: String(messageId),
-    // The protocol says whether, not how often.
+    // The protocol reports only whether a message was redelivered, not how often.
     receiveCount: undefined,
     isRedelivered: message.fields.redelivered,
     accept: async () => channel.ack(message),

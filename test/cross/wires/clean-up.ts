@@ -4,7 +4,7 @@ import { PubSub } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
 import type { Endpoints } from './wire.js';
 
-/** Deletes what the producers and consumers of one queue made, each by its own SDK. Tries everything; what fails is left. */
+/** Deletes what one queue's producers and consumers created, each with its own SDK. It ignores failures and continues. */
 export async function cleanUp(endpoints: Endpoints, queue: string): Promise<void> {
   const settings = {
     endpoint: endpoints.aws,
@@ -16,7 +16,7 @@ export async function cleanUp(endpoints: Endpoints, queue: string): Promise<void
     deletePubSub(queue),
     deleteAmqpQueue(endpoints, queue),
   ]);
-  // Last: behind an alias only a protocol's own side goes, and the channel is the SQS queue's.
+  // Deleted last: deleting an alias removes only that protocol's resource, and the channel belongs to the SQS queue.
   await Promise.allSettled([deleteQueue(settings, queue)]);
 }
 

@@ -27,7 +27,7 @@ export function expectedAttribute(
   }
 }
 
-/** What a consumer sees of what the sender said besides; undefined where nothing was said or nothing can be shown. */
+/** The sender's metadata as a consumer sees it. Undefined if there was none or the protocol cannot show it. */
 export function expectedMetadata(
   producer: ProducerName,
   consumer: ConsumerName,

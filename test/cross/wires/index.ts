@@ -8,7 +8,7 @@ export * from './wire.js';
 
 type Opener<T> = (endpoints: Endpoints, queue: string) => Promise<T>;
 
-/** Each connects and makes the queue in the way of its protocol. */
+/** Each one connects and creates the queue through its own protocol. */
 export const openProducer: Readonly<Record<ProducerName, Opener<Producer>>> = {
   SQS: sqsProducer,
   SNS: snsProducer,

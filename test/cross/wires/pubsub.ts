@@ -5,7 +5,7 @@ import type { Consumer, Endpoints, Producer } from './wire.js';
 const ALREADY_EXISTS = 6;
 
 function client(endpoints: Endpoints): PubSub {
-  // What Google's own documentation says about their emulator: the variable, and any project.
+  // Configured as Google documents it for the emulator: the environment variable, and any project.
   process.env['METADATA_SERVER_DETECTION'] = 'none';
   process.env['PUBSUB_EMULATOR_HOST'] = endpoints.pubsub;
   return new PubSub({ projectId: 'any-project' });
@@ -14,7 +14,7 @@ function client(endpoints: Endpoints): PubSub {
 /** A topic and, on it, the subscription that is the queue. */
 async function createSubscription(pubsub: PubSub, queue: string): Promise<void> {
   await created(pubsub.createTopic(queue));
-  // Only subscriptions with a dead-letter policy tell how often a message came.
+  // Only subscriptions with a dead-letter policy report the delivery attempt.
   const deadLetterTopic = `projects/any-project/topics/${queue}-dead`;
   await created(pubsub.createTopic(deadLetterTopic));
   const deadLetterPolicy = { deadLetterTopic, maxDeliveryAttempts: 100 };

@@ -32,14 +32,14 @@ export interface Received {
   readonly wasBase64: boolean;
   /** Attributes, headers or tags; AMQP's content type as `amqp.content-type`. */
   readonly attributes: ReadonlyMap<string, string>;
-  /** What the sender said besides: native metadata, or the AMQP header that carries it. */
+  /** The sender's metadata: native metadata, or the AMQP header that carries it. */
   readonly metadata: string | undefined;
   readonly id: string;
-  /** Undefined where the protocol does not tell. */
+  /** Undefined if the protocol does not report it. */
   readonly receiveCount: number | undefined;
   readonly isRedelivered: boolean | undefined;
   accept(): Promise<void>;
-  /** Not done: to be delivered again. */
+  /** Requeues the message. */
   requeue(): Promise<void>;
 }
 
@@ -55,7 +55,7 @@ export const CONSUMERS = ['SQS', 'Pub/Sub', 'AMQP', 'native'] as const;
 export type ProducerName = (typeof PRODUCERS)[number];
 export type ConsumerName = (typeof CONSUMERS)[number];
 
-/** The names one queue has: what each protocol makes of it. One is the channel, the others are aliases of it. */
+/** One queue's name in each protocol. One of them is the channel, and the others are its aliases. */
 export function channelsOf(queue: string): {
   readonly channel: string;
   readonly aliases: readonly [pubsub: string, amqp: string, native: string];

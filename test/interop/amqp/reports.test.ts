@@ -90,7 +90,7 @@ const EXPIRY_AND_DEATH: readonly Report[] = [
   about(
     'the TTL starts again in the next queue',
     'cloudamqp/lavinmq#583, fridujo/rabbitmq-mock#28',
-    probe('dead letters: the time to live begins anew in the next queue'),
+    probe('dead letters: the time to live starts again in the next queue'),
   ),
   about(
     'a dead-letter routing key removes CC',

@@ -38,7 +38,7 @@ const REPORTS: readonly Report[] = [
     contract('delivery', 'extends a lease from now, under the same ack id'),
   ],
   [
-    'over HTTP, too, a client learns which ids were no good',
+    'over HTTP too, a client learns which ack ids were invalid',
     'fs2-pubsub 466, google-cloud-cpp 9619',
     wire('rest', 'reports late acknowledgements, as gRPC does'),
   ],
@@ -182,7 +182,7 @@ const REPORTS: readonly Report[] = [
     'gcloud-aio 989, google-cloud-go 953',
     [
       'test/process/connectors/declared.test.ts',
-      'are there when the broker is, stay at the next start, and follow the file',
+      'exist when the broker is ready, survive a restart, and follow changes of the file',
     ],
   ],
 ];

@@ -110,7 +110,7 @@ const REPORTS: readonly Report[] = [
     'kumo 649',
     [
       'src/core/queue/settle/stalled-leases.test.ts',
-      'keeps its lease over a crash, and comes when that ends',
+      'keeps its lease over a crash, and is redelivered when that expires',
     ],
     native('stream-queue-message', 'requeues the message and tells the client'),
   ],

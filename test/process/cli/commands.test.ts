@@ -24,7 +24,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-/** Runs the program in this process: as the real one does, and quicker. */
+/** Runs the program in this process, which behaves the same and is faster. */
 async function quick(args: readonly string[], input = ''): Promise<Ran> {
   let out = '';
   let error = '';
@@ -58,8 +58,8 @@ function polymq(args: readonly string[], options: { input?: string; until?: RegE
 
 const lines = (text: string): string[] => text.split('\n').filter((line) => line !== '');
 
-describe('polymq for people', () => {
-  it('sends, looks and receives', async () => {
+describe('the everyday commands', () => {
+  it('send, peek and receive', async () => {
     expect(await polymq(['send', 'people.jobs', 'hello'])).toEqual({
       code: 0,
       out: '1 message sent to people.jobs\n',
@@ -77,7 +77,7 @@ describe('polymq for people', () => {
     expect(await polymq(['receive', 'people.jobs'])).toEqual({ code: 3, out: '', error: '' });
   });
 
-  it('sends each line of standard input, lists, moves and purges', async () => {
+  it('send each line of standard input, list, move and purge', async () => {
     const input = Array.from({ length: 2500 }, (_, i) => `line ${i}`).join('\n');
     expect((await polymq(['send', '--lines', 'people.many'], { input })).out).toBe(
       '2500 messages sent to people.many\n',
@@ -101,7 +101,7 @@ describe('polymq for people', () => {
     expect((await quick(['purge', 'people.other', '--yes'])).out).toBe('2501 messages dropped\n');
   });
 
-  it('moves and purges all of a queue under another name of it, too, and counts one as one', async () => {
+  it('move and purge a whole queue through an alias, and use the singular for one message', async () => {
     const input = Array.from({ length: 1001 }, (_, i) => `line ${i}`).join('\n');
     await quick(['send', '--lines', 'people.named'], input);
     await quick(['send', 'people.target', 'x']);
@@ -122,7 +122,7 @@ describe('polymq for people', () => {
     });
   });
 
-  it('tails a log, and follows it', async () => {
+  it('tail a log, and follow it', async () => {
     const input = 'one\ntwo\nthree\n';
     await quick(['send', '--to', 'log', '--lines', 'people.log'], input);
     const end = await quick(['tail', 'people.log', '-n', '2']);
@@ -137,7 +137,7 @@ describe('polymq for people', () => {
     expect(logs.out).toMatch(/people\.log +4 +1 +4 +0 {2}/);
   });
 
-  it('lists channels of every kind, and gives one two names', async () => {
+  it('list channels of every kind, and give one an alias', async () => {
     await quick(['send', '--to', 'events', 'people.live', 'x']);
     const { out } = await quick(['channels', 'list', 'people.', '--json']);
     const kinds = lines(out).map((line) => JSON.parse(line) as { kind: string; channel: string });
@@ -150,7 +150,7 @@ describe('polymq for people', () => {
     expect((await quick(['alias', 'list'])).out).toMatch(/people\.alias {2}people\.jobs/);
   });
 
-  it('sends any bytes, and shows them as base64', async () => {
+  it('send any bytes, and show them as base64', async () => {
     const file = join(folder.path, 'bytes');
     writeFileSync(file, Buffer.from([0xff, 0x00, 0x80]));
     await quick(['send', 'people.bytes', '--file', file]);
@@ -158,7 +158,7 @@ describe('polymq for people', () => {
     expect(JSON.parse(received.out)).toMatchObject({ body: '/wCA', bodyEncoding: 'base64', bytes: 3 });
   });
 
-  it('says what is wrong, with an exit code', async () => {
+  it('say what is wrong, with an exit code', async () => {
     expect(await quick(['peek', 'people.nowhere'])).toEqual({
       code: 1,
       out: '',

@@ -8,7 +8,7 @@ import { TestAuthority, writePems } from '../../support/harness/certificates.js'
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { startServer } from '../../support/broker/server.js';
 
-/** What people are told whose broker speaks TLS, asks who they are, or is not there. */
+/** The errors that users get when the broker needs TLS or authentication, or is not running. */
 const folder = temporaryFolder();
 const pem = (name: string): string => join(folder.path, `${name}.pem`);
 let brokers: readonly RunningBroker[] = [];
@@ -70,7 +70,7 @@ const refused = (reason: RegExp, hint: RegExp) => ({
 });
 
 describe('polymq', () => {
-  it('speaks TLS to a broker whose authority it knows, with a certificate where one is asked for', async () => {
+  it('uses TLS with a broker whose CA it trusts, and a client certificate if one is required', async () => {
     expect(await list(url.secured, '--ca', pem('ca'))).toMatchObject({ code: 0 });
     const own = ['--ca', pem('ca'), '--cert', pem('alice'), '--key', pem('aliceKey')];
     expect(await list(url.mutual, ...own)).toMatchObject({ code: 0 });

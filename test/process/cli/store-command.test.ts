@@ -38,7 +38,7 @@ describe('polymq store', () => {
     return { code, out, error };
   }
 
-  /** A store with a hundred messages in two lives of a broker. */
+  /** A store with 100 messages, written in two runs of a broker. */
   async function store(): Promise<string> {
     const folder = temporaryFolder();
     folders.push(folder);
@@ -75,7 +75,7 @@ describe('polymq store', () => {
     closeSync(file);
   }
 
-  it('verify finds a store whole and changes nothing', async () => {
+  it('verify finds a store intact and changes nothing', async () => {
     const directory = await store();
     const before = image(directory);
     const { code, out } = await polymq('store', 'verify', directory);
@@ -85,7 +85,7 @@ describe('polymq store', () => {
     expect(image(directory)).toEqual(before);
   });
 
-  it('repair has nothing to do on a whole store', async () => {
+  it('repair has nothing to do on an intact store', async () => {
     expect(await polymq('store', 'repair', await store())).toEqual({
       code: 0,
       out: 'nothing to repair\n',

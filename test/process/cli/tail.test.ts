@@ -78,7 +78,7 @@ class Tail {
   }
 }
 
-/** Sends until somebody listened: a program needs a moment to start. */
+/** Sends until the program has subscribed, because it needs a moment to start. */
 async function sendEvent(channel: string, body: string, port = broker.port('api')): Promise<void> {
   for (;;) {
     const { out, error } = await quick(['send', '--to', 'events', channel, body, '--json'], { port });
@@ -107,7 +107,7 @@ describe('polymq tail --events', () => {
     expect(bodies(out)).toEqual(['tail.a.x  one', 'tail.a.y.z  two·lines·[2J']);
   });
 
-  it('shows everything there is to know with --json; members of a group take turns', async () => {
+  it('shows every field with --json, and members of a group take turns', async () => {
     const tails = [1, 2].map(() => new Tail(['-e', 'tail.json', '--group', 'g', '--json']));
     const listeners = async (): Promise<number> => {
       const { out } = await quick(['channels', 'list', 'tail.json', '--json']);
@@ -148,7 +148,7 @@ describe('polymq tail --events', () => {
     });
   });
 
-  it('ends when nobody reads it', async () => {
+  it('ends when its output is closed', async () => {
     const tail = new Tail(['--events', 'tail.pipe']);
     await sendEvent('tail.pipe', 'first');
     await tail.shows(/first/);
@@ -184,7 +184,7 @@ describe('what tail cannot do', () => {
     });
   });
 
-  it('is said by the broker', async () => {
+  it('is reported by the broker', async () => {
     expect((await quick(['tail', '-e', 'a.*b'])).error).toMatch(
       /^polymq: a wildcard must be a whole dot-separated token/,
     );

@@ -13,7 +13,7 @@ afterEach(async () => {
   for (const end of ends.splice(0).toReversed()) await end();
 });
 
-/** The broker over a store that stays, with one topic of a configuration file that a URL is subscribed to. */
+/** A broker on a persistent store, whose configuration file declares a topic with a subscribed URL. */
 async function start(folder: string, url: string): Promise<RunningBroker> {
   const file = join(folder, 'polymq.yaml');
   const attributes = '{ RawMessageDelivery: true }';

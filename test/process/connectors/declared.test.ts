@@ -36,7 +36,7 @@ function folder(): string {
   return made.path;
 }
 
-/** The product with what a configuration file declares, over a store that stays. */
+/** A broker with a configuration file's declarations, on a persistent store. */
 async function start(store: string, yaml: string): Promise<RunningBroker> {
   const file = join(folder(), 'polymq.yaml');
   writeFileSync(file, yaml);
@@ -96,7 +96,7 @@ connectors:
 `;
 
 describe('queues and topics of the configuration file', () => {
-  it('are there when the broker is, with all that is said about them', async () => {
+  it('exist when the broker is ready, with all their declared settings', async () => {
     const { sqs, sns } = clients(await start(folder(), YAML));
     const { QueueUrls } = await sqs.send(new ListQueuesCommand({}));
     expect(QueueUrls?.map((url) => url.split('/').pop())).toEqual(['orders', 'orders-dlq', 'tasks.fifo']);
@@ -125,7 +125,7 @@ describe('queues and topics of the configuration file', () => {
     expect(Messages?.map(({ Body }) => Body)).toEqual(['order']);
   });
 
-  it('stay as they are at the next start, and messages with them', async () => {
+  it('are unchanged at the next start, and keep their messages', async () => {
     const store = folder();
     const first = clients(await start(store, YAML)).sqs;
     await first.send(new SendMessageCommand({ QueueUrl: 'orders', MessageBody: 'kept' }));
@@ -136,7 +136,7 @@ describe('queues and topics of the configuration file', () => {
     expect((await sns.send(new ListSubscriptionsCommand({}))).Subscriptions).toHaveLength(2);
   });
 
-  it('are set again to what the file says, and only that', async () => {
+  it("are reset to the file's settings, and keep their other settings", async () => {
     const store = folder();
     const { sqs: first } = clients(await start(store, YAML));
     await first.send(
@@ -187,12 +187,12 @@ describe('queues and topics of the configuration file', () => {
       'topics: [{ name: t, subscriptions: [{ queue: q, attributes: { FilterPolicy: { a: 1 } } }] }]',
       'topics[0] (t).subscriptions[0]: Invalid parameter: ',
     ],
-  ])('stop the start when %s is no good, by their place', async (_what, yaml, message) => {
+  ])('stop the start when %s is invalid, and name its place in the file', async (_what, yaml, message) => {
     const text = `connectors:\n  aws:\n    ${yaml}\n`;
     await expect(start(folder(), text)).rejects.toThrow(`aws cannot start: connectors.aws.${message}`);
   });
 
-  it('are refused by their line when the file is not of the right form', async () => {
+  it('are refused with their line number when the file has the wrong structure', async () => {
     const file = join(folder(), 'polymq.yaml');
     writeFileSync(
       file,
@@ -226,7 +226,7 @@ describe('exchanges, queues and bindings of the configuration file', () => {
     return connect({ hostname: '127.0.0.1', port, username: 'guest', password: 'guest', vhost });
   }
 
-  it('are there when the broker is, at every start', async () => {
+  it('exist when the broker is ready, at every start', async () => {
     const store = folder();
     for (let run = 0; run < 2; run++) {
       const server = await start(store, AMQP);
@@ -251,12 +251,12 @@ describe('exchanges, queues and bindings of the configuration file', () => {
     ['queues: [{ name: amq.mine }]', 'queues[0] (amq.mine): '],
     ['exchanges: [{ name: e, type: strange }]', 'exchanges[0] (e): '],
     ['bindings: [{ source: none, destination: q }]', 'bindings[0] (none to q): '],
-  ])('stop the start by their place: %s', async (yaml, message) => {
+  ])('stop the start and name their place in the file: %s', async (yaml, message) => {
     const text = `connectors:\n  amqp:\n    ${yaml}\n`;
     await expect(start(folder(), text)).rejects.toThrow(`amqp cannot start: connectors.amqp.${message}`);
   });
 
-  it('stop the start when what is there differs', async () => {
+  it('stop the start when the existing resource differs', async () => {
     const store = folder();
     await start(store, AMQP);
     await stopped();
@@ -286,7 +286,7 @@ describe('topics and subscriptions of Pub/Sub in the configuration file', () => 
     return (await response.json()) as Record<string, unknown>;
   }
 
-  it('are there when the broker is, stay at the next start, and follow the file', async () => {
+  it('exist when the broker is ready, survive a restart, and follow changes of the file', async () => {
     const store = folder();
     const first = await start(store, PUB_SUB);
     expect(await call(first, 'topics/orders')).toMatchObject({ labels: { team: 'shop' } });
@@ -318,12 +318,12 @@ describe('topics and subscriptions of Pub/Sub in the configuration file', () => 
     ['topics: [{ name: orders, what: 1 }]', 'topics[0] (orders): '],
     ['subscriptions: [{ name: sub-one, topic: nowhere }]', 'subscriptions[0] (sub-one): '],
     ['subscriptions: [{ name: sub-one, topic: t, ackDeadlineSeconds: 5 }]', 'subscriptions[0] (sub-one): '],
-  ])('stop the start by their place: %s', async (yaml, message) => {
+  ])('stop the start and name their place in the file: %s', async (yaml, message) => {
     const text = `connectors:\n  pubSub:\n    ${yaml}\n`;
     await expect(start(folder(), text)).rejects.toThrow(`gcp cannot start: connectors.pubSub.${message}`);
   });
 
-  it('stop the start when what cannot be changed differs', async () => {
+  it('stop the start when an immutable setting differs', async () => {
     const store = folder();
     await start(store, PUB_SUB);
     await stopped();

@@ -21,9 +21,9 @@ async function answers(host: string, port: number): Promise<boolean> {
   }
 }
 
-/** Clients take `localhost` for 127.0.0.1 or for ::1, as their system and their language like it. */
+/** Depending on their system and language, clients resolve `localhost` to 127.0.0.1 or to ::1. */
 describe('every listener', () => {
-  it.skipIf(!hasIpv6)('is there over IPv4 and IPv6 when it binds to `::`', async () => {
+  it.skipIf(!hasIpv6)('is reachable over IPv4 and IPv6 when it binds to `::`', async () => {
     const server = await startServer({ config: { ...MEMORY, host: '::' } });
     for (const { name, port } of server.addresses) {
       for (const host of ['127.0.0.1', '::1', 'localhost']) {

@@ -9,7 +9,7 @@ import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 
 const NAME = 'drained';
-/** Sends that are through on every protocol before the signal comes. */
+/** The sends that each protocol completes before the signal. */
 const SENT_MIN = 20;
 
 describe('SIGTERM while clients of every protocol are at work', () => {
@@ -23,8 +23,8 @@ describe('SIGTERM while clients of every protocol are at work', () => {
     store.remove();
   });
 
-  it('ends their waits and streams in their own words, and the process with 0; what was confirmed is there', async () => {
-    // A drain that somebody held up would be told of after this long, or not end in the time of the test.
+  it('ends their waits and streams as each protocol specifies, exits with 0, and keeps what was confirmed', async () => {
+    // A blocked drain would be logged after this long, or would outlast the test.
     broker = await spawnBroker({ folder: store.path, environment: { SHUTDOWN_GRACE_MS: '600000' } });
     const before = broker.lines.length;
     const waits = await waitOnEveryWire(broker, (close) => closing.push(close));
@@ -64,7 +64,7 @@ describe('SIGTERM while clients of every protocol are at work', () => {
   });
 });
 
-/** One wait of each protocol for what never comes; gives how each ended. */
+/** Starts a wait in each protocol for a message that never comes, and returns how each ended. */
 async function waitOnEveryWire(broker: BrokerProcess, onOpen: (close: () => void) => void) {
   const sqs = await SqsConnection.open(broker.port('aws'));
   onOpen(() => sqs.close());
@@ -104,7 +104,7 @@ async function waitOnEveryWire(broker: BrokerProcess, onOpen: (close: () => void
     }),
   );
   ended.catch(() => undefined);
-  // In an object: a promise would be waited for.
+  // Wrapped in an object, because a returned promise would be awaited.
   return { ended };
 }
 
@@ -114,7 +114,7 @@ function deferredText(): { readonly text: Promise<string>; readonly end: (text: 
   return { text, end: (reason) => end(reason) };
 }
 
-/** Sends one after the other for as long as they are stored. */
+/** Sends one message after another until a send fails. */
 async function sendUntilRefused(wire: Wire, stored: Set<number>): Promise<void> {
   for (let sequence = 0; ; sequence++) {
     const fate = await wire.send(sequence).catch((error: unknown) => ({ wrong: String(error) }));

@@ -21,7 +21,7 @@ const utf8 = (text: string): Buffer => Buffer.from(text, 'utf8');
 const HTTP2_PREFACE = utf8('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const AMQP_HEADER = Buffer.from([0x41, 0x4d, 0x51, 0x50, 0, 0, 9, 1]);
 
-/** Openings that each protocol takes for its own, then something it cannot take. */
+/** Valid openings of each protocol, followed by invalid input. */
 function attacks(): readonly (readonly [name: string, bytes: Buffer])[] {
   const ids = new SeededIds(SEED);
   const noise = (count: number): Buffer => Buffer.from(ids.bytes(count));

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { loopbackEnvironment } from '../../support/broker/process.js';
 
-/** It compiles first, on a machine that may have other things to do. */
+/** It compiles first, which can be slow on a loaded machine. */
 const BUILD_MS_MAX = 600_000;
 
 const root = join(import.meta.dirname, '../../..');
@@ -13,7 +13,7 @@ describe('npm start', () => {
   it.each([
     // As an init system or a container sends it: it must reach the broker behind the shell.
     { how: 'a SIGTERM to npm', stop: (npm: ChildProcess) => npm.kill('SIGTERM') },
-    // It goes to the whole process group, and npm passes its own on: the broker hears it twice.
+    // The whole process group gets the signal and npm forwards it too, so the broker receives it twice.
     { how: 'Ctrl-C', stop: (npm: ChildProcess) => process.kill(-(npm.pid ?? NaN), 'SIGINT') },
   ])(
     'builds what it needs, serves every connector, and ends with 0 on $how',

@@ -40,7 +40,7 @@ async function command(args: readonly string[], environment: Record<string, stri
 }
 
 describe('polymq serve, as a process', () => {
-  it('takes free ports, says them in one line, and answers on them', async () => {
+  it('binds free ports, prints them in one line, and answers on them', async () => {
     const broker = await spawned({ folder: folder() });
     expect([...broker.addresses.keys()].sort()).toEqual([
       'amqp',

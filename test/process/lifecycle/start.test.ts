@@ -79,14 +79,14 @@ describe('startPolymq', () => {
     await expect(third).rejects.toThrow(/ALIASES.*sqs\.orders.*a channel already uses that name/);
   });
 
-  it('takes a journal from outside', async () => {
+  it('accepts a journal from its caller', async () => {
     const journal = createMemoryJournal();
     const server = await start({ connectors: [], journal });
     await server.broker.send([{ channel: queue, body: body('one') }], { createMissing: true });
     expect(journal.stats().entries).toBeGreaterThan(0);
   });
 
-  it('says no and leaves nothing behind when a port is taken', async () => {
+  it('rejects and leaves nothing behind when a port is taken', async () => {
     const blocker = createServer();
     await new Promise<void>((resolve) => blocker.listen(0, '127.0.0.1', resolve));
     const { port } = blocker.address() as AddressInfo;

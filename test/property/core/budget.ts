@@ -1,12 +1,12 @@
 import { scaled, seedOr } from '../../support/harness/switches.js';
 
-/** What a property test may spend, and where it starts. The seed is fixed, so that only a change can make a test fail. */
+/** The run count and seed of the property tests. The seed is fixed, so that only a code change can make a test fail. */
 export const RUNS = scaled(150);
 export const SEED = seedOr(20261130);
-/** By hand, as long as so many runs take. */
+/** A manual run with more runs may take as long as it needs. */
 export const TIME_BUDGET_MS = Math.max(60_000, RUNS * 400);
 
-/** No step needs time of the machine's own: one that takes longer than this hangs. */
+/** No step waits for real time, so one that takes longer than this is hanging. */
 const STEP_MS_MAX = 3_000;
 
 export const assertParameters = {

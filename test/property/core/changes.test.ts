@@ -14,7 +14,7 @@ import { RUNS, SEED } from './budget.js';
 
 const KINDS = ['thing', 'other'];
 const KEYS = ['a', 'b', 'c'];
-/** Queues, a member of one of them, and names that may be aliases. */
+/** Queues, a message group of one of them, and names that may be aliases. */
 const CHANNELS = ['q1', 'q2', 'q3', 'q1.g.m', 'alias', 'alias.g.m'] as ChannelName[];
 
 function anyChange(random: Random): Change {
@@ -48,7 +48,7 @@ const open = (image?: MemoryImage): { broker: Promise<OpenBroker>; image: () => 
   };
 };
 
-/** Everything that changes made. */
+/** Everything that the changes have created. */
 function stateOf(broker: OpenBroker): unknown {
   return {
     registry: KINDS.map((kind) => broker.registry.list(kind)),
@@ -69,7 +69,7 @@ async function outcome(done: Promise<readonly number[]>): Promise<unknown> {
   }
 }
 
-/** Members of families come into being by use. */
+/** Message groups are created by their first use. */
 async function use(broker: OpenBroker, channel: ChannelName): Promise<void> {
   await broker.send([{ channel, body: Buffer.from('m') }]);
 }
@@ -103,8 +103,8 @@ async function compare(seed: number): Promise<void> {
   for (const broker of [fast, slow, again]) await broker.close();
 }
 
-describe('changes asked for at once', () => {
-  it('come to what they would one after the other, and so does a restart', async () => {
+describe('concurrent changes', () => {
+  it('give the same result as one after the other, also after a restart', async () => {
     for (let run = 0; run < RUNS; run++) await compare(SEED + run);
   });
 });

@@ -3,14 +3,14 @@ import type { Delivery, LeaseToken } from '../../../src/core/queue-types.js';
 import type { Inside, Seen } from '../../support/core/inside.js';
 import { textOf } from '../../support/core/inside.js';
 import type { QueueModel } from './queue-model.js';
-import { baseOf, isSub } from './queue-model.js';
+import { baseOf, isGroup } from './queue-model.js';
 import { same, seenOf, shortOf } from './queue-views.js';
 
 export interface Handed {
   readonly delivery: Delivery;
   readonly leaseMs: number;
   readonly batch: object;
-  /** Its consumer takes what is not durable. */
+  /** Its consumer accepts messages before they are durable. */
   readonly early?: boolean;
 }
 
@@ -37,7 +37,7 @@ export function takeHanded(model: QueueModel, all: readonly Handed[], now: numbe
     dropped = model.trim();
     model.land(model.held);
   }
-  // What is not there at all: says so.
+  // Reports a message that does not exist at all.
   return [...tokens, ...takeReady(model, left, now)];
 }
 
@@ -58,7 +58,7 @@ function takeReady(model: QueueModel, all: readonly Handed[], now: number): Toke
     for (const other of before) {
       const better = other.priority > m.priority && !together.has(other.text);
       const overtaken =
-        better || (isSub(m.channel) && other.sequence > 0 && other.sequence < delivery.sequence);
+        better || (isGroup(m.channel) && other.sequence > 0 && other.sequence < delivery.sequence);
       if (overtaken) expect.fail(`${text} was delivered before ${other.text}`);
     }
     if (m.sequence > 0) expect(delivery.sequence).toBe(m.sequence);
@@ -81,7 +81,7 @@ function takeReady(model: QueueModel, all: readonly Handed[], now: number): Toke
   return tokens;
 }
 
-/** The broker's messages are the model's. `last`: highest sequence of each family so far. */
+/** Checks that the broker's messages equal the model's. `last` holds each grouped queue's highest sequence so far. */
 export function compare(model: QueueModel, inside: Inside, last: Map<string, number>): void {
   const found = new Map<string, Seen>();
   const highest = new Map(last);
@@ -96,7 +96,7 @@ export function compare(model: QueueModel, inside: Inside, last: Map<string, num
       const before = last.get(base) ?? 0;
       if (seen.sequence <= before) expect.fail(`${seen.text} got sequence ${seen.sequence} after ${before}`);
     }
-    // A number that was given on the way only may be given again when its commit fails.
+    // A sequence number that was assigned but not committed may be reused if its commit fails.
     if (seen.state !== 'pending') highest.set(base, Math.max(highest.get(base) ?? 0, seen.sequence));
     same(shortOf(seen), seenOf(m));
   }
@@ -105,7 +105,7 @@ export function compare(model: QueueModel, inside: Inside, last: Map<string, num
     if (!found.has(m.text)) expect.fail(`${m.text} is gone; it should be ${m.state} in ${m.channel}`);
   }
   for (const [channel, ready] of inside.ready) {
-    if (!isSub(channel)) continue;
+    if (!isGroup(channel)) continue;
     const sequences = ready.map((seen) => seen.sequence);
     same([channel, ...sequences], [channel, ...[...sequences].sort((a, b) => a - b)]);
   }

@@ -29,7 +29,7 @@ interface ModelLog {
   events: ModelEvent[];
   next: number;
   settings: LogSettings;
-  /** Names to positions: what was advanced to, and what of it was surely on disk. */
+  /** Each reader's position: how far it has advanced, and how far that is known to be durable. */
   readonly cursors: Map<string, number>;
 }
 
@@ -207,7 +207,7 @@ export class LogRun {
       while (retentionMs > 0 && events[0] !== undefined && events[0].storedAt + retentionMs <= now)
         events.shift();
       if (retentionBytes === 0) continue;
-      // Stored bytes are the broker's own: it must be within its bound, or down to the last event.
+      // The stored size is up to the broker, but the log must be within its limit or have only its last event left.
       const stats = this.#broker.logStats(name(log))!;
       expect(stats.bytes <= retentionBytes || stats.events === 1).toBe(true);
       while (events[0] !== undefined && events[0].sequence < stats.firstSequence) events.shift();
@@ -243,7 +243,7 @@ export class LogRun {
     if (reader === undefined) return;
     const { events } = this.#log(reader.log);
     const expected = events.filter((e) => e.sequence >= reader.next).slice(0, max);
-    // With nothing to read it would wait.
+    // With nothing to read, the call would block.
     if (expected.length === 0) return;
     const found = await reader.subscription.next(max);
     same(
@@ -298,14 +298,14 @@ export class LogRun {
       if (last < old.next - 1) expect.fail(`${log} ends at ${last}; ${old.next - 1} was durable`);
       for (const e of events) {
         const known = old.events.find((o) => o.sequence === e.sequence);
-        // Events that retention had taken may be back until it comes again; a new one must be one that was on its way.
+        // Trimmed events may be back until retention runs again. A new event must be one whose append was in progress.
         if (known !== undefined) same(e, known);
         else if (e.sequence >= old.next && !pending.has(e.text)) expect.fail(`${e.text} came from nowhere`);
         // An event and its copy are one entry.
         if (e.sequence >= old.next && copies.has(e.text) !== (targetOf(e.text) !== undefined))
           expect.fail(`${e.text} is in its log, its copy is not where it should be`);
       }
-      // A position is not waited for: after a crash it may be an earlier one, never a later.
+      // Positions are written without waiting, so after a crash one may be earlier but never later.
       const cursors = new Map(cursorsOf(log));
       for (const [durable, at] of cursors) expect(at).toBeLessThanOrEqual(old.cursors.get(durable) ?? -1);
       this.#logs.set(log, { events, next: last + 1, settings: stats.settings, cursors });
@@ -330,7 +330,7 @@ export class LogRun {
   async #check(): Promise<void> {
     await turn();
     const seen = inside(this.#journal.memory);
-    same(seen.faults, []);
+    same(seen.problems, []);
     for (const log of LOGS) {
       const { events, next } = this.#log(log);
       same(await this.#readAll(log), events);

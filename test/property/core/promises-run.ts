@@ -21,7 +21,7 @@ const on = (name: string): ChannelName => name as ChannelName;
 const LIMITS = { checkpointEveryBytes: 4096, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
 const LOG = on('events');
 const COPIES = on('copies');
-/** Turns and moments in which everything that is under way has to end: a rewind in small slices takes many. */
+/** The ticks and clock steps within which all work in progress must finish. A rewind in small slices needs many. */
 const PATIENCE = 400;
 
 const DEDUP_MS = 500;
@@ -35,7 +35,7 @@ const QUEUES: Readonly<Record<string, Partial<QueueSettings>>> = {
   copies: { subChannelMarks: ['.g.'] },
 };
 const CHANNELS = Object.keys(QUEUES).map(on);
-/** Those that messages are sent to. */
+/** The channels that messages are sent to. */
 const ENTRANCES = ['one', 'two', 'dead', 'keyed.g.a', 'keyed.g.b', 'short'].map(on);
 
 export interface PromiseStep {
@@ -82,7 +82,7 @@ export class PromisesRun {
   #broker!: OpenBroker;
   #serial = 0;
   #held = false;
-  /** Of this life of the broker. */
+  /** Since the broker last started. */
   #life = {};
   #deliveries: Delivery[] = [];
   /** Deliveries from before the recent restarts. Their consumers may still try to settle them. */
@@ -90,9 +90,9 @@ export class PromisesRun {
   #consumers: Consumer[] = [];
   #outstanding = new Set<string>();
   #rewinds = 0;
-  /** Queues that are about to go and come again. */
+  /** Queues that are about to be deleted and created again. */
   readonly #remade = new Set<ChannelName>();
-  /** Those in the log whose sender knows. */
+  /** The events in the log whose append was confirmed. */
   readonly #events = new Set<string>();
 
   async start(image?: MemoryImage): Promise<void> {
@@ -110,7 +110,7 @@ export class PromisesRun {
       journal: this.#journal,
       clock: this.#clock,
       log: silentLog,
-      // Some rewinds take many turns.
+      // Some rewinds take many ticks.
       limits: { ...LIMITS, rewindSliceMax: this.#serial % 2 === 0 ? 1000 : 2 },
     });
     this.#broker.registerRouter('test', (rest) => [{ channel: on(rest) }]);
@@ -199,7 +199,7 @@ export class PromisesRun {
     if (!this.#held) await this.#calm();
   }
 
-  /** Somebody waits for this, and has to have an answer when the disk works again. */
+  /** A caller waits for this, and must get an answer once the disk works again. */
   #expect(what: string, done: Promise<unknown>): void {
     const name = `${what} ${String(++this.#serial)}`;
     const outstanding = this.#outstanding;
@@ -321,10 +321,10 @@ export class PromisesRun {
     );
     if (tokens.length === 0) return;
     const settlement = settlementOf(step);
-    // What somebody else has by now is not theirs to end.
+    // A message that another holder has leased since cannot be settled with this token.
     const held = tokens.filter((token) => this.#broker.holds(token));
     if (settlement.kind === 'extend') this.#deliveries.push(...tokens);
-    // What is refused where there are no dead letters goes nowhere.
+    // A message that is rejected in a queue without a dead-letter target is dropped.
     const ended = held.filter(
       ({ channel }) => settlement.kind === 'ack' || (step.do === 'reject' && !hasDeadLetters(channel)),
     );
@@ -341,7 +341,7 @@ export class PromisesRun {
     );
   }
 
-  /** The holder of a delivery did not notice that the broker was away. */
+  /** The holder of a delivery has not noticed that the broker restarted. */
   #ackFormer({ pick, count }: PromiseStep): void {
     const tokens = this.#former.splice(pick % Math.max(1, this.#former.length), count);
     for (const { message } of tokens) this.#promises.ending(textOf(message.body));
@@ -355,7 +355,7 @@ export class PromisesRun {
     this.#expect('a purge', this.#broker.purge(channel, { ready: true, delayed: true, inFlight: true }));
   }
 
-  /** A queue goes, and another one of its name comes. */
+  /** Deletes a queue and creates another with the same name. */
   #remake(channel: ChannelName): void {
     if (this.#remade.has(channel)) return;
     this.#remade.add(channel);
@@ -365,7 +365,7 @@ export class PromisesRun {
     const settings = QUEUES[channel]!;
     const change = async (): Promise<void> => {
       await broker.change([{ do: 'delete-queue', channel }]).catch(() => undefined);
-      // Whoever wants a queue asks again when the disk would not have it.
+      // The creation is retried if the disk refused it.
       while (life === this.#life && broker.queueStats(channel) === undefined)
         await broker.change([{ do: 'create-queue', channel, settings, ifMissing: true }]).catch(nextTurn);
     };
@@ -375,7 +375,7 @@ export class PromisesRun {
     this.#expect('another queue', remade);
   }
 
-  /** Whether a queue is there, and stays. */
+  /** Whether a queue exists and is not being deleted. */
   #stays(channel: ChannelName): boolean {
     return ![...this.#remade].some((base) => channel.startsWith(base));
   }
@@ -404,17 +404,17 @@ export class PromisesRun {
     this.#journal.memory.commit();
   }
 
-  /** The disk works: everything under way ends, and what is counted is what is there. */
+  /** Lets the disk work until all operations have finished, and checks that the counters match the messages. */
   async #calm(): Promise<void> {
     for (let i = 0; i < PATIENCE; i++) {
       await nextTurn();
-      // What has to be written again cannot be read until it is.
-      if (this.#outstanding.size === 0 && inside(this.#journal.memory).faults.length === 0) break;
+      // An entry that must be rewritten cannot be read until it is.
+      if (this.#outstanding.size === 0 && inside(this.#journal.memory).problems.length === 0) break;
       this.#clock.advance(5);
     }
     if (this.#outstanding.size > 0) expect.fail(`nobody answered ${[...this.#outstanding].join(', ')}`);
-    const { faults, messages } = inside(this.#journal.memory);
-    expect(faults).toEqual([]);
+    const { problems, messages } = inside(this.#journal.memory);
+    expect(problems).toEqual([]);
     this.#promises.check(messages);
     await this.#checkLog(messages);
   }
@@ -433,11 +433,11 @@ export class PromisesRun {
     expect(left.sort()).toEqual(copies.sort());
   }
 
-  /** The process ends and another one begins: it finds what this one had. */
+  /** Restarts the broker, which must recover the same state. */
   async #restart(): Promise<void> {
     this.#release();
     await this.#calm();
-    // Its answer stands on all that was said before.
+    // Once this is confirmed, everything before it is durable.
     const nothing = { channel: on('one'), sequence: 0, attempt: 0 };
     await this.#broker.settle({ tokens: [nothing], settlement: { kind: 'ack' }, durable: true });
     const before = inside(this.#journal.memory);
@@ -466,7 +466,7 @@ export class PromisesRun {
     this.#promises.afterCrash(inside(this.#journal.memory).messages);
   }
 
-  /** Nothing is left of what all had. */
+  /** After everything is consumed, nothing may be left. */
   async finish(): Promise<void> {
     this.#release();
     await this.#calm();
@@ -490,7 +490,7 @@ function hasDeadLetters(channel: ChannelName): boolean {
   return QUEUES[channel]?.deadLetter !== undefined;
 }
 
-/** What a restart has to find of a message: leases without an end go back to their queue. */
+/** A message's expected state after a restart. Leases without expiry are requeued. */
 function lasting({ state, deadline, ...seen }: Seen): string {
   const endless = state === 'inFlight' && deadline === undefined;
   if (!endless) return JSON.stringify({ ...seen, state, deadline });

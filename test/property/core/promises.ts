@@ -3,26 +3,26 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
 import { textOf, type Seen } from '../../support/core/inside.js';
 
-/** What was said about a message, and so what has to hold. */
+/** What the broker has promised about a message. */
 interface Said {
-  /** Its sender was told that it is safe. */
+  /** Its send was confirmed. */
   confirmed: boolean;
-  /** `maybe`: somebody asked for its end, or had it for good. `surely`: and was told that it is so. */
+  /** `maybe`: its removal was requested, or it was delivered without a lease. `surely`: the removal was confirmed. */
   gone: 'no' | 'maybe' | 'surely';
   /** The channel from which the message was last delivered. */
   at?: ChannelName;
-  /** Nobody may have it earlier. */
+  /** It must not be delivered earlier. */
   readonly notBefore: number;
-  /** It goes by itself one day. */
+  /** It will expire by itself. */
   readonly mayExpire: boolean;
-  /** A crash took it before anybody asked for its end. */
+  /** A crash lost it before anybody requested its removal. */
   isLost?: boolean;
 }
 
 /** What senders and holders were told of each message, by its text. */
 export class Promises {
   readonly #said = new Map<string, Said>();
-  /** What holders noticed: the broker catches what they throw. */
+  /** Problems that holders noticed. They are collected, because the broker catches what a callback throws. */
   readonly #problems: string[] = [];
 
   sending(text: string, { notBefore = 0, mayExpire = false } = {}): void {
@@ -39,7 +39,7 @@ export class Promises {
     this.#of(text).confirmed = true;
   }
 
-  /** Its sender was told that it is another one, which is safe. */
+  /** Its sender was told that it is a duplicate of a stored message. */
   repeated(text: string, original: string): void {
     this.#of(text).gone = 'surely';
     const said = this.#of(original);
@@ -47,13 +47,13 @@ export class Promises {
     said.confirmed = true;
   }
 
-  /** Somebody asks for its end. */
+  /** Records that its removal was requested. */
   ending(text: string): void {
     const said = this.#of(text);
     if (said.gone === 'no') said.gone = 'maybe';
   }
 
-  /** Likewise for all of a queue; `seen` is what can be read now. */
+  /** The same for a whole queue. `seen` is what can be read now. */
   endingAllOf(channel: ChannelName, seen: readonly Seen[]): void {
     const isOf = (at: string | undefined): boolean =>
       at === channel || at?.startsWith(`${channel}.g.`) === true;
@@ -63,12 +63,12 @@ export class Promises {
     for (const [text, { at }] of this.#said) if (isOf(at)) this.ending(text);
   }
 
-  /** And was told that it is so. */
+  /** Records that its removal was confirmed. */
   ended(text: string): void {
     this.#of(text).gone = 'surely';
   }
 
-  /** `newest`: by queue, of the last message that the same holder got and nobody had before. */
+  /** `newest` holds, for each queue, the last message that this holder got as a first delivery. */
   handed(
     deliveries: readonly Delivery[],
     auto: boolean,
@@ -84,7 +84,7 @@ export class Promises {
       if (said.notBefore > now && delivery.reRoutedFrom === '')
         this.#problems.push(`${text} came before its delay was over`);
       if (auto) this.ending(text);
-      // What was moved, or had its delay behind it, is there before what was sent earlier and is still on its way.
+      // A moved message, or one whose delay has ended, may come before an earlier send that is not durable yet.
       const isNew = delivery.receiveCount === 1 && delivery.reRoutedFrom === '' && delivery.delayedTo === 0;
       if (!isNew || delivery.channel === 'short') continue;
       if (delivery.sequence < (newest.get(delivery.channel) ?? 0))
@@ -93,7 +93,7 @@ export class Promises {
     }
   }
 
-  /** What was confirmed is there, once; what ended for good is not. */
+  /** Checks that each confirmed message exists once, and that no removed message exists. */
   check(seen: readonly Seen[]): void {
     expect(this.#problems).toEqual([]);
     const found = new Set<string>();
@@ -108,7 +108,7 @@ export class Promises {
     }
   }
 
-  /** Likewise; and what is on disk now was read from there, what is not can never come back. */
+  /** The same after a crash. What was recovered is durable, and what was not must never return. */
   afterCrash(seen: readonly Seen[]): void {
     this.check(seen);
     const found = new Set(seen.map(({ text }) => text));

@@ -8,7 +8,7 @@ export interface ModelMessage {
   state: 'arriving' | 'ready' | 'delayed' | 'inFlight';
   /** Deliveries that count. */
   count: number;
-  /** Deliveries that were made; names the lease. */
+  /** All deliveries so far. It identifies the lease. */
   attempt: number;
   priority: number;
   enqueuedAt: number;
@@ -18,11 +18,11 @@ export interface ModelMessage {
   max: number;
   maxQueue: string;
   reRoutedFrom: string;
-  /** Learnt from the broker: the rules do not say which numbers, only that they rise. 0 = not seen yet. */
+  /** Learnt from the broker, because the rules say only that sequences rise. 0 means not seen yet. */
   sequence: number;
   /** The message was delivered before, so its message group is blocked while it is delayed. */
   wasOut: boolean;
-  /** Somebody has it, and the disk has not. */
+  /** It was delivered but is not durable yet. */
   early?: boolean;
   readonly bodyBytes: number;
 }
@@ -41,17 +41,17 @@ export interface ModelSend {
 
 export type ModelOutcome = 'stored' | 'duplicate' | 'not-found' | 'limit';
 
-/** The base of a channel's family. */
+/** The queue that a channel belongs to: itself, or the queue of a message group. */
 export function baseOf(channel: string): string {
   const at = channel.indexOf('.g.');
   return at < 0 ? channel : channel.slice(0, at);
 }
 
-export function isSub(channel: string): boolean {
+export function isGroup(channel: string): boolean {
   return channel.includes('.g.');
 }
 
-/** When something happens to a message by itself. */
+/** The next time at which a message changes state without a call. */
 function dueAt(m: ModelMessage): number {
   if (m.state === 'delayed') return m.delayedTo;
   if (m.state === 'inFlight') return m.leaseEndsAt > 0 ? m.leaseEndsAt : Infinity;
@@ -66,7 +66,7 @@ function bytesOf(messages: readonly ModelMessage[]): number {
   return messages.reduce((sum, { bodyBytes }) => sum + bodyBytes, 0);
 }
 
-/** Queues by their rules alone: no journal, no lists, no counters. Everything happens at once and in one place. */
+/** A model of queues that applies their rules directly and synchronously, without a journal, lists or counters. */
 export class QueueModel {
   now: number;
   /** Commits are held back: what needs the journal stays `arriving`. */
@@ -75,11 +75,11 @@ export class QueueModel {
   readonly messages = new Map<string, ModelMessage>();
   /** In order of arrival. */
   arriving: ModelMessage[] = [];
-  /** Channels that took messages: they may be over their bounds. */
+  /** Channels that got messages, and so may be over their limits. */
   readonly #grown = new Set<string>();
   /** The texts of the messages that have been ready in bounded channels since `startStep`, in dispatch order. */
   readonly #lines = new Map<string, string[]>();
-  /** By family, then id: when it was first accepted. */
+  /** When each deduplication id was first accepted, by grouped queue and id. */
   readonly dedup = new Map<string, Map<string, { at: number; text: string }>>();
   /** The texts of a channel's ready messages in dispatch order, as last seen in the broker. Overflow drops from the front. */
   order: (channel: string) => readonly string[] = () => [];
@@ -105,14 +105,14 @@ export class QueueModel {
 
   exists(channel: string): boolean {
     const base = this.queues.get(baseOf(channel));
-    return base !== undefined && (!isSub(channel) || base.subChannelMarks.includes('.g.'));
+    return base !== undefined && (!isGroup(channel) || base.subChannelMarks.includes('.g.'));
   }
 
   in(channel: string): ModelMessage[] {
     return [...this.messages.values()].filter((m) => m.channel === channel);
   }
 
-  inFamily(base: string): ModelMessage[] {
+  inGroupedQueue(base: string): ModelMessage[] {
     return [...this.messages.values()].filter((m) => baseOf(m.channel) === base);
   }
 
@@ -145,7 +145,7 @@ export class QueueModel {
     return outcomes;
   }
 
-  /** Refused at the door: a copy of it may go where dead letters go. */
+  /** A message refused on arrival may be copied to the dead-letter target. */
   #refuse(one: ModelSend): void {
     const { overflow, deadLetter } = this.settings(one.channel);
     if (overflow !== 'reject-dead-letter' || deadLetter?.reasons.includes('overflow') !== true) return;
@@ -199,7 +199,10 @@ export class QueueModel {
     return m;
   }
 
-  /** What was on its way is there now; unless it is held, called after each step. `memoryOnly`: what needs no disk. */
+  /**
+   * Completes the uncommitted enqueues. Called after each step unless commits are held. With `memoryOnly`, only those
+   * that need no disk.
+   */
   land(memoryOnly = false): void {
     const landed = this.arriving.filter((m) => !memoryOnly || !this.settings(m.channel).durable);
     this.arriving = this.arriving.filter((m) => !landed.includes(m));
@@ -221,12 +224,12 @@ export class QueueModel {
     m.early = true;
   }
 
-  /** What is ready in every channel is what `order` says from here on. */
+  /** From now on, `order` decides which messages are ready in each channel. */
   startStep(): void {
     this.#lines.clear();
   }
 
-  /** After a start: every queue may be over its bounds. */
+  /** After a start, any queue may be over its limits. */
   lookAtAll(): void {
     this.startStep();
     for (const m of this.messages.values()) if (this.#dropsHead(m.channel)) this.#grown.add(m.channel);
@@ -237,7 +240,7 @@ export class QueueModel {
     return overflow === 'drop-head' && maxLength + maxLengthBytes > 0;
   }
 
-  /** Ready, at the end of its line or before the first with a higher sequence. */
+  /** Makes a message ready, at the tail of its queue or before the first one with a higher sequence. */
   #makeReady(m: ModelMessage, oldPlace: boolean): void {
     if (this.#dropsHead(m.channel)) {
       const line = this.#line(m.channel);
@@ -250,7 +253,7 @@ export class QueueModel {
     m.state = 'ready';
   }
 
-  /** The line of a channel without what has left it. */
+  /** A channel's dispatch order, without the messages that have left it. */
   #line(channel: string): string[] {
     const line = this.#lines.get(channel) ?? [...this.order(channel)];
     const left = line.filter((text) => {
@@ -261,7 +264,7 @@ export class QueueModel {
     return left;
   }
 
-  /** What those who waited left, and is too much, is dropped from the front. True when something was. */
+  /** Drops the overflow that remains after the waiting receivers were served. Returns true if it dropped any. */
   trim(): boolean {
     const grown = [...this.#grown];
     this.#grown.clear();
@@ -285,7 +288,7 @@ export class QueueModel {
     }
   }
 
-  /** The lost arrivals of a failed commit; moved messages stay in their new place. */
+  /** Removes the enqueues of a failed commit. Moved messages stay in their new queue. */
   lose(texts: ReadonlySet<string>): void {
     for (const text of texts) {
       const m = this.messages.get(text);
@@ -319,7 +322,7 @@ export class QueueModel {
     const target = this.settings(to);
     const from = m.channel;
     const suffix =
-      isSub(from) && target.subChannelMarks.includes('.g.') ? from.slice(baseOf(from).length) : '';
+      isGroup(from) && target.subChannelMarks.includes('.g.') ? from.slice(baseOf(from).length) : '';
     m.channel = to + suffix;
     m.reRoutedFrom = from;
     m.count = 0;
@@ -342,7 +345,7 @@ export class QueueModel {
     else this.#makeReady(m, false);
   }
 
-  /** Time goes by: everything due happens when it is due. */
+  /** Advances time, and applies each deadline when it is due. */
   tick(ms: number): void {
     const end = this.now + ms;
     for (;;) {
@@ -358,8 +361,8 @@ export class QueueModel {
     const expired = new Map<string, ModelMessage[]>();
     for (const m of [...this.messages.values()]) {
       if (m.state === 'delayed' && m.delayedTo <= this.now) {
-        const keepsPlace = isSub(m.channel) || m.wasOut;
-        // Who joins a queue then takes the next number.
+        const keepsPlace = isGroup(m.channel) || m.wasOut;
+        // A message that joins a queue at that time gets the next sequence number.
         if (!keepsPlace) m.sequence = 0;
         this.#makeReady(m, keepsPlace);
       } else if (m.state === 'inFlight' && m.leaseEndsAt > 0 && m.leaseEndsAt <= this.now) {
@@ -373,7 +376,7 @@ export class QueueModel {
       this.requeue(messages, { to: this.settings(base).expiredLeaseTo, delayMs: 0, uncounted: false });
   }
 
-  /** Messages of one family go back, together: what is too much then leaves before anybody is served. */
+  /** Requeues messages of one grouped queue together. The overflow is dropped before any receiver is served. */
   requeue(
     messages: readonly ModelMessage[],
     how: { to: 'origin' | 'tail'; delayMs: number; uncounted: boolean },
@@ -392,8 +395,8 @@ export class QueueModel {
       m.state = 'delayed';
     }
     if (how.delayMs > 0) return;
-    const toTail = (m: ModelMessage): boolean => how.to === 'tail' && !isSub(m.channel);
-    // To their old places the last first.
+    const toTail = (m: ModelMessage): boolean => how.to === 'tail' && !isGroup(m.channel);
+    // Requeued to their old places, the last one first.
     for (const m of back.filter((one) => !toTail(one)).reverse()) this.#makeReady(m, true);
     for (const m of back.filter(toTail)) {
       m.sequence = 0;
@@ -402,23 +405,23 @@ export class QueueModel {
     for (const channel of new Set(back.map((m) => m.channel))) this.#trim(channel);
   }
 
-  /** After a restart: what lived in memory is gone, leases without an end had a holder that is gone. */
+  /** Applies a restart: in-memory messages are gone, and leases without expiry have lost their holder. */
   restart(): void {
     for (const [name, settings] of [...this.queues]) if (!settings.durable) this.drop(name);
     this.startStep();
     const endless = [...this.messages.values()].filter((m) => m.state === 'inFlight' && m.leaseEndsAt === 0);
     for (const m of endless.sort((a, b) => a.sequence - b.sequence)) {
-      // What leaves its queue does so at the first sweep, when the routers are there.
+      // Messages leave their queue at the first sweep, once the routers are registered.
       if (this.overLimit(m) || (m.expiresAt > 0 && m.expiresAt <= this.now)) m.leaseEndsAt = this.now;
       else this.#makeReady(m, true);
     }
-    // What came back may be too much.
+    // The requeued messages may exceed a limit.
     this.trim();
   }
 
   /** Whether a channel is blocked: an ordered message group dispatches nothing while one of its messages is outstanding. */
   locked(channel: string): boolean {
-    if (!isSub(channel)) return false;
+    if (!isGroup(channel)) return false;
     return this.in(channel).some((m) => m.state === 'inFlight' || (m.state === 'delayed' && m.wasOut));
   }
 }

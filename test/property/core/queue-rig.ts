@@ -13,7 +13,7 @@ import { WatchedJournal } from '../../support/core/watched-journal.js';
 import type { Handed } from './comparing.js';
 import { compare, takeHanded } from './comparing.js';
 import type { ModelMessage } from './queue-model.js';
-import { baseOf, isSub, QueueModel } from './queue-model.js';
+import { baseOf, isGroup, QueueModel } from './queue-model.js';
 import { QUEUES } from './queue-steps.js';
 import { fromSeen, same } from './queue-views.js';
 import type { Trace } from './traces.js';
@@ -48,7 +48,7 @@ export abstract class QueueRig {
   protected consumers: Consuming[] = [];
   protected handed: Handed[] = [];
   protected tokens: { readonly text: string; readonly token: LeaseToken }[] = [];
-  protected seen: Inside = { messages: [], ready: new Map(), dedup: new Map(), faults: [] };
+  protected seen: Inside = { messages: [], ready: new Map(), dedup: new Map(), problems: [] };
   protected readonly traces = new Traces();
   protected readonly highest = new Map<string, number>();
   /** Sends and the like that wait while commits are held. */
@@ -89,7 +89,7 @@ export abstract class QueueRig {
     });
   }
 
-  // Ends and new beginnings ------------------------------------------------------------------------------------
+  // Stops and restarts -----------------------------------------------------------------------------------------
 
   protected async restart(): Promise<void> {
     const before = this.seen.ready;
@@ -126,7 +126,7 @@ export abstract class QueueRig {
     }
   }
 
-  /** Whatever a failed commit left over is written with the next entry: one that does nothing. */
+  /** The leftovers of a failed commit are written with the next entry, so this appends one that does nothing. */
   protected async writeAgain(): Promise<void> {
     await this.broker.purge('dead' as ChannelName, { ready: false, delayed: false, inFlight: false });
   }
@@ -183,7 +183,7 @@ export abstract class QueueRig {
     this.model.held = false;
     await this.reopen(image);
     const seen = inside(this.journal.memory);
-    expect(seen.faults).toEqual([]);
+    expect(seen.problems).toEqual([]);
     this.traces.afterCrash(seen.messages, syncs);
     this.forgetMemory();
     this.adopt(seen);
@@ -191,7 +191,7 @@ export abstract class QueueRig {
     await this.afterOpen();
   }
 
-  /** The broker is right: a crash leaves one of several states, and it was just found to be one of them. */
+  /** Adopts the broker's state: a crash may leave one of several, and this one was just checked. */
   protected adopt(seen: Inside): void {
     const model = this.model;
     model.messages.clear();
@@ -214,7 +214,7 @@ export abstract class QueueRig {
     }
     // An unfinished transfer starts again, and may reuse sequence numbers that no client has seen.
     this.highest.clear();
-    // Of a sequence that was lost with the power nothing may be said.
+    // Nothing can be assumed about a sequence number that was lost in the power failure.
     this.tokens = this.tokens.filter(({ text }) => model.messages.has(text));
   }
 
@@ -232,7 +232,7 @@ export abstract class QueueRig {
 
   /** Whether a queue or a message group has a message to dispatch now. */
   protected available(channel: string): boolean {
-    const inPlace = isSub(channel) ? this.model.in(channel) : this.model.inFamily(channel);
+    const inPlace = isGroup(channel) ? this.model.in(channel) : this.model.inGroupedQueue(channel);
     const now = this.clock.now();
     const lives = (m: ModelMessage): boolean => m.expiresAt === 0 || m.expiresAt > now;
     return inPlace.some((m) => m.state === 'ready' && lives(m) && !this.model.locked(m.channel));
@@ -247,7 +247,7 @@ export abstract class QueueRig {
     if (!this.model.held) for (const m of this.model.messages.values()) m.early = false;
     this.seen = inside(this.journal.memory);
     this.model.startStep();
-    same(this.seen.faults, []);
+    same(this.seen.problems, []);
     compare(this.model, this.seen, this.highest);
     this.checkWaiting();
     this.checkOwners();
@@ -285,7 +285,8 @@ export abstract class QueueRig {
     }
     for (const base of this.model.queues.keys()) {
       const stats = this.broker.queueStats(base as ChannelName)!;
-      const of = (state: string): number => this.model.inFamily(base).filter((m) => m.state === state).length;
+      const of = (state: string): number =>
+        this.model.inGroupedQueue(base).filter((m) => m.state === state).length;
       same(
         [base, stats.ready, stats.delayed, stats.inFlight],
         [base, of('ready'), of('delayed'), of('inFlight')],

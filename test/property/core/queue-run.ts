@@ -3,7 +3,7 @@ import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
-import { baseOf, isSub } from './queue-model.js';
+import { baseOf, isGroup } from './queue-model.js';
 import { textOf } from '../../support/core/inside.js';
 import type { Handed } from './comparing.js';
 import type { Consuming, Wait } from './queue-rig.js';
@@ -49,7 +49,8 @@ export class QueueRun extends QueueRig {
         this.purge(step);
         break;
       case 'tick':
-        // A message whose life ends on its way would leave at the next sweep only: commits do not wait that long here.
+        // A message that expires before it is durable would leave only at the next sweep, so commits are not held that
+        // long.
         await this.release(false);
         for (let i = 1; i < step.count; i++) {
           this.tick();
@@ -110,7 +111,8 @@ export class QueueRun extends QueueRig {
   // Steps ----------------------------------------------------------------------------------------------------
 
   protected send({ batch, allOrNothing, early }: Step & { do: 'send' }): void {
-    // While commits are held, a batch of one family: else what needs no disk would wait for what does.
+    // While commits are held, a batch goes to one grouped queue. Otherwise in-memory messages would wait for durable
+    // ones.
     const first = baseOf(batch[0]!.channel);
     const shapes = this.model.held ? batch.filter((one) => baseOf(one.channel) === first) : batch;
     const sends = shapes.map((shape): ModelSend & { transient: boolean } => ({
@@ -122,7 +124,7 @@ export class QueueRun extends QueueRig {
     const expected = this.model.send(sends, allOrNothing);
     const stored = sends.filter((_, i) => expected[i] === 'stored');
     const noted = stored.map((one) => this.note(one.text));
-    // One that is forced takes its whole batch along.
+    // One message that needs a sync makes its whole batch synced.
     const synced = stored.some((one) => !one.transient && this.isDurable(one.channel));
     const before = this.handed.length;
     const sent = this.broker.send(messages, { allOrNothing, early });
@@ -201,7 +203,7 @@ export class QueueRun extends QueueRig {
     const available = exists && this.available(step.channel);
     this.watch(
       done.then((count) => {
-        // With others waiting, what is there may be theirs.
+        // If other receivers are waiting, the ready messages may go to them.
         if (available && !waiting) expect(count).toBeGreaterThan(0);
       }),
     );
@@ -215,7 +217,7 @@ export class QueueRun extends QueueRig {
       credit: step.credit,
       gone: false,
     };
-    // Whose lease ends before the message is durable keeps it until then: that is not modelled.
+    // A holder keeps a message until it is durable, even if the lease ends before. The model leaves that case out.
     const early = step.early && step.leaseMs <= 0;
     consuming.handle = this.broker.consume({
       early,
@@ -238,11 +240,11 @@ export class QueueRun extends QueueRig {
   }
 
   protected settle(step: Step & { do: 'settle' }): void {
-    // All but acknowledgements would wait until the message is durable.
+    // Every settlement except an acknowledgement would wait until the message is durable.
     const mayGo = (m: ModelMessage): boolean => m.early !== true || step.how.kind === 'ack';
     const held = [...this.model.messages.values()].filter((m) => m.state === 'inFlight' && mayGo(m));
     const picked = new Set(held.length === 0 ? [] : step.picks.map((pick) => held[pick % held.length]!));
-    // One whose life is over would leave its new queue at once, with the next sweep or with whoever looks first.
+    // An expired message would leave its new queue immediately, at the next sweep or the next read.
     const leaves = step.how.kind === 'move' || step.how.kind === 'reject';
     const now = this.clock.now();
     const chosen = [...picked].filter((m) => !leaves || m.expiresAt === 0 || m.expiresAt > now);
@@ -281,7 +283,7 @@ export class QueueRun extends QueueRig {
 
   protected apply(messages: readonly ModelMessage[], how: SettleShape): void {
     if (how.kind === 'nack') {
-      // What follows on each other and is of one family goes back together.
+      // Consecutive messages of one grouped queue are requeued together.
       for (let at = 0; at < messages.length;) {
         const base = baseOf(messages[at]!.channel);
         const end = messages.findIndex((m, i) => i > at && baseOf(m.channel) !== base);
@@ -305,8 +307,8 @@ export class QueueRun extends QueueRig {
     const expected = { ready: 0, delayed: 0, inFlight: 0 };
     const exists = this.model.exists(step.channel);
     const texts: string[] = [];
-    const sub = isSub(step.channel);
-    const inScope = sub ? this.model.in(step.channel) : this.model.inFamily(step.channel);
+    const sub = isGroup(step.channel);
+    const inScope = sub ? this.model.in(step.channel) : this.model.inGroupedQueue(step.channel);
     for (const m of exists ? inScope : []) {
       if (m.state === 'arriving' || !scope[m.state]) continue;
       expected[m.state]++;
@@ -351,7 +353,7 @@ export class QueueRun extends QueueRig {
     await this.settleDown();
   }
 
-  /** An acknowledgement and a send in one group that fails: the first holds all the same, the second never was. */
+  /** An acknowledgement and a send in one failed commit: the acknowledgement still takes effect, and the send does not. */
   protected async fail(): Promise<void> {
     await this.release(false);
     const held = [...this.model.messages.values()].filter((m) => m.state === 'inFlight');
@@ -370,7 +372,7 @@ export class QueueRun extends QueueRig {
 
   protected async delete(queue: string): Promise<void> {
     await this.broker.change([{ do: 'delete-queue', channel: queue as ChannelName }]);
-    const texts = this.model.inFamily(queue).map((m) => m.text);
+    const texts = this.model.inGroupedQueue(queue).map((m) => m.text);
     this.model.drop(queue);
     for (const text of texts) this.note(text).mark = -1;
     this.consumers = this.consumers.filter((c) => {
@@ -386,7 +388,7 @@ export class QueueRun extends QueueRig {
     this.model.queues.set(queue, { ...this.model.settings(queue), ...settings });
   }
 
-  /** Everything leaves: nothing may be left of it. */
+  /** Consumes everything, and checks that nothing is left. */
   async finish(): Promise<void> {
     await this.release(false);
     for (const consumer of this.consumers) consumer.handle.cancel();

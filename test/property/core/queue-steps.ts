@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import type { QueueSettings } from '../../../src/core/queue-types.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 
-/** What a run does, one after the other. Numbers called `pick` choose among whatever is there when their turn comes. */
+/** The steps of a run. A number called `pick` chooses among whatever exists when the step runs. */
 export type Step =
   | {
       readonly do: 'send';
@@ -272,7 +272,7 @@ const rough: { weight: number; arbitrary: fc.Arbitrary<Step> }[] = [
   { weight: 3, arbitrary: doing('crash', { seed: fc.nat() }) },
 ];
 
-/** Everything that a machine that stays up may see. */
+/** The steps without a crash or a disk failure. */
 export const calmSteps = fc.array(fc.oneof(...calm), { minLength: 1, maxLength: 60, size: 'max' });
 /** With queues that come, go and change. */
 export const shapingSteps = fc.array(fc.oneof(...calm, ...shape), {

@@ -6,7 +6,7 @@ import type { Seen } from '../../support/core/inside.js';
 import type { ModelMessage, ModelSend } from './queue-model.js';
 import type { SettleShape } from './queue-steps.js';
 
-/** `toEqual` costs more than all else here: it is asked only when there is a difference to show. */
+/** `toEqual` is the most expensive call here, so it runs only when there is a difference to show. */
 export function same(found: object, expected: object): void {
   if (JSON.stringify(found) !== JSON.stringify(expected)) expect(found).toEqual(expected);
 }

@@ -1,7 +1,10 @@
 import { expect } from 'vitest';
 import type { Seen } from '../../support/core/inside.js';
 
-/** Where a message would be after a crash, and since when: `mark` counts the journal's syncs; -1 = surely on disk. */
+/**
+ * Where a message would be after a crash, and since when. `mark` counts the journal's syncs, and -1 means known to be
+ * durable.
+ */
 export interface Trace {
   mark: number;
   /** Undefined = nowhere: not sent yet, gone, or in memory only. */
@@ -9,7 +12,7 @@ export interface Trace {
   readonly count: number;
 }
 
-/** What each message went through since it was last surely on disk: a crash may leave any of it. */
+/** Each message's states since it was last known to be durable. A crash may leave any of them. */
 export class Traces {
   readonly #traces = new Map<string, Trace[]>();
   /** Those of this step: their mark is set at its end. */
@@ -25,7 +28,7 @@ export class Traces {
     const last = traces.at(-1);
     if (last !== undefined && last.at === at && last.count === count) return last;
     const now: Trace = { mark: Infinity, at, count };
-    // What lies before a durable state is history.
+    // States before a durable one can no longer be recovered.
     const safe = traces.findLastIndex((trace) => trace.mark === -1);
     this.#traces.set(text, [...traces.slice(Math.max(0, safe)), now]);
     this.#fresh.push(now);

@@ -41,22 +41,22 @@ function endOf(from: Pipe, to: Pipe): NodeStream {
 }
 
 /** The placements of several nodes in one process. One node leads every routing target. */
-export class FakeSites {
+export class FakePlacements {
   /** The value that `Placement.current` returns. */
   current: Promise<void> | undefined;
   /** The number of streams whose handler has not finished. */
   streamsServed = 0;
-  #owner: string;
+  #leader: string;
   readonly #handlers = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
   readonly #streams: NodeStream[] = [];
 
-  constructor(owner: string) {
-    this.#owner = owner;
+  constructor(leader: string) {
+    this.#leader = leader;
   }
 
   moveTo(node: string): void {
-    this.#owner = node;
+    this.#leader = node;
     for (const seen of this.#watchers) seen();
   }
 
@@ -65,7 +65,7 @@ export class FakeSites {
   }
 
   placementOf(node: string): Placement {
-    const isHere = (): boolean => this.#owner === node;
+    const isHere = (): boolean => this.#leader === node;
     return {
       node,
       isHere,
@@ -86,7 +86,7 @@ export class FakeSites {
   }
 
   #server(): Required<TargetHandlers> {
-    return this.#handlers.get(this.#owner) as Required<TargetHandlers>;
+    return this.#handlers.get(this.#leader) as Required<TargetHandlers>;
   }
 
   #open(): NodeStream {

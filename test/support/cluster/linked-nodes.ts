@@ -127,7 +127,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
 
 export interface AttachedPair {
   readonly world: LinkedWorld;
-  readonly owner: LinkedNode;
+  readonly leader: LinkedNode;
   readonly caller: LinkedNode;
   /** Partition 1, accessed directly on its leader. */
   readonly local: TestPartition;
@@ -139,13 +139,13 @@ export interface AttachedPair {
 
 export async function attachedPair(limits: Partial<LinkLimits> = {}): Promise<AttachedPair> {
   const world = new LinkedWorld();
-  const owner = world.node('owner', limits);
+  const leader = world.node('owner', limits);
   const caller = world.node('caller', limits);
   const local = await testPartition(world.clock);
   const partitionOf = (partition: number): Partition | undefined => (partition === 1 ? local : undefined);
-  const stopServing = servePartitions({ links: owner.links, partitionOf, log: owner.log });
+  const stopServing = servePartitions({ links: leader.links, partitionOf, log: leader.log });
   const translators = new Map([['test', TRANSLATE]]);
   const attach = ({ links }: LinkedNode, partition = 1): Promise<Partition> =>
-    attachPartition({ links, member: owner, partition, translators });
-  return { world, owner, caller, local, remote: await attach(caller), attach, stopServing };
+    attachPartition({ links, member: leader, partition, translators });
+  return { world, leader, caller, local, remote: await attach(caller), attach, stopServing };
 }

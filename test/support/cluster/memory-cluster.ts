@@ -122,9 +122,9 @@ export class MemoryCluster {
     return joined;
   }
 
-  ledPartitionOf(site: RoutingTarget): MemoryNode {
-    const found = this.nodes.find(({ node }) => node.placement.owns(site));
-    if (found === undefined) throw new Error(`nobody owns ${JSON.stringify(site)}`);
+  ledPartitionOf(target: RoutingTarget): MemoryNode {
+    const found = this.nodes.find(({ node }) => node.placement.owns(target));
+    if (found === undefined) throw new Error(`no node leads ${JSON.stringify(target)}`);
     return found;
   }
 

@@ -34,13 +34,13 @@ const asked = JSON.parse(process.env['POLYMQ_TEST_CLUSTER'] ?? '{}') as Partial<
 /** Where NATS listens when the tests run against a cluster. */
 export const clusterUrl = asked.url;
 
-/** Of the clusters that tests start, unless they say otherwise: home, and two for each node that takes any. */
+/** The default number of partitions in a test cluster: the controller, and two for each node that takes any. */
 const PARTITIONS = asked.partitions ?? 5;
 
-/** Clients come through a load balancer, each connection to the next node, instead of all to the one that owns nothing. */
+/** Clients connect round-robin through a load balancer, instead of all to the node that leads nothing. */
 export const isBalanced = asked.balanced === true;
 
-/** Ports from the system, whatever the configuration says. */
+/** Lets the operating system choose the ports, whatever the configuration says. */
 const FREE_PORTS: ConfigOverrides = {
   api: { port: 0 },
   grpc: { port: 0 },
@@ -60,9 +60,9 @@ interface Standby {
   readonly address: (listener: string) => Address;
 }
 
-/** A node that owns nothing, and behind it the owner of home and a third node, which has its share where there are several partitions. */
+/** A node that leads nothing, the controller's leader, and a third node that leads its share of the other partitions. */
 export interface ForwardedBroker extends RunningBroker {
-  readonly owner: RunningBroker;
+  readonly leader: RunningBroker;
   /** With several partitions: all three, this one first. */
   readonly nodes: readonly RunningBroker[];
   readonly third: Standby;
@@ -73,7 +73,7 @@ export function nameOfCluster(folder: string): string {
   return `t${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`;
 }
 
-/** Deletes the streams of a folder's cluster: NATS takes ever longer to make one, the more it has. */
+/** Deletes the streams of a folder's cluster, because NATS creates streams more slowly the more it has. */
 export async function removeCluster(folder: string, natsUrl: string): Promise<void> {
   const nc = await connect({ servers: natsUrl.split(',') });
   try {
@@ -87,8 +87,8 @@ export async function removeCluster(folder: string, natsUrl: string): Promise<vo
 }
 
 /**
- * Three nodes of one cluster in this process, as if they were one broker: the owner's state, and the ports of the second node, which
- * owns nothing and forwards what comes. `folder` names the cluster, so that a restart finds what was there.
+ * Runs three nodes in this process and presents them as one broker: the leader's state, with the ports of a node that
+ * leads nothing and forwards every request. `folder` names the cluster, so that a restart finds its data.
  */
 export async function startForwarded(
   options: StartOptions,
@@ -100,11 +100,11 @@ export async function startForwarded(
   const nats = { partitions: PARTITIONS, ...options.config?.nats, url: natsUrl, name };
   const clusterClock = new SystemClock();
   if (nats.partitions > 1) return startSpread({ ...options, clusterClock, config: { ...config, nats } });
-  const owner = await startPolymq({ ...options, clusterClock, config: { ...withFreePorts(config), nats } });
+  const leader = await startPolymq({ ...options, clusterClock, config: { ...withFreePorts(config), nats } });
   const others: Standby[] = [];
-  // The owner first, so that clients hear its goodbye; the others are about to take over then.
+  // The leader stops first, so that its clients see a graceful stop before the others take over.
   const stop = async (graceMs?: number): Promise<void> => {
-    await owner.stop(graceMs);
+    await leader.stop(graceMs);
     await Promise.all(others.map(({ instance }) => instance.stop(0)));
   };
   try {
@@ -116,27 +116,27 @@ export async function startForwarded(
   }
   const [second, third] = others as [Standby, Standby];
   return {
-    owner,
+    leader,
     nodes: [],
-    broker: owner.broker,
-    events: owner.events,
-    config: owner.config,
+    broker: leader.broker,
+    events: leader.events,
+    config: leader.config,
     get phase() {
-      return owner.phase;
+      return leader.phase;
     },
     addresses: second.addresses,
     address: second.address,
     third,
     stop,
-    ended: owner.ended,
+    ended: leader.ended,
     reload: () => {
-      owner.reload();
+      leader.reload();
       for (const { instance } of others) instance.reload();
     },
   };
 }
 
-/** Home and another node share the partitions; clients come to a gateway. */
+/** The controller's leader and another node share the partitions, and clients connect to a gateway. */
 async function startSpread(
   options: StartOptions & { readonly config: ConfigOverrides },
 ): Promise<ForwardedBroker> {
@@ -153,11 +153,11 @@ async function startSpread(
     return node;
   };
   try {
-    const owner = await start(withFreePorts(config));
+    const leader = await start(withFreePorts(config));
     const third = await start(withFreePorts(config));
     const gateway = await start({ ...config, nats: { ...config.nats, gateway: true } });
-    await balanced([owner, third]);
-    const nodes = [gateway, owner, third];
+    await balanced([leader, third]);
+    const nodes = [gateway, leader, third];
     const addresses: Address[] = [];
     for (const address of gateway.addresses) {
       // Health and metrics are each node's own.
@@ -168,11 +168,11 @@ async function startSpread(
       addresses.push({ ...address, port: balancer?.port ?? address.port });
     }
     return {
-      owner,
+      leader,
       nodes,
       broker: withReleasedNames(countedAtLeaders(nodes)),
       events: gateway.events,
-      config: owner.config,
+      config: leader.config,
       get phase() {
         return gateway.phase;
       },
@@ -185,7 +185,7 @@ async function startSpread(
         address: (name) => third.address(name),
       },
       stop,
-      ended: owner.ended,
+      ended: leader.ended,
       reload: () => nodes.forEach((node) => node.reload()),
     };
   } catch (error) {
@@ -194,7 +194,7 @@ async function startSpread(
   }
 }
 
-/** Resolves when these nodes own all partitions between them, in shares that differ by one at most. */
+/** Resolves when these nodes lead all partitions, in shares that differ by at most one. */
 export async function balanced(nodes: readonly RunningBroker[]): Promise<void> {
   const { partitions } = (nodes[0] as RunningBroker).config.nats;
   for (let tries = 0; tries < 3_000; tries++) {
@@ -212,11 +212,11 @@ export function partitionsOf(node: RunningBroker): readonly number[] {
   return node instanceof ClusterRoot ? node.partitions : [];
 }
 
-/** The first node's broker; what only a channel's owner can say at once is asked of that. */
+/** The first node's broker, except that synchronous reads of a channel go to the channel's leader. */
 export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
   const { broker } = nodes[0] as RunningBroker;
-  const at = (site: RoutingTarget): Broker =>
-    nodes.find(({ placement }) => placement?.owns(site))?.broker ?? broker;
+  const at = (target: RoutingTarget): Broker =>
+    nodes.find(({ placement }) => placement?.owns(target))?.broker ?? broker;
   const local: Partial<Broker> = {
     queueStats: (queue) => at({ queue }).queueStats(queue),
     logStats: (log) => at({ log }).logStats(log),
@@ -231,7 +231,7 @@ export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 
   return overlaid(broker, local);
 }
 
-/** Of all nodes. Subscribers are not a number while some node has not heard of all. */
+/** The sums over all nodes. `subscribers` is NaN until every node knows of all subscribers. */
 function liveStats(nodes: readonly Pick<RunningBroker, 'broker'>[]): LiveStats {
   const all = nodes.map(({ broker }) => broker.live.stats());
   const sum = (key: keyof LiveStats): number => all.reduce((total, one) => total + one[key], 0);
@@ -262,7 +262,7 @@ async function startStandby(
   const instance = createInstance({ config: configFrom(config), clock, clusterClock, ids, log });
   const addresses = await Promise.race([
     said,
-    instance.start().then(() => Promise.reject(new Error('a later node became the owner'))),
+    instance.start().then(() => Promise.reject(new Error('a later node became the leader'))),
   ]);
   const address = (listener: string): Address => {
     const found = addresses.find(({ name }) => name === listener);

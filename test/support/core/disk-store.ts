@@ -9,7 +9,7 @@ import { openDiskJournal } from '../../../src/journal/disk/index.js';
 import type { DiskJournalOptions } from '../../../src/journal/disk/index.js';
 import { temporaryFolder } from '../harness/folder.js';
 
-/** What a journal said, line by line. */
+/** The lines that a journal has logged. */
 export class RecordingLog implements Log {
   readonly lines: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = [];
   debug = (message: string, fields: LogFields = {}): void =>
@@ -34,14 +34,14 @@ export function entryOf(text: string): Uint8Array {
   return bytes;
 }
 
-/** A journal on disk with what its listener was told. */
+/** A disk journal that records the calls of its listener. */
 export class OpenStore {
   readonly journal: Journal;
   readonly clock: ManualClock;
   readonly replayed: Entry[] = [];
   readonly lost: Position[] = [];
   committedBelow = 0;
-  /** How often space was said to be short. */
+  /** How often the journal reported a lack of space. */
   resourceAlarms = 0;
   /** Runs inside the report of a loss, where the core may append, too. */
   onLost = (): void => undefined;
@@ -113,7 +113,7 @@ export class TestStore {
     return store;
   }
 
-  /** From now on this is a copy of the files as they are: what a killed process leaves. */
+  /** Continues on a copy of the files as they are now, which is what a killed process leaves. */
   kill(): void {
     const next = join(this.#folder.path, `store-${++this.#copies}`);
     cpSync(this.directory, next, { recursive: true, filter: (source) => !source.includes('lock-') });

@@ -6,16 +6,16 @@ import type {
   StoreFile,
 } from '../../../src/journal/disk/files/file-layer.js';
 
-/** A file layer that fails when told to: the disk full, or broken. Everything else goes to the layer below. */
+/** A file layer that simulates a full or broken disk on request. Everything else goes to the layer below. */
 export class FailingFiles implements FileLayer {
   readonly #below: FileLayer;
   #writes: { readonly code: string; left: number } | undefined;
   #fills: { readonly code: string; left: number } | undefined;
   #syncs: { readonly code: string; left: number } | undefined;
   #held: (() => void)[] | undefined;
-  /** Writes of nothing but zeros that were asked for. */
+  /** The number of zero-filling writes. */
   fills = 0;
-  /** Syncs of files that were asked for. */
+  /** The number of file syncs. */
   syncs = 0;
   #opens: { readonly code: string; left: number } | undefined;
   /** Reported instead of the real one. */
@@ -30,7 +30,7 @@ export class FailingFiles implements FileLayer {
     this.#writes = { code, left: count };
   }
 
-  /** The next `count` writes of nothing but zeros write half of them and fail. */
+  /** The next `count` zero-filling writes write half of their bytes and fail. */
   failFills(code: string, count = Number.POSITIVE_INFINITY): void {
     this.#fills = { code, left: count };
   }
@@ -39,12 +39,12 @@ export class FailingFiles implements FileLayer {
     this.#syncs = { code, left: count };
   }
 
-  /** The next `count` files are not made. */
+  /** The next `count` file creations fail. */
   failCreates(code: string, count = Number.POSITIVE_INFINITY): void {
     this.#opens = { code, left: count };
   }
 
-  /** Writes of nothing but zeros wait for `releaseFills`. */
+  /** Zero-filling writes wait for `releaseFills`. */
   holdFills(): void {
     this.#held = [];
   }

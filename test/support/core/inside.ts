@@ -63,7 +63,7 @@ export interface Inside {
     string,
     ReadonlyMap<string, { readonly at: number; readonly sequence: number }>
   >;
-  readonly faults: readonly string[];
+  readonly problems: readonly string[];
 }
 
 const STATES = ['free', 'pending', 'ready', 'delayed', 'inFlight', 'picked'] as const;
@@ -80,25 +80,25 @@ export function textOf(body: Uint8Array): string {
   return colon < 0 ? text : text.slice(0, colon);
 }
 
-/** Reads everything, and checks that what is counted is what is there. */
+/** Reads the whole state, and checks that the counters match the messages. */
 export function inside(journal: Pick<Journal, 'peek'>): Inside {
   const store = lastStore;
-  if (store === undefined) return { messages: [], ready: new Map(), dedup: new Map(), faults: [] };
-  const faults: string[] = [];
-  const bySlot = readTable(store, journal, faults);
+  if (store === undefined) return { messages: [], ready: new Map(), dedup: new Map(), problems: [] };
+  const problems: string[] = [];
+  const bySlot = readTable(store, journal, problems);
   const ready = new Map<string, Seen[]>();
   const dedup = new Map<string, Map<string, { at: number; sequence: number }>>();
   const groupedQueues = new Set(store.byId.values().map((queue) => queue.groupedQueue));
   for (const groupedQueue of groupedQueues) {
-    checkFamily(store, groupedQueue, bySlot, faults);
+    checkGroupedQueue(store, groupedQueue, bySlot, problems);
     for (const member of groupedQueue.members) ready.set(member.name, readyOf(store, member, bySlot));
     dedup.set(groupedQueue.base.name, new Map(groupedQueue.dedup));
   }
-  checkTable(store, bySlot, faults);
-  return { messages: [...bySlot.values()], ready, dedup, faults };
+  checkTable(store, bySlot, problems);
+  return { messages: [...bySlot.values()], ready, dedup, problems };
 }
 
-function readTable(store: QueueStore, journal: Pick<Journal, 'peek'>, faults: string[]): Map<number, Seen> {
+function readTable(store: QueueStore, journal: Pick<Journal, 'peek'>, problems: string[]): Map<number, Seen> {
   const { table } = store;
   const found = new Map<number, Seen>();
   for (let slot = 0; slot < table.end; slot++) {
@@ -107,7 +107,7 @@ function readTable(store: QueueStore, journal: Pick<Journal, 'peek'>, faults: st
     const position = table.position(slot);
     const payload = position < 0 ? table.memory.get(slot) : journal.peek(position, table.length(slot));
     if (payload === undefined) {
-      faults.push(`slot ${slot} (${state}): no body at ${position}`);
+      problems.push(`slot ${slot} (${state}): no body at ${position}`);
       continue;
     }
     const extras = table.extras.get(slot);
@@ -144,15 +144,15 @@ function readyOf(store: QueueStore, member: Queue, bySlot: ReadonlyMap<number, S
   return out;
 }
 
-function checkFamily(
+function checkGroupedQueue(
   store: QueueStore,
   groupedQueue: GroupedQueue,
   bySlot: ReadonlyMap<number, Seen>,
-  faults: string[],
+  problems: string[],
 ): void {
   const { table } = store;
   const same = (what: string, found: unknown, expected: unknown): void => {
-    if (found !== expected) faults.push(`${what} is ${String(found)}, counted ${String(expected)}`);
+    if (found !== expected) problems.push(`${what} is ${String(found)}, counted ${String(expected)}`);
   };
   const slotsOf = (queue: Queue, state: number): number[] =>
     [...bySlot.keys()].filter((slot) => table.queue(slot) === queue.id && table.state(slot) === state);
@@ -180,9 +180,9 @@ function checkFamily(
       sum(slotsOf(member, State.pending), (slot) => bySlot.get(slot)?.bodyBytes ?? 0),
     );
     if (member.arriving < arriving)
-      faults.push(`${name}.arriving is ${member.arriving}, counted ${arriving}`);
-    if (member.isGroup && member.empty) faults.push(`${name} is empty and still there`);
-    if (member.eligible && !member.inRing) faults.push(`${name} can dispatch but is not in the rotation`);
+      problems.push(`${name}.arriving is ${member.arriving}, counted ${arriving}`);
+    if (member.isGroup && member.empty) problems.push(`${name} is empty and still there`);
+    if (member.eligible && !member.inRing) problems.push(`${name} can dispatch but is not in the rotation`);
     same(`${name} by id`, store.byId.get(member.id), member);
     same(`${name} by name`, store.byName.get(name), member);
     ready += readySlots.length;
@@ -202,38 +202,39 @@ function checkFamily(
   for (const member of groupedQueue.members) {
     for (const slot of bySlot.keys()) {
       if (table.queue(slot) !== member.id) continue;
-      if (sequences.has(table.sequence(slot))) faults.push(`${name}: sequence ${table.sequence(slot)} twice`);
+      if (sequences.has(table.sequence(slot)))
+        problems.push(`${name}: sequence ${table.sequence(slot)} twice`);
       sequences.add(table.sequence(slot));
       if (table.sequence(slot) >= groupedQueue.nextSequence)
-        faults.push(`${name}: a sequence from the future`);
+        problems.push(`${name}: a sequence from the future`);
     }
   }
 }
 
-function checkTable(store: QueueStore, bySlot: ReadonlyMap<number, Seen>, faults: string[]): void {
+function checkTable(store: QueueStore, bySlot: ReadonlyMap<number, Seen>, problems: string[]): void {
   const { table, live, deadlines } = store;
-  if (table.used !== bySlot.size) faults.push(`table.used is ${table.used}, counted ${bySlot.size}`);
+  if (table.used !== bySlot.size) problems.push(`table.used is ${table.used}, counted ${bySlot.size}`);
   const placed = [...bySlot.keys()].filter((slot) => table.position(slot) >= 0);
   let liveBytes = sum(placed, (slot) => table.length(slot));
   for (const log of lastLogs?.byId.values() ?? []) {
     for (let s = log.index.first; s < log.index.end; s++) liveBytes += log.index.length(s);
   }
-  if (live.total !== liveBytes) faults.push(`live bytes are ${live.total}, counted ${liveBytes}`);
-  for (const slot of table.extras.keys()) if (!bySlot.has(slot)) faults.push(`extras of free slot ${slot}`);
-  for (const slot of table.memory.keys()) if (!bySlot.has(slot)) faults.push(`memory of free slot ${slot}`);
+  if (live.total !== liveBytes) problems.push(`live bytes are ${live.total}, counted ${liveBytes}`);
+  for (const slot of table.extras.keys()) if (!bySlot.has(slot)) problems.push(`extras of free slot ${slot}`);
+  for (const slot of table.memory.keys()) if (!bySlot.has(slot)) problems.push(`memory of free slot ${slot}`);
   deadlines.forEach((slot) => {
-    if (!bySlot.has(slot)) faults.push(`a deadline of free slot ${slot}`);
+    if (!bySlot.has(slot)) problems.push(`a deadline of free slot ${slot}`);
   });
   for (const [slot, seen] of bySlot) {
     if (seen.channel === '?' && seen.state !== 'pending' && seen.state !== 'picked')
-      faults.push(`slot ${slot} has no queue`);
+      problems.push(`slot ${slot} has no queue`);
     if (seen.state === 'delayed' && seen.deadline === undefined)
-      faults.push(`slot ${slot} is delayed for ever`);
+      problems.push(`slot ${slot} is delayed for ever`);
   }
   const inUse = new Set(store.directory.freeIds.filter((id) => store.byId.has(id)));
-  if (inUse.size > 0) faults.push(`ids ${[...inUse].join()} are free and in use`);
+  if (inUse.size > 0) problems.push(`ids ${[...inUse].join()} are free and in use`);
   if (new Set(store.directory.freeIds).size !== store.directory.freeIds.length)
-    faults.push('an id is free twice');
+    problems.push('an id is free twice');
 }
 
 function sum(slots: readonly number[], of: (slot: number) => number): number {

@@ -31,7 +31,7 @@ export function service(
   return { live, clock };
 }
 
-/** A sink that can be shut. */
+/** A sink that a test can close and open. */
 export class Inbox<T extends LiveMessage> {
   open = true;
   readonly messages: T[] = [];

@@ -17,15 +17,15 @@ export function message(channel: string, body: string, more: Partial<OutgoingMes
   return { channel: named(channel), body: Buffer.from(body), ...more };
 }
 
-interface Owner {
+interface Leader {
   readonly broker: OpenBroker;
   readonly journal: MemoryJournal;
   readonly leadership: { held: boolean };
-  /** Ends what others wait for from it, as a connection does that breaks. */
+  /** Fails the calls that wait for this partition, as a broken connection does. */
   readonly calls: Set<() => void>;
 }
 
-/** What carries a batch: `arrive` gives it to its partition. */
+/** Carries a batch between partitions. `arrive` delivers it to its target. */
 type Link = (arrive: () => Promise<void>, batch: { to: number; bytes: Uint8Array }) => Promise<void>;
 
 export const WORKING: Link = (arrive) => arrive();
@@ -48,7 +48,7 @@ export class Partitions {
   otherBytes = 0;
   /** Sees each broker that is opened. */
   opened: (broker: OpenBroker, partition: number) => void = () => undefined;
-  readonly #owners: Owner[] = [];
+  readonly #leaders: Leader[] = [];
   readonly #options: Options;
 
   private constructor(options: Options) {
@@ -61,12 +61,12 @@ export class Partitions {
     return partitions;
   }
 
-  owner(partition: number): Owner {
-    return this.#owners[partition] as Owner;
+  leader(partition: number): Leader {
+    return this.#leaders[partition] as Leader;
   }
 
   at(partition: number): OpenBroker {
-    return this.owner(partition).broker;
+    return this.leader(partition).broker;
   }
 
   /** The broker that has the queue or log. */
@@ -97,7 +97,7 @@ export class Partitions {
     return found.map((one) => Buffer.from(one.message.body).toString());
   }
 
-  /** Lets so much time pass, and all happen that can. */
+  /** Advances the clock and lets all pending work run. */
   async pass(ms = 0): Promise<void> {
     await nextTurn();
     for (let left = ms; left > 0; left -= 100) {
@@ -107,7 +107,7 @@ export class Partitions {
   }
 
   async crash(partition: number, seed = 0): Promise<void> {
-    const { journal, leadership, calls } = this.owner(partition);
+    const { journal, leadership, calls } = this.leader(partition);
     leadership.held = false;
     const image = journal.crash(seed);
     for (const end of calls) end();
@@ -115,7 +115,7 @@ export class Partitions {
   }
 
   async restart(partition: number): Promise<void> {
-    const { broker, journal } = this.owner(partition);
+    const { broker, journal } = this.leader(partition);
     await broker.close();
     await this.#open(partition, journal.image());
   }
@@ -134,7 +134,7 @@ export class Partitions {
       limits,
       peerPartitions,
     });
-    this.#owners[partition] = { broker, journal, leadership, calls: new Set() };
+    this.#leaders[partition] = { broker, journal, leadership, calls: new Set() };
     this.opened(broker, partition);
   }
 
@@ -146,7 +146,7 @@ export class Partitions {
   #peerPartitions(partition: number): PeerPartitions {
     const arrive = (to: number, bytes: Uint8Array): Promise<void> =>
       new Promise((resolve, reject) => {
-        const { broker, calls } = this.owner(to);
+        const { broker, calls } = this.leader(to);
         calls.add(() => reject(new BrokerError('unavailable', 'the node is gone')));
         broker.acceptOutboxMessages(bytes).then(resolve, reject);
       });

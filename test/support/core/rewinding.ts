@@ -68,7 +68,7 @@ export class World {
     this.broker.setFanOut(log, [target]);
   }
 
-  /** The power goes. */
+  /** Simulates a power failure. */
   async crash(seed: number): Promise<void> {
     await this.#start(this.journal?.crash(seed));
     this.broker.setFanOut(log, [target]);

@@ -21,7 +21,7 @@ import { recoveredState } from '../../../src/core/recovery/stopped-state.js';
 import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-partitions.js';
 import { createMemoryJournal, type MemoryJournal } from '../../../src/journal/memory/index.js';
 
-/** The journals of a cluster in memory; with one partition, the store of a machine. */
+/** A cluster's journals in memory. With one partition, they are the store of a single node. */
 export class StoppedJournals {
   readonly partitions: number;
   /** That of the brokers; an export waits on the machine's. */
@@ -40,7 +40,7 @@ export class StoppedJournals {
     return Promise.resolve((this.journals[partition] = createMemoryJournal(image && { image })));
   }
 
-  /** What a partition holds; nothing is changed by looking. */
+  /** Reads a partition's state without changing it. */
   state(partition: number): Promise<PartitionState> {
     const image = this.journals[partition]?.image();
     return recoveredState({
@@ -50,7 +50,7 @@ export class StoppedJournals {
     });
   }
 
-  /** Serves one partition for a while. Its letters go nowhere, unless `deliver` takes them. */
+  /** Serves one partition for a while. Its outbox messages are not delivered unless `deliver` accepts them. */
   async serve<T>(
     partition: number,
     use: (broker: OpenBroker) => Promise<T>,
@@ -82,8 +82,8 @@ export class StoppedJournals {
     return items;
   }
 
-  async import(items: readonly PortableItem[], siteOf: TargetOf = () => undefined): Promise<this> {
-    await importCluster(this, Readable.from(items), { targetsBy: () => siteOf, ids: new SystemIds() });
+  async import(items: readonly PortableItem[], targetOf: TargetOf = () => undefined): Promise<this> {
+    await importCluster(this, Readable.from(items), { targetsBy: () => targetOf, ids: new SystemIds() });
     return this;
   }
 }
@@ -102,7 +102,7 @@ export function cutOff(catalog: Catalog, partition: number): PeerPartitions {
   };
 }
 
-/** All of a state but what is its store's own: ids of channels, slots, places of bodies. */
+/** A state without the details that are specific to its store: channel ids, slots and the positions of bodies. */
 export function contentsOf(state: PartitionState): unknown {
   const { queues, journal } = state.core;
   const { table } = queues;

@@ -3,8 +3,8 @@ import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../src/jour
 import type { Checkpoint, Journal, JournalListener, Position } from '../../../src/core/ports/journal.js';
 
 /**
- * A memory journal that a test may take away under a running broker: what the broker still says to it afterwards goes nowhere,
- * as with a process that is no more.
+ * A memory journal that a test can crash under a running broker. The broker's later calls have no effect, as if its
+ * process had ended.
  */
 export class WatchedJournal implements Journal {
   readonly memory: MemoryJournal;

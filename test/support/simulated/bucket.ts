@@ -95,9 +95,9 @@ export class SimulatedBucketClient implements LeaseBucket {
 
   async watch(): Promise<QueuedIterator<KvWatchEntry>> {
     const found = await this.#ask(() => [...this.#bucket.kept.values()]);
-    const newsOf = (kept: Kept): KvWatchEntry =>
+    const updateOf = (kept: Kept): KvWatchEntry =>
       entryOf({ ...kept, revision: kept.revision + this.revisionShift });
-    const waiting = found.map(newsOf);
+    const waiting = found.map(updateOf);
     let wake = (): void => undefined;
     let isStopped = false;
     const hear = (kept: Kept): void => {
@@ -105,7 +105,7 @@ export class SimulatedBucketClient implements LeaseBucket {
       if (this.#own.ended) this.#bucket.watchers.delete(hear);
       if (this.#own.ended || this.isSevered) return;
       this.#trip(() => {
-        waiting.push(newsOf(kept));
+        waiting.push(updateOf(kept));
         wake();
       });
     };

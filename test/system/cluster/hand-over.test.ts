@@ -36,7 +36,7 @@ describe.skipIf(natsMissing !== undefined)(
         folder.path,
         nats.url,
       );
-      const status = `http://127.0.0.1:${nodes.owner.address('api').port}/api/v1/cluster`;
+      const status = `http://127.0.0.1:${nodes.leader.address('api').port}/api/v1/cluster`;
       await expect.poll(async () => (await fetch(status)).text(), { timeout: 30_000 }).toContain('"standby"');
     }
 
@@ -58,22 +58,22 @@ describe.skipIf(natsMissing !== undefined)(
       write.mockReturnValueOnce(over.current.promise);
       await publish(30);
       expect(write).toHaveBeenCalledOnce();
-      const stopped = nodes.owner.stop(GRACE_MS);
+      const stopped = nodes.leader.stop(GRACE_MS);
       await expect
-        .poll(() => partitionsOf(nodes.owner).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
+        .poll(() => partitionsOf(nodes.leader).filter((one) => one !== CONTROLLER), { timeout: 30_000 })
         .toEqual([]);
       await publish(100);
-      expect(nodes.owner.phase).toBe('draining');
+      expect(nodes.leader.phase).toBe('draining');
       over.current.resolve(undefined);
       await stopped;
     });
 
     it('until its own clients of the other protocols have disconnected', async () => {
       await start(3);
-      const { owner } = nodes;
-      const aws = (owner instanceof ClusterRoot ? owner.connectors : []).find(({ name }) => name === 'aws');
+      const { leader } = nodes;
+      const aws = (leader instanceof ClusterRoot ? leader.connectors : []).find(({ name }) => name === 'aws');
       const drain = vi.spyOn(aws!, 'drain').mockReturnValue(over.current.promise);
-      const stopped = nodes.owner.stop(GRACE_MS);
+      const stopped = nodes.leader.stop(GRACE_MS);
       await expect.poll(() => drain, { timeout: 30_000 }).toHaveBeenCalled();
       await publish(1);
       over.current.resolve(undefined);

@@ -46,7 +46,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     kind: 'queue' | 'log' = 'queue',
     node: 'same' | 'other' = 'other',
   ): Promise<ChannelName> {
-    const { broker, placement } = nodes.owner;
+    const { broker, placement } = nodes.leader;
     for (;;) {
       const channel = channelName(`far.${++made}`);
       await broker.change([{ do: `create-${kind}`, channel }]);

@@ -49,7 +49,7 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     nodes = await startForwarded({ config }, folder.path, nats.url);
     one = new NativeClient(at(nodes, 'native-grpc'));
     two = new NativeClient(at(nodes.third, 'native-grpc'));
-    atOwner = new NativeClient(at(nodes.owner, 'native-grpc'));
+    atOwner = new NativeClient(at(nodes.leader, 'native-grpc'));
   });
   afterAll(async () => {
     for (const client of [one, two, atOwner]) client.close();
@@ -288,13 +288,13 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
     const storeAll = () => Promise.all(channels.map((channel) => store(two, `${channel}.log`, 1)));
     await storeAll();
     await Promise.all(subscriptions.map((subscription) => subscription.has(1)));
-    const { placement } = nodes.owner;
+    const { placement } = nodes.leader;
     expect(channels.some((queue) => placement?.owns({ queue: queue as ChannelName }))).toBe(true);
     const tailed =
       channels.map((name) => `${name}.log` as ChannelName).findLast((log) => placement?.owns({ log })) ?? '';
     const tail = admin(nodes, `logs/${tailed}/events?from=2&waitMs=20000`);
     await listening(tailed, 2);
-    await nodes.owner.stop(0);
+    await nodes.leader.stop(0);
     expect(await tail).toEqual({ events: [], next: 2 });
     await expect
       .poll(

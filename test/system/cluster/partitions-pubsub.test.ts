@@ -221,7 +221,7 @@ describe.skipIf(natsMissing !== undefined)(
     });
 
     it('find a dead letter in a topic of another node', async () => {
-      const deadLetters = await topicAt(cluster.owner);
+      const deadLetters = await topicAt(cluster.leader);
       await third.subscriber.createSubscription({
         name: subscriptionName(deadLetters),
         topic: topicName(deadLetters),
@@ -269,7 +269,7 @@ describe.skipIf(natsMissing !== undefined)(
     });
 
     it('receive from a subscription whose queue is in another partition than its topic, but cannot seek it', async () => {
-      const [id, other] = [await topicAt(thirdNode()), await topicAt(cluster.owner)];
+      const [id, other] = [await topicAt(thirdNode()), await topicAt(cluster.leader)];
       const subscription = subscriptionName(id);
       await cluster.broker.change([
         { do: 'create-queue', channel: subscriptionChannel(id), at: { log: topicChannel(other) } },

@@ -44,7 +44,7 @@ describe.skipIf(natsMissing !== undefined)('triggers in a cluster', () => {
     expect(notified.records).toMatchObject([{ Sns: { Message: 'hello' } }]);
     notified.reply();
 
-    await nodes.owner.stop(5_000);
+    await nodes.leader.stop(5_000);
     await vi.waitFor(() => aws.queues.send(url, 'd'), EVENTUALLY);
     await vi.waitUntil(() => handler.calls.some(({ bodies }) => bodies.includes('d')), EVENTUALLY);
   });

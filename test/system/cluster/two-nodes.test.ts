@@ -17,9 +17,9 @@ import { natsMissing, startNats, type NatsServers } from '../../support/cluster/
 const on = { enable: true, port: 0 };
 
 describe.skipIf(natsMissing !== undefined).each([
-  ['owner', 1],
+  ['leader', 1],
   ['third', 1],
-  ['owner', 5],
+  ['leader', 5],
   ['third', 5],
 ] as const)('clients of the second node and of the %s, with %i partition(s)', (first, partitions) => {
   let nats: NatsServers;

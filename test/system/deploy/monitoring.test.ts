@@ -118,7 +118,7 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     onTestFinished(() => cluster.stop(0));
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];
     const messages = names.map((name) => ({ channel: channelName(name), body: Buffer.from('x') }));
-    await cluster.owner.broker.send(messages, { createMissing: true });
+    await cluster.leader.broker.send(messages, { createMissing: true });
 
     let texts: string[] = [];
     const queuesWithAge = async (): Promise<string[]> => {
@@ -134,7 +134,7 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
     expect(used.filter((name) => !exported.includes(name))).toEqual([]);
-    await callDocumented(urlOf(cluster.owner, 'api'), 'GET /api/v1/cluster', 200, {
+    await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },
     });
   });

@@ -207,9 +207,9 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers with access 
     });
     // Wait out the reconnect pause and its jitter. Any sooner, the client would skip this server anyway.
     await setTimeout(NATS_CONNECTION_LIMITS.reconnectMs * 2);
-    const news = nc.status();
+    const updates = nc.status();
     await nc.reconnect();
-    for await (const { type } of news) if (type === 'reconnect') break;
+    for await (const { type } of updates) if (type === 'reconnect') break;
     expect(nc.getServer()).toBe(other.url);
     await nc.close();
   });

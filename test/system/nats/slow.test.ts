@@ -21,7 +21,7 @@ async function publish(port: number, messages: number): Promise<void> {
 
 describe.skipIf(natsMissing !== undefined)('when NATS accepts data more slowly than clients send it', () => {
   it.each([
-    { node: 'the owner', clients: 1, mibEach: 8, mibPerSecond: 1.75 },
+    { node: 'the leader', clients: 1, mibEach: 8, mibPerSecond: 1.75 },
     { node: 'another node', clients: 32, mibEach: 0.5, mibPerSecond: 3 },
   ])(
     '$clients at $node wait, no node is disconnected or fenced, and every message is stored once',
@@ -41,7 +41,7 @@ describe.skipIf(natsMissing !== undefined)('when NATS accepts data more slowly t
       await nodes.third.instance.stop(0);
       void nodes.ended.then(note);
 
-      const { port } = (node === 'the owner' ? nodes.owner : nodes).address('amqp');
+      const { port } = (node === 'the leader' ? nodes.leader : nodes).address('amqp');
       const messages = (mibEach * MIB) / BODY.length;
       await Promise.race([
         nodes.ended,

@@ -41,7 +41,10 @@ const portsOf =
   (listener) =>
     running.address(listener).port;
 
-/** One store, three places: a machine, a cluster, another machine. Clients of all protocols use it in each. */
+/**
+ * One store moves from a single node to a cluster and on to another single node. Clients of all protocols use it in
+ * each.
+ */
 describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster and back', () => {
   const folder = temporaryFolder();
   const path = (name: string): string => join(folder.path, name);
@@ -67,7 +70,7 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
     it.each(contents)('takes what $name has', (one) => one.fill(portsOf(place)));
   });
 
-  describe('in the cluster, through a node that owns nothing', () => {
+  describe('in the cluster, through a node that leads nothing', () => {
     const flagsOf = (name: string, partitions: number): string[] => [
       ...['--store-engine', 'nats', '--nats-url', nats.url, '--nats-replicas', '1'],
       ...['--nats-name', nameOfCluster(path(name)), '--nats-partitions', String(partitions)],
@@ -77,7 +80,7 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
     beforeAll(async () => {
       cluster = flagsOf('cluster', PARTITIONS);
       await polymq('store', 'export', path('out'), '--store-path', path('first'));
-      // By way of a cluster of another size.
+      // Through a cluster of another size.
       await polymq('store', 'import', path('out'), ...flagsOf('other', 3));
       await polymq('store', 'export', path('on'), ...flagsOf('other', 3));
       await polymq('store', 'import', path('on'), ...cluster);
@@ -90,14 +93,14 @@ describe.skipIf(natsMissing !== undefined)('a store that is carried to a cluster
       await place.stop();
       await polymq('store', 'export', path('back'), ...cluster);
     });
-    it('has the channels at both owners, each where its connector wants it', () => {
-      const ledPartitionOf = (site: RoutingTarget): number =>
-        nodes.findIndex((node) => node.placement?.owns(site) === true);
-      const ownersOf = (prefix: string): ReadonlySet<number> =>
+    it('has channels on both leaders, each in the partition that its connector requires', () => {
+      const ledPartitionOf = (target: RoutingTarget): number =>
+        nodes.findIndex((node) => node.placement?.owns(target) === true);
+      const leadersOf = (prefix: string): ReadonlySet<number> =>
         new Set(place.broker.queues(prefix).map((queue) => ledPartitionOf({ queue })));
-      expect(ownersOf('')).toEqual(new Set([1, 2]));
-      expect(ownersOf('amqp.')).toEqual(new Set([ledPartitionOf('home')]));
-      expect(ownersOf('gcp.sub.')).toEqual(
+      expect(leadersOf('')).toEqual(new Set([1, 2]));
+      expect(leadersOf('amqp.')).toEqual(new Set([ledPartitionOf('home')]));
+      expect(leadersOf('gcp.sub.')).toEqual(
         new Set(place.broker.logs('gcp.').map((log) => ledPartitionOf({ log }))),
       );
     });

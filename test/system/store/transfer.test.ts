@@ -47,7 +47,7 @@ function receive(broker: Broker, channel: ChannelName, max: number): Promise<rea
   return broker.receive({ channel, max, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 3_600_000 } });
 }
 
-/** Something of everything a store can hold. */
+/** Fills a store with every kind of content. */
 async function fill(broker: Broker): Promise<void> {
   await broker.change([
     { do: 'create-queue', channel: PLAIN, settings: { dedupWindowMs: 300_000 } },
@@ -69,7 +69,7 @@ async function fill(broker: Broker): Promise<void> {
   for (let i = 0; i < 10; i++) await broker.append([{ channel: LOG, body: Buffer.from(`event ${i}`) }]);
 }
 
-/** All of it that can be seen. */
+/** Everything that can be read from the store. */
 async function contents(broker: Broker): Promise<unknown> {
   const stats = (channel: ChannelName): unknown => {
     const { ready, delayed, inFlight, bytes, lastSequence } = broker.queueStats(channel) ?? {};
@@ -165,7 +165,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     });
     broker = await start({ engine: 'disk', path: second });
     expect(await contents(broker.broker)).toEqual(before);
-    // It lives: leases are settled, what comes gets the next sequence.
+    // The imported store works: leases can be settled, and a new message gets the next sequence.
     const [task] = await receive(broker.broker, FIFO, 1);
     expect(text(task as Delivery)).toBe('task 0');
     await broker.stop(0);
@@ -179,8 +179,8 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     ...['--nats-name', name, '--nats-partitions', String(partitions)],
   ];
 
-  /** Moves the first message of PLAIN to FIFO as its owner would, and ends before the letter has left. */
-  async function leaveLetter(name: string, partitions: number): Promise<void> {
+  /** Moves the first message of PLAIN to FIFO as its leader would, and stops before the outbox message is delivered. */
+  async function leaveOutboxMessage(name: string, partitions: number): Promise<void> {
     const parts = { clock: new SystemClock(), log: silentLog };
     const config = configFrom({
       store: { engine: 'nats' },
@@ -194,9 +194,9 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
         leaderEpoch: (await cluster.coordinator.acquire(leadershipNameOf(partition)))?.epoch ?? 0,
         monotonicMs: () => performance.now(),
       });
-    const home = await open(CONTROLLER);
-    const catalog = catalogOf(await recoveredState({ ...parts, journal: home }), silentLog);
-    await home.close();
+    const controller = await open(CONTROLLER);
+    const catalog = catalogOf(await recoveredState({ ...parts, journal: controller }), silentLog);
+    await controller.close();
     const partition = catalog.partitionOf({ queue: PLAIN });
     const peerPartitions = cutOff(catalog, partition);
     const broker = await openBroker({ ...parts, journal: await open(partition), peerPartitions });
@@ -209,7 +209,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     await cluster.close();
   }
 
-  it('carry a cluster to one with fewer partitions, with a letter that was on its way', async () => {
+  it('carry a cluster to one with fewer partitions, including an undelivered outbox message', async () => {
     const ok = { code: 0, error: '' };
     let broker = await start({ engine: 'disk', path: path('posting') });
     await fill(broker.broker);
@@ -217,8 +217,8 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     expect(await polymq('store', 'export', path('d'), '--store-path', path('posting'))).toMatchObject(ok);
     expect(await polymq('store', 'import', path('d'), ...flagsOf('five', 5))).toMatchObject(ok);
     expect((await polymq('store', 'import', path('d'), ...flagsOf('five', 8))).error).toMatch(/not empty/);
-    await leaveLetter('five', 5);
-    // The journals that there are count, not the setting.
+    await leaveOutboxMessage('five', 5);
+    // The existing journals decide the number of partitions, not the setting.
     expect(await polymq('store', 'export', path('e'), ...flagsOf('five', 1))).toMatchObject(ok);
     expect(await polymq('store', 'import', path('e'), ...flagsOf('one', 1))).toMatchObject(ok);
     broker = await start({ engine: 'nats' }, { url: nats.url, replicas: 1, name: 'one', partitions: 1 });

@@ -106,7 +106,7 @@ function unary(method: string, request: Buffer, options: object = {}): Promise<B
   });
 }
 
-/** A message as it lies in a body. */
+/** A message with its gRPC prefix. */
 function message(body: Buffer, flag = 0): Buffer {
   const head = Buffer.alloc(5);
   head[0] = flag;
@@ -147,7 +147,7 @@ const post = (over: ClientHttp2Session, method: string, more: object = {}): Clie
   });
 
 describe('unary calls', () => {
-  it('carry messages of every size, cut anywhere', async () => {
+  it('carry messages of every size, split at any offset', async () => {
     await serve({});
     for (const size of [0, 1, 16_379, 16_380, 65_536, 300_000, 1_000_000]) {
       expect((await unary('echo', Buffer.alloc(size, 'x'))).equals(Buffer.alloc(size, 'x')), `${size}`).toBe(
@@ -176,7 +176,7 @@ describe('unary calls', () => {
     expect((error as { metadata: Metadata }).metadata.get('grpc-status-details-bin')).toEqual([details]);
   });
 
-  it('tell their metadata', async () => {
+  it('expose their metadata', async () => {
     await serve({ echo: (call) => call.reply(Buffer.from(call.metadata.get('x-key') ?? 'none')) });
     const metadata = new Metadata();
     metadata.set('x-key', 'value');
@@ -216,7 +216,7 @@ describe('unary calls', () => {
     expect(await send({}, message(Buffer.from('fine')))).toMatchObject({ grpc: '0' });
   });
 
-  it('take gzip, but nothing that grows above the limit', async () => {
+  it('accept gzip, unless the message inflates beyond the limit', async () => {
     await serve({});
     const over = session();
     const send = (body: Buffer): Promise<Answer> => {
@@ -231,7 +231,7 @@ describe('unary calls', () => {
     expect(await send(Buffer.from('no gzip'))).toMatchObject({ grpc: '13' });
   });
 
-  it('end at their deadline and tell the handler; an answer that comes later is dropped', async () => {
+  it('end at their deadline, notify the handler, and drop a late response', async () => {
     let late: (() => void) | undefined;
     const cancelled = new Promise<void>((resolve) => {
       void serve({
@@ -289,7 +289,7 @@ describe('streams', () => {
     expect(got).toEqual(Array.from({ length: 200 }, (_, turn) => turn));
   });
 
-  it('keep what was encoded into memory that the next message is encoded into, too', async () => {
+  it('stay intact when the codec reuses its buffer for the next message', async () => {
     await serve({
       lend: (call) => {
         const first = call.request[0] ?? 0;
@@ -313,7 +313,7 @@ describe('streams', () => {
     await Promise.all([read(0), read(50), read(100)]);
   });
 
-  it('of a reader that does not read hold little, and accept what is taken only', async () => {
+  it('buffer little for a client that does not read, and report only sent messages as accepted', async () => {
     let accepted = 0;
     let call: ServerStreamCall<Bytes, Bytes> | undefined;
     const over = new Promise<void>((resolve) => {
@@ -342,7 +342,7 @@ describe('streams', () => {
     expect(call?.write(Buffer.alloc(1))).toBe(false);
   });
 
-  it('stop a sender that is not wanted', async () => {
+  it('hold back the client while they are paused', async () => {
     let received = 0;
     let call: BidiCall<Bytes, Bytes> | undefined;
     await serve({
@@ -384,7 +384,7 @@ describe('a connection', () => {
     return socket;
   }
 
-  /** Reads until the other side closes; the code of its last GOAWAY. */
+  /** Reads until the server closes, and returns the code of its last GOAWAY. */
   async function goaway(socket: Socket): Promise<number> {
     const chunks: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -445,7 +445,7 @@ describe('a connection', () => {
     expect(Buffer.concat(chunks).includes('late but fine')).toBe(true);
   });
 
-  it('that begins as HTTP/1 is refused, or given to who serves it', async () => {
+  it('that begins as HTTP/1 is refused, or passed to the HTTP/1 handler', async () => {
     await serve({});
     await expect(fetch(`http://127.0.0.1:${port}/`)).resolves.toMatchObject({ status: 505 });
     await listener.stop();

@@ -10,7 +10,7 @@ import { createGrpcListener, type GrpcListener } from './listener.js';
 import type { MessageCodec, MethodDefinition } from './service-definition.js';
 import { HTTP2_LIMITS } from '../http2/limits.js';
 
-/** What a client's stream may be sent before it gives more (RFC 9113, section 6.9.2). */
+/** A client's initial stream window (RFC 9113, section 6.9.2). */
 const INITIAL_WINDOW_BYTES = 65_535;
 
 const text: MessageCodec<string> = {
@@ -79,7 +79,7 @@ describe('gRPC listener', () => {
     expect(await call(client, 'x'.repeat(999_000))).toHaveLength(999_000);
   });
 
-  it('lets a call run whose deadline is further away than a timer reaches', async () => {
+  it('lets a call run whose deadline exceeds the maximum timer delay', async () => {
     const { client } = await open({});
     const reply = await new Promise((resolve, reject) => {
       client.makeUnaryRequest(
@@ -164,8 +164,8 @@ describe('gRPC listener', () => {
 });
 
 describe('FlowWriter', () => {
-  it('waits for a reader that takes nothing, goes on when it reads, and learns of its end', async () => {
-    // More than the windows hold, and an end to it all when nothing holds it back.
+  it('waits for a client that does not read, continues when it reads, and notices when it leaves', async () => {
+    // More than the flow-control windows hold, but finite, so that the test ends even without back-pressure.
     const most = 2000;
     const messageBytes = 64 * 1024;
     let written = 0;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Pieces } from './pieces.js';
 
 describe('a body in pieces', () => {
-  it('is written in order, at the place asked for, as long as it said', () => {
+  it('is written in order at the given offset, with the size that it reported', () => {
     const pieces = new Pieces();
     pieces.ascii('a');
     pieces.ascii('b');
@@ -19,7 +19,7 @@ describe('a body in pieces', () => {
     expect(pieces.size).toBe(wanted.length);
   });
 
-  it('is empty without any', () => {
+  it('is empty without any pieces', () => {
     const pieces = new Pieces();
     pieces.text('');
     expect(pieces.size).toBe(0);

@@ -19,7 +19,7 @@ interface Parsed {
   readonly status: number | undefined;
 }
 
-/** Feeds the pieces and gives the requests and the status of the refusal, if there was one. */
+/** Feeds the chunks, and returns the requests and the status of the refusal, if any. */
 function parse(pieces: readonly Buffer[], limits = LIMITS): Parsed {
   const parser = new RequestParser(limits);
   const requests: Seen[] = [];
@@ -89,7 +89,7 @@ describe('request parser', () => {
     expect(parse([bytes(GOLDEN)])).toEqual({ requests: GOLDEN_REQUESTS, status: undefined });
   });
 
-  it('reads them one byte at a time and cut at any place', () => {
+  it('reads them one byte at a time, and split at any offset', () => {
     const all = bytes(GOLDEN);
     expect(parse(singly(all)).requests).toEqual(GOLDEN_REQUESTS);
     for (let cut = 1; cut < all.length; cut++) {
@@ -97,7 +97,7 @@ describe('request parser', () => {
     }
   });
 
-  it('reads them cut at many places', () => {
+  it('reads them split at many offsets', () => {
     const all = bytes(GOLDEN);
     fc.assert(
       fc.property(fc.array(fc.nat(all.length), { maxLength: 40 }), (places) => {
@@ -119,7 +119,7 @@ describe('request parser', () => {
     expect(head?.header('x-tw')).toBeUndefined();
   });
 
-  it('never fails otherwise than by a refusal, and alike for whole and cut bytes', () => {
+  it('fails only with a refusal, and in the same way for whole and split input', () => {
     const piece = fc.oneof(
       fc.constantFrom(
         'GET / HTTP/1.1\r\n',
@@ -176,7 +176,7 @@ describe('request parser', () => {
 
 describe('request parser refuses', () => {
   it.each([
-    // What two readers could understand in two ways.
+    // Ambiguous framing.
     ['length and chunks', post('Content-Length: 5\r\nTransfer-Encoding: chunked\r\n', '0\r\n\r\n'), 400],
     ['chunks and length', post('Transfer-Encoding: chunked\r\nContent-Length: 5\r\n', '0\r\n\r\n'), 400],
     ['two lengths', post('Content-Length: 5\r\nContent-Length: 6\r\n', 'hello'), 400],
@@ -257,7 +257,7 @@ describe('request parser refuses', () => {
     expect(parse(singly(all))).toEqual({ requests: [], status });
   });
 
-  it('more fields than it counts', () => {
+  it('too many fields', () => {
     const head = `GET / HTTP/1.1\r\n${'a:\r\n'.repeat(600)}`;
     expect(parse([bytes(head)]).status).toBe(431);
   });
@@ -286,7 +286,7 @@ describe('request parser bounds', () => {
     expect(parse([head(LIMITS.headerBytesMax + 1)]).status).toBe(431);
   });
 
-  it('says once that the peer waits to go on', () => {
+  it('reports once that the client waits for 100 Continue', () => {
     const parser = new RequestParser(LIMITS);
     parser.feed(bytes(post('Expect: 100-Continue\r\nContent-Length: 5\r\n')));
     expect(parser.next()).toBeUndefined();
@@ -297,13 +297,13 @@ describe('request parser bounds', () => {
     expect(parser.phase).toBe('idle');
   });
 
-  it('refuses a body that waits to be asked for when it is too large', () => {
+  it('refuses an oversized body before sending 100 Continue', () => {
     const parser = new RequestParser(LIMITS);
     parser.feed(bytes(post('Expect: 100-continue\r\nContent-Length: 5000\r\n')));
     expect(parser.next()).toMatchObject({ body: undefined, keepAlive: false });
   });
 
-  it('does not hold on to what was used while requests are pipelined without an end', () => {
+  it('frees consumed input while requests are pipelined without a pause', () => {
     const parser = new RequestParser(LIMITS);
     const request = bytes(post('Content-Length: 5\r\n', 'hello'));
     parser.feed(request.subarray(0, 10));

@@ -103,7 +103,7 @@ describe('HTTP/1.1 server', () => {
     );
   });
 
-  it('answers pipelined requests in their order, those of one turn in one write', async () => {
+  it('answers pipelined requests in order, with one write for each tick', async () => {
     const waiting: HttpExchange[] = [];
     const { port } = await serve((exchange) => void waiting.push(exchange));
     const peer = new Peer(port);
@@ -131,7 +131,7 @@ describe('HTTP/1.1 server', () => {
     );
   });
 
-  it('takes no more pipelined requests than it may, and goes on when they are answered', async () => {
+  it('stops reading at the pipelining limit, and continues when requests are answered', async () => {
     const waiting: HttpExchange[] = [];
     const { port } = await serve((exchange) => void waiting.push(exchange), { limits: { pipelinedMax: 4 } });
     const peer = new Peer(port);
@@ -159,7 +159,7 @@ describe('HTTP/1.1 server', () => {
     await expect.poll(() => waiting.length).toBe(3);
   });
 
-  it('does not read from a peer that does not read its answers, and gives it up in time', async () => {
+  it('stops reading from a peer that does not read its responses, and disconnects it after the timeout', async () => {
     const clock = new ManualClock();
     const big = Buffer.alloc(1_000_000, 'x');
     const { server, port, served } = await serve((exchange) => exchange.reply(200, [], big), {
@@ -181,7 +181,7 @@ describe('HTTP/1.1 server', () => {
     expect(clock.pending).toBeLessThanOrEqual(1);
   });
 
-  it('answers Expect: 100-continue when the body is waited for, in its turn', async () => {
+  it('sends 100 Continue only after the earlier responses', async () => {
     const waiting: HttpExchange[] = [];
     const { port } = await serve((exchange) => void waiting.push(exchange));
     const peer = new Peer(port);
@@ -225,7 +225,7 @@ describe('HTTP/1.1 server', () => {
     expect(peer.got).not.toContain('Content-Length');
   });
 
-  it('lets peers that closed their side have their answers, and tells those that wait', async () => {
+  it('answers a peer that has half-closed, and notifies the handlers that wait', async () => {
     const waiting: HttpExchange[] = [];
     let gone = 0;
     const { port } = await serve((exchange) => {
@@ -294,7 +294,7 @@ describe('HTTP/1.1 server', () => {
 describe('HTTP/1.1 server timeouts', () => {
   const limits = { headersTimeoutMs: 10_000, requestTimeoutMs: 60_000, keepAliveTimeoutMs: 75_000 };
 
-  it('cuts slow heads, slow bodies and idle peers, each at its time, not those that wait', async () => {
+  it('times out slow heads, slow bodies and idle peers, but not peers that wait for a response', async () => {
     const clock = new ManualClock();
     let polls = 0;
     const { server, port, served } = await serve(
@@ -341,7 +341,7 @@ describe('HTTP/1.1 server timeouts', () => {
     await expect.poll(() => clock.pending).toBe(0);
   });
 
-  it('ends an idle connection once, whatever time goes by before the peer is seen to close', async () => {
+  it('ends an idle connection only once, however late its close event comes', async () => {
     const clock = new ManualClock();
     const { port, served } = await serve(echo, { clock, limits });
     const peer = new Peer(port);
@@ -349,14 +349,14 @@ describe('HTTP/1.1 server timeouts', () => {
     await peer.sees('200 OK');
     const [socket] = served as [Socket];
     const ends = vi.spyOn(socket, 'destroySoon');
-    // All in one turn: nothing the socket has to say gets in between.
+    // All in one tick, so that no socket event comes in between.
     clock.advance(2 * limits.keepAliveTimeoutMs);
     expect(ends).toHaveBeenCalledTimes(1);
     expect(socket.listenerCount('finish')).toBeLessThan(5);
     await peer.seesEnd();
   });
 
-  it('reads what came while the process stood still before it ends anybody for being late', async () => {
+  it('reads what arrived during a stall of the process before it times anybody out', async () => {
     let now = 0;
     let ring: (() => void) | undefined;
     const clock: Clock = {
@@ -374,7 +374,7 @@ describe('HTTP/1.1 server timeouts', () => {
     }
     expect(served).toHaveLength(2);
     sends.send(get('/again'));
-    // All in one turn: the request is on its way when the timer rings, far too late.
+    // All in one tick: the request is still unread when the timer fires, far too late.
     now += limits.keepAliveTimeoutMs + 10_000;
     ring?.();
     await sends.sees('/again');
@@ -382,7 +382,7 @@ describe('HTTP/1.1 server timeouts', () => {
     expect(sends.ended).toBe(false);
   });
 
-  it('gives up an idle peer that takes no more', async () => {
+  it('destroys an idle connection whose peer has stopped reading', async () => {
     const clock = new ManualClock();
     const { port, served } = await serve(echo, { clock, limits });
     const peer = new Peer(port);
@@ -397,7 +397,7 @@ describe('HTTP/1.1 server timeouts', () => {
     expect(socket.destroyed).toBe(true);
   });
 
-  it('lets a refused peer send on for a while, then closes', async () => {
+  it('lets a refused peer keep sending for a while, then closes', async () => {
     const clock = new ManualClock();
     const { port, served } = await serve(echo, { clock, limits: { bodyBytesMax: 100 } });
     const peer = new Peer(port);
@@ -421,7 +421,7 @@ describe('HTTP/1.1 server timeouts', () => {
 });
 
 describe('HTTP/1.1 server and node:http', () => {
-  it('understand the same of well-formed requests', async () => {
+  it('parse well-formed requests identically', async () => {
     const told = (method: string, url: string, headers: unknown, body: string): string =>
       JSON.stringify({ method, url, headers, body });
     const ours = await serve((exchange) => {
@@ -465,7 +465,7 @@ describe('HTTP/1.1 server and node:http', () => {
 });
 
 describe('upgrade', () => {
-  it('gives the socket away with what came behind the request, and is no affair of the server any more', async () => {
+  it('hands over the socket with the bytes after the request, and stops tracking it', async () => {
     const taken: { readonly socket: Socket; readonly rest: string }[] = [];
     const { server, port } = await serve((exchange) => {
       const detached = exchange.upgrade();
@@ -488,7 +488,7 @@ describe('upgrade', () => {
     expect(server.requests).toBe(1);
   });
 
-  it('is not given while others wait for their answers', async () => {
+  it('is refused while other requests wait for their responses', async () => {
     const exchanges: HttpExchange[] = [];
     const { port } = await serve((exchange) => void exchanges.push(exchange));
     const socket = connect(port, '127.0.0.1');

@@ -15,7 +15,7 @@ type Found =
   | { type: 'data'; id: number; bytes: string; flow: number; end: boolean }
   | { type: number; flags: number; id: number; bytes: string };
 
-/** What a parser finds; the pieces of one DATA frame joined. */
+/** The frames that a parser finds, with the parts of each DATA frame joined. */
 function parse(chunks: readonly Buffer[], frameBytesMax = 16_384): Found[] {
   const found: Found[] = [];
   const parser = new FrameParser(
@@ -58,7 +58,7 @@ const FOUND: Found[] = [
 ];
 
 describe('frames', () => {
-  it('are written as RFC 9113 has them', () => {
+  it('are written as RFC 9113 specifies', () => {
     expect(SETTINGS_ACK.toString('hex')).toBe('000000040100000000');
     expect(encodeWindowUpdate(5, 65_536).toString('hex')).toBe('00000408000000000500010000');
     expect(encodeRstStream(1, 8).toString('hex')).toBe('00000403000000000100000008');
@@ -68,7 +68,7 @@ describe('frames', () => {
     expect(encodeGoaway(7, 11, 'calm').toString('hex')).toBe('00000c070000000000000000070000000b63616c6d');
   });
 
-  it('are found whole, one byte at a time, and cut anywhere', () => {
+  it('are parsed whole, one byte at a time, and split at any offset', () => {
     expect(parse([BYTES])).toEqual(FOUND);
     expect(parse(Array.from(BYTES, (byte) => Buffer.from([byte])))).toEqual(FOUND);
     for (let cut = 0; cut <= BYTES.length; cut++) {

@@ -131,7 +131,7 @@ describe('header decoding', () => {
     expect(['ff', '00', '06', '07ff', 'ffffffff'].map(decodes)).toEqual([false, false, false, false, false]);
   });
 
-  it('gives the same list for the same block, as long as the table stays', () => {
+  it('returns the same list for the same block while the table is unchanged', () => {
     const one = decoder();
     const block = hex('8286 040c 2f73 616d 706c 652f 7061 7468');
     expect(one.decode(block)).toBe(one.decode(Buffer.from(block)));
@@ -162,7 +162,7 @@ describe('header decoding', () => {
     expect(list).toEqual({ fields: ['a', 'x'.repeat(100)], isTooLarge: true });
   });
 
-  it('fails or decodes on any bytes, and nothing else', () => {
+  it('either decodes arbitrary bytes or fails the connection', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {

@@ -4,7 +4,7 @@ import { HTTP2_LIMITS } from './limits.js';
 
 const { keepaliveMs, keepaliveTimeoutMs, handshakeMs } = HTTP2_LIMITS;
 
-/** A peer, looked at once a second; gives what is to be done at the last look. */
+/** A keep-alive that ticks once a second. `tickAfter` returns the decision of the last tick. */
 function peer(): {
   keepAlive: KeepAlive;
   tickAfter: (ms: number, hasSettings?: boolean) => string;
@@ -22,7 +22,7 @@ function peer(): {
 }
 
 describe('a silent peer', () => {
-  it('is asked, and gone when it does not answer', () => {
+  it('is pinged, and counts as dead if it does not answer', () => {
     const { tickAfter, keepAlive } = peer();
     expect(tickAfter(keepaliveMs)).toBe('ping');
     expect(tickAfter(keepaliveTimeoutMs)).toBe('nothing');
@@ -31,11 +31,11 @@ describe('a silent peer', () => {
     expect(tickAfter(1_000)).toBe('nothing');
   });
 
-  it('is late when its handshake is', () => {
+  it('times out if it does not complete the handshake', () => {
     expect(peer().tickAfter(handshakeMs + 1_000, false)).toBe('handshake-timeout');
   });
 
-  it('is not gone because the process stood still: its answer is read first', () => {
+  it('does not count as dead after a stall of the process, because its answer is read first', () => {
     const { tickAfter, after, keepAlive } = peer();
     expect(tickAfter(keepaliveMs)).toBe('ping');
     expect(after(10 * keepaliveTimeoutMs)).toBe('nothing');
@@ -43,7 +43,7 @@ describe('a silent peer', () => {
     expect(tickAfter(1_000)).toBe('nothing');
   });
 
-  it('is gone all the same when there is none', () => {
+  it('counts as dead after a stall if it has not answered', () => {
     const { tickAfter, after } = peer();
     tickAfter(keepaliveMs);
     after(10 * keepaliveTimeoutMs);

@@ -19,7 +19,7 @@ function pair(): readonly [socket: ForwardedSocket, far: MemoryStream] {
   return [new ForwardedSocket(near, ORIGIN), far];
 }
 
-/** Everything up to the end. */
+/** Reads until the end of the stream. */
 async function rest(far: MemoryStream): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   for (let chunk = await far.read(); chunk !== undefined; chunk = await far.read()) chunks.push(chunk);
@@ -47,7 +47,7 @@ describe('a forwarded socket', () => {
     expect(socket.bytesRead).toBe(sent.length);
   });
 
-  it.each(['readable', 'data'] as const)('goes on after a reader held it back, by %s', async (way) => {
+  it.each(['readable', 'data'] as const)('continues after a reader has paused it, by %s', async (way) => {
     const [socket, far] = pair();
     let read = 0;
     if (way === 'readable') {
@@ -58,7 +58,7 @@ describe('a forwarded socket', () => {
       socket.on('data', (chunk: Buffer) => {
         read += chunk.length;
         socket.pause();
-        // In the middle of the push, and a turn later.
+        // During the push, and one tick later.
         if (read % 3 === 0) socket.resume();
         else setImmediate(() => socket.resume());
       });
@@ -69,7 +69,7 @@ describe('a forwarded socket', () => {
     expect(read).toBe(7_000_000);
   });
 
-  it('says of the client what the node saw that accepted it', () => {
+  it("reports the client's details from the node that accepted it", () => {
     const [socket] = pair();
     const source = { certificateIdentity: true } as TlsSource;
     const { remoteAddress, remotePort } = socket.asSocket;
@@ -78,7 +78,7 @@ describe('a forwarded socket', () => {
     expect(peerNameOf(socket.asSocket, { ...source, certificateIdentity: false })).toBeUndefined();
   });
 
-  it('answers an end with its own, and closes', async () => {
+  it('ends its own side when the peer ends, and closes', async () => {
     const [socket, far] = pair();
     socket.resume();
     const closed = once(socket, 'close');
@@ -88,19 +88,19 @@ describe('a forwarded socket', () => {
     expect(far.aborted).toBe(false);
   });
 
-  it('does not take back what it said last when it is destroyed behind it', async () => {
+  it('delivers its last write when it is destroyed after ending', async () => {
     const [socket, far] = pair();
     socket.write('the last words');
     socket.asSocket.destroySoon();
     await once(socket, 'close');
-    // What the other side still sends is heard by nobody, and hurts nobody.
+    // Later input from the other side is discarded without an error.
     for (let i = 0; i < 10; i++) await far.write(Buffer.alloc(1000));
     expect((await rest(far)).toString()).toBe('the last words');
     far.end();
     expect(far.aborted).toBe(false);
   });
 
-  it('gives up the other side when that goes on for long', async () => {
+  it('aborts if the other side then keeps sending too much', async () => {
     const [socket, far] = pair();
     socket.asSocket.destroySoon();
     await once(socket, 'close');
@@ -111,7 +111,7 @@ describe('a forwarded socket', () => {
     ).rejects.toThrow('gone');
   });
 
-  it('gives up the other side when it is destroyed in the middle', async () => {
+  it('aborts when it is destroyed before ending', async () => {
     const [socket, far] = pair();
     socket.write('half a');
     socket.destroy();
@@ -127,7 +127,7 @@ describe('a forwarded socket', () => {
     expect(error.message).toContain('gone');
   });
 
-  it("is enough of a socket for node's HTTP server", async () => {
+  it("can be served by Node's HTTP server", async () => {
     const server = createServer((request, response) => {
       response.end(`${request.url ?? ''} from ${request.socket.remoteAddress ?? ''}`);
     });

@@ -63,7 +63,7 @@ describe('shapes', () => {
     expect(problemsOf(shape, value)).toEqual([problem]);
   });
 
-  it('name every fault, and all names that are too many in one', () => {
+  it('name every problem, and list all unknown names in one of them', () => {
     expect(problemsOf(v.array(queue), [{ nam: 'a', typ: 'b' }, { name: 5 }])).toEqual([
       '0.name: is missing',
       '0: "nam", "typ" are not among name, kind, limits',

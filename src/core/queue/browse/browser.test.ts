@@ -127,7 +127,7 @@ describe('take', () => {
         const p = await filled();
         const { sequence, enqueuedAt } = (await browse(p))[1] as BrowsedMessage;
         const replacement = edit === undefined ? undefined : { body: Buffer.from(edit) };
-        p.owner(1).journal.faults.holdCommits = kept !== 'all';
+        p.leader(1).journal.faults.holdCommits = kept !== 'all';
         const taking = take(p, [{ sequence, enqueuedAt, to: named(to), replacement }]);
         if (kept === 'all') expect(await taking).toEqual([{ status: 'taken' }]);
         else await p.pass();

@@ -20,7 +20,7 @@ interface World {
   readonly faults: MemoryFaults;
 }
 
-/** A broker none of whose bodies are in memory: each has to be read. */
+/** A broker with no bodies in memory, so that each has to be read from the journal. */
 async function cold(settings: Partial<QueueSettings> = {}): Promise<World> {
   const clock = new ManualClock();
   const faults: MemoryFaults = {};
@@ -38,7 +38,7 @@ function texts(deliveries: readonly { readonly message: { readonly body: Uint8Ar
   return deliveries.map((d) => Buffer.from(d.message.body).toString());
 }
 
-/** What a consumer gets from now on, as it comes. */
+/** Collects a consumer's deliveries from now on. */
 function consumed(broker: OpenBroker): readonly string[] {
   const got: string[] = [];
   broker.consume({
@@ -53,7 +53,7 @@ function consumed(broker: OpenBroker): readonly string[] {
 
 const broken = (): BrokerError => new BrokerError('internal', 'damaged');
 
-describe('a life shorter than the way to the disk', () => {
+describe('a time to live that ends before the message is durable', () => {
   const brief: OutgoingMessage = { ...message('brief'), policy: { expirationMs: 1 } };
 
   async function slow(): Promise<{ broker: OpenBroker; send: () => Promise<void> }> {
@@ -77,7 +77,7 @@ describe('a life shorter than the way to the disk', () => {
     };
   }
 
-  it('ends in the hands of whoever waits', async () => {
+  it('still lets a waiting receiver get the message', async () => {
     const { broker, send } = await slow();
     const receiving = broker.receive({ channel: queue, max: 1, waitMs: 60_000, dispatchMode: lease });
     await send();
@@ -87,7 +87,7 @@ describe('a life shorter than the way to the disk', () => {
     expect(got).toEqual(['brief']);
   });
 
-  it('is over when nobody does', async () => {
+  it('expires the message when no receiver waits', async () => {
     const { broker, send } = await slow();
     await send();
     expect(await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease })).toEqual([]);
@@ -107,7 +107,7 @@ describe('bodies that have to be read', () => {
     expect(got).toEqual(['2', '3']);
   });
 
-  it('go back uncounted when their receiver gave up meanwhile', async () => {
+  it('are requeued uncounted when their receiver cancelled meanwhile', async () => {
     const { broker } = await cold();
     await broker.send([message('1'), message('2')]);
     const gone = new AbortController();
@@ -127,7 +127,7 @@ describe('bodies that have to be read', () => {
     ]);
   });
 
-  it('go back uncounted when a receiver that had waited for them gave up meanwhile', async () => {
+  it('are requeued uncounted when a long poll was cancelled meanwhile', async () => {
     const { broker } = await cold();
     const gone = new AbortController();
     const request = { channel: queue, max: 1, waitMs: 1000, dispatchMode: lease };
@@ -138,7 +138,7 @@ describe('bodies that have to be read', () => {
     expect(again.map((d) => [d.sequence, d.receiveCount])).toEqual([[1, 1]]);
   });
 
-  it('go back when their consumer left, and are let go when their queue did', async () => {
+  it('are requeued when their consumer left, and dropped when their queue was deleted', async () => {
     const { broker } = await cold();
     await broker.send([message('1')]);
     const request = {
@@ -159,7 +159,7 @@ describe('bodies that have to be read', () => {
     expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
-  it('are tried again later when they cannot be read, and nobody else waits for that', async () => {
+  it('are retried later when they cannot be read, without delaying other receivers', async () => {
     const { broker, clock, faults } = await cold();
     await broker.send([message('1'), message('2')]);
     faults.failNextRead = broken();
@@ -173,7 +173,7 @@ describe('bodies that have to be read', () => {
     expect([texts(again), again[0]?.receiveCount]).toEqual([['1'], 1]);
   });
 
-  it('give a consumer its credit back when they cannot be read', async () => {
+  it('return their credit to the consumer when they cannot be read', async () => {
     const { broker, clock, faults } = await cold();
     const got: string[] = [];
     broker.consume({
@@ -231,7 +231,7 @@ describe('bodies that have to be read', () => {
 });
 
 describe('settling', () => {
-  it('waits for the disk when any of what it settles is on it', async () => {
+  it('waits for the disk if any of the settled messages is stored on it', async () => {
     const { broker, faults } = await cold();
     const memory = 'm' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);

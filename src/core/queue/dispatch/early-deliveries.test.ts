@@ -16,7 +16,7 @@ const early: SendOptions = { early: true };
 const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).toString();
 
 /** A broker whose journal commits when the test says so. */
-describe('messages dispatched before they are durable', () => {
+describe('early deliveries, which are dispatched before they are durable', () => {
   const faults: MemoryFaults = {};
   const leadership = { held: true };
   let clock: ManualClock;
@@ -60,7 +60,7 @@ describe('messages dispatched before they are durable', () => {
     broker.settle({ tokens: [delivery], settlement });
   const receive = (from = channel): Promise<readonly Delivery[]> =>
     broker.receive({ channel: from, max: 10, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
-  /** Whether it is over by now. */
+  /** Whether the promise has settled yet. */
   const isOver = async (done: Promise<unknown>): Promise<boolean> => {
     let over = false;
     const end = (): void => void (over = true);
@@ -68,21 +68,21 @@ describe('messages dispatched before they are durable', () => {
     await nextTurn();
     return over;
   };
-  /** One commit of the journal: what was not forced is written then, and no more. */
+  /** Runs one commit of the journal. Unsynced entries are written but not synced. */
   const write = async (): Promise<void> => {
-    // Effects go out at the end of a turn.
+    // Side effects are appended at the end of a tick.
     await nextTurn();
     journal.commit();
     await nextTurn();
   };
-  /** All that was sent is durable, also what is forced only when nobody has acknowledged it. */
+  /** Makes everything durable, including sends that are synced only if nobody acknowledges them. */
   const commit = async (): Promise<void> => {
     await write();
     await write();
   };
   const restart = async (): Promise<void> => open(journal.crash());
 
-  it('reach a consumer at once, and their sender has its answer when the disk has them', async () => {
+  it('reach a consumer immediately, while their sender is answered once they are durable', async () => {
     await consume();
     const sent = send('a');
     expect(got.map(text)).toEqual(['a']);
@@ -99,7 +99,7 @@ describe('messages dispatched before they are durable', () => {
     ['the consumer does not say so', { early: false }, early],
     ['the sender does not say so', {}, {}],
     ['the consumer has no credit', { credit: 0 }, early],
-  ])('are none when %s', async (_, more, options) => {
+  ])('do not happen when %s', async (_, more, options) => {
     const consumer = await consume(more);
     const sent = send('a', options);
     expect(got).toEqual([]);
@@ -110,7 +110,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['a']);
   });
 
-  it('are none while somebody consumes or waits who takes only what is durable', async () => {
+  it('do not happen while a consumer or receiver accepts only durable messages', async () => {
     await consume();
     const late = await consume({ early: false });
     const first = send('a');
@@ -163,7 +163,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['a']);
   });
 
-  it('are none while somebody waits for one before them that is being read', async () => {
+  it('do not happen while an earlier message is being read for a receiver', async () => {
     faults.holdCommits = false;
     journal = createMemoryJournal({ faults, peekBytesMax: 300 });
     broker = await openBroker({ journal, clock, log: silentLog });
@@ -189,7 +189,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['cold', 'warm']);
   });
 
-  it('are none of what a holder sends while it is handed something: that would come before its own turn ends', async () => {
+  it('do not happen for messages that a consumer sends from within its delivery callback', async () => {
     let meanwhile = 0;
     await consume({
       onDeliveries: (deliveries) => {
@@ -206,7 +206,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['a', 'b']);
   });
 
-  it('are none while the content of their queue is about to be replaced', async () => {
+  it("do not happen while their queue's content is about to be replaced", async () => {
     await consume();
     void send('a');
     const nothing = { log: undefined, wants: () => true, keeps: () => false, restoreMax: 10 };
@@ -232,7 +232,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got).toHaveLength(1);
   });
 
-  it('are no message with a delay, and no second one of a batch for its queue', async () => {
+  it("exclude delayed messages, and a batch's second message for the same queue", async () => {
     await consume();
     const body = Buffer.from('later');
     const sent = [
@@ -252,7 +252,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(text)).toEqual(['1', '2']);
   });
 
-  it('may be acknowledged at once: nothing of them is left, durable or not', async () => {
+  it('may be acknowledged immediately, which leaves nothing of them, durable or not', async () => {
     await consume();
     const sent = send('a');
     expect((await settle({ kind: 'ack' })).refused).toEqual([]);
@@ -291,7 +291,7 @@ describe('messages dispatched before they are durable', () => {
     expect((await receive(where)).map(text)).toEqual(['a']);
   });
 
-  it('go where dead letters go when they are refused, once they are durable', async () => {
+  it('are dead-lettered when rejected, once they are durable', async () => {
     const deadLetter = { target: { channel: other }, reasons: ['rejected'] } as const;
     faults.holdCommits = false;
     await broker.change([{ do: 'update-queue', channel, settings: { deadLetter } }]);
@@ -319,7 +319,7 @@ describe('messages dispatched before they are durable', () => {
     expect(got.map(({ receiveCount }) => receiveCount)).toEqual([1, 2]);
   });
 
-  it('are written again when the disk refuses them, and answered then', async () => {
+  it('are written again when the disk refuses them, and their sender is answered then', async () => {
     await consume();
     const sent = send('a');
     faults.failNextGroup = new BrokerError('unavailable', 'no space');
@@ -335,7 +335,7 @@ describe('messages dispatched before they are durable', () => {
     expect((await receive()).map(text)).toEqual(['a']);
   });
 
-  it('vouch for no duplicate of theirs before the disk has them', async () => {
+  it('do not let a duplicate be confirmed before they are durable', async () => {
     faults.holdCommits = false;
     await broker.change([{ do: 'update-queue', channel, settings: { dedupWindowMs: 60_000 } }]);
     faults.holdCommits = true;
@@ -352,7 +352,7 @@ describe('messages dispatched before they are durable', () => {
     expect(await sent).toMatchObject([{ duplicate: false }]);
   });
 
-  it('are written again each in its place when their slots were taken by others meanwhile', async () => {
+  it('are written again in their original order when their slots were reused meanwhile', async () => {
     await consume();
     const sent = [send('first')];
     await settle({ kind: 'ack' });
@@ -368,7 +368,7 @@ describe('messages dispatched before they are durable', () => {
     expect((await receive()).map(text)).toEqual(['second']);
   });
 
-  it('let nobody wait who cannot be told: not when another node may serve, nor when the broker drains', async () => {
+  it('fail the waiting sender when leadership may be lost, and when the broker drains', async () => {
     for (const end of ['leadership', 'drain']) {
       await consume();
       const sent = send('a');
@@ -392,7 +392,7 @@ describe('messages dispatched before they are durable', () => {
     }
   });
 
-  it('let nobody wait for a journal that writes nothing more until it is opened again', async () => {
+  it('fail the waiting sender when the journal is broken', async () => {
     await consume();
     const sent = send('a');
     faults.failNextGroup = new BrokerError('unavailable', 'the disk fails');
@@ -403,7 +403,7 @@ describe('messages dispatched before they are durable', () => {
     faults.broken = false;
   });
 
-  it('hold up a rewind of their queue until they are durable: a copy of what was lost would be of nothing', async () => {
+  it('delay a rewind of their queue until they are durable', async () => {
     const consumer = await consume();
     const sent = send('a');
     consumer.cancel();
@@ -455,7 +455,7 @@ describe('messages dispatched before they are durable', () => {
     expect((await receive()).map(text)).toEqual(['a', 'b']);
   });
 
-  it('go with a purge and with their queue', async () => {
+  it('are removed by a purge, and with their queue', async () => {
     await consume();
     const first = send('a');
     const purged = broker.purge(channel, { ready: true, delayed: true, inFlight: true });
@@ -472,7 +472,7 @@ describe('messages dispatched before they are durable', () => {
     expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
   });
 
-  it('are none of a queue that needs no disk', async () => {
+  it('do not happen in an in-memory queue', async () => {
     faults.holdCommits = false;
     const memory = 'memory' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);

@@ -55,20 +55,20 @@ describe('fair message groups', () => {
     expect(await texts(7)).toEqual(['a0', 'b0', 'a1', 'b1', 'a2', 'a3', 'a4']);
   });
 
-  it('come first while another has a large share of what is out', async () => {
+  it('are preferred while another group has a large share of the messages in flight', async () => {
     await send('a', 100);
     expect(await take(30)).toHaveLength(30);
     await send('b', 3);
     await send('', 2);
     const next = await texts(5);
     expect(new Set(next)).toEqual(new Set(['b0', 'b1', 'b2', '0', '1']));
-    // Nobody else has anything: capacity is not left idle.
+    // No other group has messages, so the capacity is not left idle.
     expect(await texts(2)).toEqual(['a30', 'a31']);
     await send('b', 1);
     expect(await texts(2)).toEqual(['b0', 'a32']);
   });
 
-  it('are in turn with fewer than thirty out, or no more than a tenth of all', async () => {
+  it('are served round-robin with fewer than 30 in flight, or at most 10 % of all', async () => {
     await send('a', 40);
     const few = await take(29);
     await send('b', 2);
@@ -80,12 +80,12 @@ describe('fair message groups', () => {
     expect(await take(300)).toHaveLength(300);
     await send('c', 60);
     await send('d', 60);
-    // 32 and 31 of 363, then 34 and 33 of 367: a tenth is more.
+    // 32 and 31 of 363, then 34 and 33 of 367, which are all below 10 %.
     expect((await take(30)).map(textOf).every((text) => text.startsWith('c'))).toBe(true);
     expect(await texts(4)).toEqual(['d0', 'c30', 'd1', 'c31']);
   });
 
-  it('that are loud are served by how little they have out, and never what is in none of them', async () => {
+  it('that are noisy are served by fewest messages in flight, and messages without a group are never noisy', async () => {
     await send('a', 100);
     await send('', 100);
     const [first] = [await take(40)];
@@ -94,12 +94,12 @@ describe('fair message groups', () => {
     expect(plain.map(textOf)).toEqual(Array.from({ length: 100 }, (_, i) => String(i)));
     await send('b', 100);
     expect((await take(35)).map(textOf)[0]).toBe('b0');
-    // 40 of a and 35 of b: b until it has as many.
+    // a has 40 in flight and b has 35, so b is served until it has as many.
     expect(await texts(5)).toEqual(['b35', 'b36', 'b37', 'b38', 'b39']);
     expect(new Set(await texts(2))).toEqual(new Set(['a40', 'b40']));
   });
 
-  it('are in turn again when what they had out is settled', async () => {
+  it('are served round-robin again when their messages in flight are settled', async () => {
     await send('a', 100);
     const out = await take(50);
     await send('b', 50);
@@ -108,7 +108,7 @@ describe('fair message groups', () => {
     expect(new Set(await texts(2))).toEqual(new Set(['b2', 'a50']));
   });
 
-  it('get what comes back at their tail, by a lease that ends too', async () => {
+  it('get requeued messages at their tail, also when a lease expires', async () => {
     await send('a', 3);
     const [first] = await take(1);
     if (first === undefined) throw new Error('nothing came');
@@ -118,7 +118,7 @@ describe('fair message groups', () => {
     expect(new Set(await texts(3))).toEqual(new Set(['a0', 'a1', 'a2']));
   });
 
-  it('wake who waits', async () => {
+  it('wake waiting receivers', async () => {
     await send('a', 40);
     await take(40);
     const waiting = [take(1, 10_000), take(1, 10_000)];
@@ -137,7 +137,7 @@ describe('fair message groups', () => {
     expect(await texts(3)).toEqual(['b0', 'b1', 'a40']);
   });
 
-  it('lose and keep nothing, whatever happens to them', async () => {
+  it('neither lose nor retain messages under random sends, receives and settlements', async () => {
     const dice = randomFrom(7);
     const random = (bound: number): number => dice.below(bound);
     let sent = 0;

@@ -42,8 +42,8 @@ async function send(broker: OpenBroker, ...bodies: readonly string[]): Promise<v
   await Promise.resolve();
 }
 
-describe('consumers that stand by for each other', () => {
-  it('one is served, also while it has no credit', async () => {
+describe('single active consumers', () => {
+  it('only one is served, even while it has no credit', async () => {
     const one = await rig();
     consume(one, 'a', { credit: 1 });
     consume(one, 'b');
@@ -51,7 +51,7 @@ describe('consumers that stand by for each other', () => {
     expect(one.seen).toEqual(['a:1']);
   });
 
-  it('the next is the first of the highest priority, and gets what waits', async () => {
+  it('the first of the highest priority takes over, and gets the waiting messages', async () => {
     const one = await rig();
     const a = consume(one, 'a', { credit: 0 });
     consume(one, 'low', { priority: -1 });
@@ -67,7 +67,7 @@ describe('consumers that stand by for each other', () => {
     expect(one.seen).toEqual(['high:1', 'high too:2']);
   });
 
-  it('others are served beside them, and all are told when the queue goes', async () => {
+  it('ordinary consumers are served beside them, and all are notified when the queue is deleted', async () => {
     const one = await rig();
     consume(one, 'a');
     consume(one, 'b');

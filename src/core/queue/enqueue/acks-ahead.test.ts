@@ -5,8 +5,8 @@ import { createMemoryJournal } from '../../../journal/memory/index.js';
 import { openBroker } from '../../broker.js';
 import { channelName } from '../../channel-name.js';
 
-// A crash may take the record of a delivery: the next one has the same number, and the old token is good again.
-it('a token that owns nothing when its send is written acknowledges nothing when that is durable', async () => {
+// A crash may lose a delivery's record. The next delivery then has the same number, and the old token is valid again.
+it('a token that is stale when its send is written acknowledges nothing when that send is durable', async () => {
   const journal = createMemoryJournal({});
   const broker = await openBroker({ journal, clock: new ManualClock(), log: silentLog });
   const [channel, other] = [channelName('from'), channelName('to')];

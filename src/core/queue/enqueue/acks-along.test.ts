@@ -56,7 +56,7 @@ const STAYED = [0, 1, 0];
 const WENT_OVER = [0, 0, 1];
 
 describe('acknowledging in the entry of a send', () => {
-  it('takes the deliveries away when the messages are there, and not before', async () => {
+  it('removes the deliveries when the sent messages are stored, and not before', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
     const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken, taken] });
@@ -91,7 +91,7 @@ describe('acknowledging in the entry of a send', () => {
     expect(stats(broker)).toEqual(WENT_OVER);
   });
 
-  it('holds over a checkpoint that is taken while the entry is on its way', async () => {
+  it('survives a checkpoint that is taken before the entry is committed', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
     const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
@@ -103,7 +103,7 @@ describe('acknowledging in the entry of a send', () => {
     expect(stats((await opened(journal.image())).broker)).toEqual(WENT_OVER);
   });
 
-  it('passes over what owns nothing, and works where nothing is journaled', async () => {
+  it('skips stale tokens, and works for queues that are not journaled', async () => {
     const { broker, taken } = await withOneTaken();
     const memory = 'memory' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);

@@ -210,9 +210,9 @@ export class Enqueuer {
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
       // Messages for other partitions already have an outcome.
-      const posted = this.#channels.outboxPort === undefined ? undefined : outcomes[i];
-      if (posted !== undefined) {
-        if (!posted.ok) refused = posted.error;
+      const remote = this.#channels.outboxPort === undefined ? undefined : outcomes[i];
+      if (remote !== undefined) {
+        if (!remote.ok) refused = remote.error;
         continue;
       }
       try {
@@ -279,7 +279,7 @@ export class Enqueuer {
           continue;
         }
       }
-      const outboxMessage = outboxPort?.isPosted(outcome) === true ? outcome.enter(now) : undefined;
+      const outboxMessage = outboxPort?.isRemote(outcome) === true ? outcome.enter(now) : undefined;
       if (outboxMessage === undefined) fillEnqueueRecord(this.#enqueued, queue, message, now);
       const enqueued = outboxMessage ?? this.#enqueued;
       if (queue.groupedQueue.settings.durable) {

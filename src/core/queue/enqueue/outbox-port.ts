@@ -34,7 +34,7 @@ export interface Handling {
 }
 
 /** A message of a send that was accepted into an outbox. */
-export interface Posted extends Acceptance {
+export interface OutboxAcceptance extends Acceptance {
   /** Its enqueue record in the outbox, for the main entry. */
   enter(now: number): EnqueueRecord;
 }
@@ -61,7 +61,7 @@ export interface OutboxPort {
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
   /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void;
-  isPosted(outcome: Acceptance): outcome is Posted;
+  isRemote(outcome: Acceptance): outcome is OutboxAcceptance;
   /** Undefined if all events are local. If `refusable`, a full outbox throws `unavailable`. */
   sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;
   /** The address for a moved message. A missing queue throws `not-found` unless `createMissing`. */

@@ -121,9 +121,9 @@ describe('a send whose messages were all dispatched early', () => {
     expect(broker.queueStats(orders)).toMatchObject({ sent: 1, acknowledged: 1 });
   });
 
-  it('is synced at once for a while when those before it were not acknowledged soon, each time for longer', async () => {
+  it('is synced immediately, for a growing period, after earlier sends were not acknowledged soon', async () => {
     await consume();
-    /** Sends that are acknowledged once they have their answer; how many of them were synced at once. */
+    /** Makes sends that are acknowledged only after their answer, and counts those that were synced immediately. */
     const untilOneIsNot = async (): Promise<number> => {
       for (let synced = 0; ; synced++) {
         void sendTo([orders], 'slow');
@@ -148,7 +148,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect([await untilOneIsNot(), await untilOneIsNot()]).toEqual([0, 1]);
   });
 
-  it('is synced at once when a holder gives one back: others may have it sooner', async () => {
+  it('is synced immediately when a holder requeues one, so that others can get it sooner', async () => {
     await consume();
     void sendTo([orders], 'a');
     const settled = settle({ kind: 'nack', to: 'origin' }, got[0]!);
@@ -159,7 +159,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(got.map(text)).toEqual(['a', 'a']);
   });
 
-  it('is synced at once when a holder gives one back as it gets it', async () => {
+  it('is synced immediately when a holder requeues one from within its delivery callback', async () => {
     let settled: Promise<unknown> | undefined;
     broker.consume({
       channel: orders,
@@ -178,7 +178,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(answered).toEqual(['a']);
   });
 
-  it('counts once, whatever its holder changes its mind about', async () => {
+  it('counts each message once, however often its holder settles it', async () => {
     await consume();
     void sendTo([orders], 'a');
     void settle({ kind: 'nack', to: 'origin' }, got[0]!);
@@ -201,7 +201,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(await write()).toBe(0);
   });
 
-  it('waits for the disk when somebody did not have room for one of them, or nobody waited', async () => {
+  it('waits for the disk when no consumer had credit for one of them, or none was waiting', async () => {
     await consume();
     void sendTo([orders, others], 'a');
     await ack();
@@ -228,7 +228,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(await left(others)).toEqual(['b']);
   });
 
-  it('is in a checkpoint that is taken between its entry and its sync, when nobody had room for it', async () => {
+  it('is in a checkpoint that is taken between its entry and its sync, when no consumer had credit for it', async () => {
     broker.consume({
       channel: others,
       dispatchMode: { kind: 'auto' },
@@ -249,7 +249,7 @@ describe('a send whose messages were all dispatched early', () => {
     expect(await left(others)).toEqual(['a']);
   });
 
-  it('waits for the disk when it is known by an id: the same again would be answered by it', async () => {
+  it('waits for the disk when it has a deduplication id, because a duplicate would be confirmed by it', async () => {
     await consume();
     void sendTo([orders], 'a', 'id');
     expect(await write()).toBe(1);

@@ -11,7 +11,7 @@ async function observed(options = {}): Promise<{ p: Partitions; journeys: Journe
 }
 
 describe('the events of a queue', () => {
-  it('tell the delay, the expiry of a lease and the end of a TTL', async () => {
+  it('report a delay, the expiry of a lease and the end of a TTL', async () => {
     const { p, journeys } = await observed();
     await p.queue('q', 1);
     await p.at(1).send([message('q', 'a', { id: 'm', policy: { delayMs: 100, expirationMs: 1000 } })]);
@@ -28,7 +28,7 @@ describe('the events of a queue', () => {
     ]);
   });
 
-  it('tell the end of the retention period, and the deletion of the queue', async () => {
+  it('report the end of the retention period, and the deletion of the queue', async () => {
     const { p, journeys } = await observed();
     await p.queue('q', 1, { retentionMs: 1000 });
     await p.at(1).send([message('q', 'a', { id: 'old' })]);

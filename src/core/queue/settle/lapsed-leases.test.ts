@@ -8,8 +8,8 @@ import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
 
 const OF_EACH = 10_000;
 
-describe('leases that lapsed', () => {
-  it('are remembered for so many messages of all queues together, those that were noted last', () => {
+describe('expired leases', () => {
+  it('are remembered up to a limit over all queues, the most recent ones', () => {
     const store = new QueueStore(new LiveExtents(1 << 20));
     const lapsed = new LapsedLeases(store);
     /** Messages that go behind all others, each with a number that is higher by as many as there are. */

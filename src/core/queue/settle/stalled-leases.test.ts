@@ -42,8 +42,8 @@ const texts = (got: readonly Delivery[]): string[] =>
 const ack = (broker: OpenBroker, delivery: Delivery | undefined) =>
   broker.settle({ tokens: delivery === undefined ? [] : [delivery], settlement: { kind: 'ack' } });
 
-describe('an ordered message whose holder or broker stood still', () => {
-  it('comes once when it is acknowledged in the last moment of its lease', async () => {
+describe('an ordered message whose holder or broker was stalled', () => {
+  it('is delivered once when it is acknowledged in the last moment of its lease', async () => {
     const { clock, broker, got } = await world();
     await turn();
     clock.advance(LEASE_MS - 1);
@@ -53,7 +53,7 @@ describe('an ordered message whose holder or broker stood still', () => {
     expect(texts(got)).toEqual(['1', '2']);
   });
 
-  it('comes again before any other of its group when the lease ended; the late acknowledgement is refused', async () => {
+  it('is redelivered before the rest of its group when the lease expired, and the late acknowledgement is refused', async () => {
     const { clock, broker, got } = await world();
     await turn();
     clock.advance(LEASE_MS + 5_000);
@@ -65,11 +65,11 @@ describe('an ordered message whose holder or broker stood still', () => {
     expect(texts(got)).toEqual(['1', '1', '2']);
   });
 
-  it('does not come again after a crash that a confirmed send came before, whenever its lease would have ended', async () => {
+  it('is not redelivered after a crash that follows a confirmed send, whenever its lease would have ended', async () => {
     const { journal, broker, got } = await world();
     await turn();
     await ack(broker, got[0]);
-    // It proves the acknowledgement, which nobody waited for.
+    // The confirmed send also makes the earlier acknowledgement durable.
     await broker.send([{ channel: group, body: Buffer.from('3') }]);
     const after = await world(journal.crash());
     await turn();
@@ -83,7 +83,7 @@ describe('an ordered message whose holder or broker stood still', () => {
     expect(texts(after.got).at(-1)).toBe('3');
   });
 
-  it('keeps its lease over a crash, and comes when that ends', async () => {
+  it('keeps its lease over a crash, and is redelivered when that expires', async () => {
     const { journal, broker, clock } = await world();
     await turn();
     clock.advance(4_000);

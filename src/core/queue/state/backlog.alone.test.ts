@@ -35,13 +35,13 @@ async function open(limits: Partial<CoreLimits> = SMALL): Promise<World> {
   return { broker, journal, faults, clock };
 }
 
-/** The disk answers again, for good. */
+/** The disk stops hanging. */
 function wake({ journal, faults }: World): void {
   faults.holdCommits = false;
   journal.commit();
 }
 
-/** Calls until one is refused; every answer, and what the refusal was. */
+/** Repeats a call until it is refused, and returns the results and the refusal. */
 async function untilRefused<T>(
   call: (n: number) => Promise<T>,
   most = 20_000,
@@ -99,7 +99,7 @@ describe('a disk that hangs', () => {
     },
   );
 
-  it('refuses what leaves nothing in the journal: the same id again and again', async () => {
+  it('refuses even sends that write nothing, such as repeated duplicates', async () => {
     const world = await open();
     world.faults.holdCommits = true;
     const { calls, error } = await untilRefused(() => send(world.broker, { dedupId: 'one' }));
@@ -110,7 +110,7 @@ describe('a disk that hangs', () => {
     expect(world.broker.queueStats(QUEUE)?.ready).toBe(1);
   });
 
-  it('refuses events, changes that wait for their turn, new channels and purges', async () => {
+  it('refuses events, queued changes, new channels and purges', async () => {
     const calls: ((broker: OpenBroker, n: number) => Promise<unknown>)[] = [
       (broker) => broker.append([{ channel: on('log'), body: BODY }], { createMissing: true }),
       (broker, n) => broker.change([{ do: 'put', kind: 'k', key: `k${n}`, value: 'x'.repeat(100) }]),
@@ -140,7 +140,7 @@ describe('a disk that hangs', () => {
     const sends = await untilRefused(() => send(broker));
     const [more] = await receive(broker);
     expect(await broker.settle({ tokens: [more!], settlement: { kind: 'ack' } })).toEqual({ refused: [] });
-    // One that gives everything back at once.
+    // A consumer that requeues everything immediately.
     const loop = await untilRefused(async () => {
       const deliveries = await receive(broker);
       await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'origin' } });
@@ -167,7 +167,7 @@ describe('a disk that hangs', () => {
     expect(await receive(broker)).toHaveLength(1);
   });
 
-  it('leaves leases and dead letters to when it answers again, and forgets none', async () => {
+  it('defers expired leases and dead letters until it responds again, and loses none', async () => {
     const world = await open();
     const { broker, faults, clock } = world;
     await broker.change([
@@ -197,8 +197,8 @@ describe('a disk that hangs', () => {
   });
 });
 
-describe('what stays in memory', () => {
-  it('is counted and bounded, whatever it is: channels, groups, ids of the dedup window, the registry', async () => {
+describe('memory use', () => {
+  it('is counted and limited for channels, groups, deduplication ids and the registry', async () => {
     const fill: ((broker: OpenBroker, n: number) => Promise<unknown>)[] = [
       (broker, n) => send(broker, { channel: on(`q${n}`) }),
       (broker, n) => send(broker, { channel: on(`q.g.${n}`) }),
@@ -212,12 +212,12 @@ describe('what stays in memory', () => {
         kind: 'unavailable',
         message: 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)',
       });
-      // What takes away is never refused.
+      // Deletions are never refused.
       await broker.change([{ do: 'delete-queue', channel: QUEUE }]);
     }
   });
 
-  it('takes messages again when the window of ids that filled it is over, with nothing sent meanwhile', async () => {
+  it('falls when the deduplication window that filled it ends, even without traffic, so that sends are accepted again', async () => {
     const { broker, clock } = await open({ memoryBytesMax: 64 * 1024 });
     const auto = { dispatchMode: { kind: 'auto' } } as const;
     const { error } = await untilRefused(async (n) => {

@@ -18,7 +18,7 @@ async function opened(clock: ManualClock, image?: MemoryImage): Promise<[OpenBro
 }
 
 describe('the dedup window', () => {
-  it('says what it knows: from the send on, after the message went and after a restart, until its time is over', async () => {
+  it('remembers an id from the send until the window ends, also after the message is gone and after a restart', async () => {
     const clock = new ManualClock();
     const [broker, journal] = await opened(clock);
     const settings = { dedupWindowMs: 1000, maxLength: 1 };
@@ -27,7 +27,7 @@ describe('the dedup window', () => {
     expect(broker.remembers('none' as ChannelName, 'a')).toBe(false);
     const send = (dedupId: string) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId }]);
     const sent = send('a');
-    // A second sender of the same turn must see it, too.
+    // A second sender in the same tick must see it too.
     expect(broker.remembers(QUEUE, 'a')).toBe(true);
     await sent;
     await send('b');
@@ -68,11 +68,11 @@ describe('the dedup window', () => {
     expect(windows.recall(groupedQueue, String(ids - 1), 1001)).toBeUndefined();
   }, 30_000);
 
-  it('knows what was sent right behind a purge, also after a restart', async () => {
+  it('remembers an id that was sent right after a purge, also after a restart', async () => {
     const clock = new ManualClock();
     const [broker, journal] = await opened(clock);
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { dedupWindowMs: 60_000 } }]);
-    // In the same turn: what was sent goes out at once, what is purged with the end of the turn.
+    // In the same tick: the send is appended immediately, and the purge at the end of the tick.
     const purged = broker.purge(QUEUE, { ready: true, delayed: true, inFlight: true });
     await Promise.all([purged, broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: 'a' }])]);
     expect(broker.remembers(QUEUE, 'a')).toBe(true);

@@ -15,7 +15,7 @@ function slots(table: MessageTable, list: SlotList): number[] {
   return out;
 }
 
-/** Counts the looks at slots. */
+/** Counts how often slots are read. */
 class WatchedTable extends MessageTable {
   looks = 0;
 
@@ -71,7 +71,7 @@ describe('slot list', () => {
     );
   });
 
-  it('takes a row of returns back in a few steps each, however many came back before', () => {
+  it('requeues a run of messages in a few steps each, however many were requeued before', () => {
     const table = new WatchedTable();
     const list = new SlotList();
     const rows = 100;
@@ -79,7 +79,7 @@ describe('slot list', () => {
     const waiting = slotWith(table, rows * perRow);
     list.append(table, waiting);
     for (let row = 0; row < rows; row++) {
-      // As leases that end together come back: the highest first.
+      // Leases that expire together are requeued with the highest sequence first.
       for (let n = perRow - 1; n >= 0; n--) list.insertBySequence(table, slotWith(table, row * perRow + n));
     }
     expect(table.looks).toBeLessThan(8 * rows * perRow);
@@ -88,7 +88,7 @@ describe('slot list', () => {
     );
   });
 
-  it('goes on from where it was when the front is taken meanwhile', () => {
+  it('continues from its last position when the front was removed meanwhile', () => {
     const table = new WatchedTable();
     const list = new SlotList();
     list.append(table, slotWith(table, 20_000));
@@ -104,7 +104,7 @@ describe('slot list', () => {
 });
 
 describe('message table', () => {
-  it('uses the slots of the gone again and grows by whole chunks', () => {
+  it('reuses freed slots and grows by whole chunks', () => {
     const table = new MessageTable();
     const first = table.allocate(1, 5, { length: 10, bodyBytes: 7 });
     table.extrasOf(first).expiresAt = 7;

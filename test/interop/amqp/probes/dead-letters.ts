@@ -59,7 +59,7 @@ export const DEAD_LETTERS_PROBES: Readonly<Record<string, Probe>> = {
     }
     return answers;
   },
-  'dead letters: the time to live begins anew in the next queue': async (one) => {
+  'dead letters: the time to live starts again in the next queue': async (one) => {
     await one.declare('p.t2.end');
     await one.declare('p.t2.b', {
       arguments: table({

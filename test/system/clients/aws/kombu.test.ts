@@ -16,7 +16,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 it.skipIf(python === undefined)(
-  'kombu sends, receives, gives back, rejects and purges',
+  'kombu sends, receives, requeues, rejects and purges',
   { timeout: TIMEOUT_MS },
   async () => {
     const script = join(import.meta.dirname, '../../../interop/aws/kombu_scenario.py');

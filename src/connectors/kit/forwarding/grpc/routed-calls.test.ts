@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../base/log.js';
 import { channelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { FakeSites } from '../../../../../test/support/cluster/fake-placement.js';
+import { FakePlacements } from '../../../../../test/support/cluster/fake-placement.js';
 import type { ServiceHandlers } from '../../grpc/service-calls.js';
 import type { ServiceDefinition } from '../../grpc/service-definition.js';
 import { GrpcError, status, type GrpcStatus } from '../../grpc/status-codes.js';
@@ -72,9 +72,9 @@ class ClientCall extends EventEmitter {
 
 type Served = Unary & Bidi & { readonly node: string; readonly heard: string[] };
 
-/** The nodes `near` and `far`; the site is at `far`. Handlers only note their calls, and what they hear of them. */
+/** The nodes `near` and `far`; `far` leads the routing target. Handlers only record their calls and those calls' events. */
 async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
-  const sites = new FakeSites('far');
+  const placements = new FakePlacements('far');
   const served: Served[] = [];
   const state = { exists: true };
   const broker = { baseOf: channelName, queueStats: () => (state.exists ? {} : undefined) } as never;
@@ -89,7 +89,7 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
       served.push(Object.assign(call, { node, heard }) as Served);
     };
     const routed = new RoutedCalls({
-      context: { placement: sites.placementOf(node), identity, log: silentLog, ownBroker: broker },
+      context: { placement: placements.placementOf(node), identity, log: silentLog, ownBroker: broker },
       name: 'test',
       metadata: ['carried'],
       refusal: (caught) => ({ ...UNAVAILABLE, details: BrokerError.from(caught).message }),
@@ -114,17 +114,17 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}) {
     await turns();
     return { client, server: served[count] as Served };
   };
-  return { sites, served, state, nodes, call };
+  return { placements, served, state, nodes, call };
 }
 
 it('leaves the handlers as they are without a placement', () => {
   const handlers = { ask: () => undefined };
   const routed = new RoutedCalls({ context: {}, name: 'test' } as never);
-  expect(routed.wrap({ definition, handlers, sites: {} })).toBe(handlers);
+  expect(routed.wrap({ definition, handlers, targets: {} })).toBe(handlers);
 });
 
 describe('a unary call', () => {
-  it('is served at its site, with who sent it, however large it is', async () => {
+  it('is served on its target’s leader, with the caller’s identity, however large it is', async () => {
     const { call } = await twoNodes();
     const fields = { authorization: 'a', carried: 'b', other: 'c' };
     const { client, server } = await call('ask', { request: LARGE, fields });
@@ -170,9 +170,9 @@ describe('a unary call', () => {
   });
 
   it('waits for a current catalog, and is refused when there is none', async () => {
-    const { call, sites, served } = await twoNodes();
+    const { call, placements, served } = await twoNodes();
     let refuse: (error: Error) => void = () => undefined;
-    sites.current = new Promise((_, reject) => (refuse = reject));
+    placements.current = new Promise((_, reject) => (refuse = reject));
     const { client } = await call('ask', { request: 'nowhere' });
     refuse(new BrokerError('unavailable', 'behind'));
     await turns();
@@ -231,8 +231,8 @@ describe('a stream', () => {
 
   type Nodes = Awaited<ReturnType<typeof twoNodes>>;
   it.each<[string, (nodes: Nodes) => void]>([
-    ['its site moves', ({ sites }) => sites.moveTo('near')],
-    ['the way breaks', ({ sites }) => sites.breakStreams()],
+    ['its target moves', ({ placements }) => placements.moveTo('near')],
+    ['the link breaks', ({ placements }) => placements.breakStreams()],
     ['the client’s node drains', ({ nodes }) => nodes.near.routed.drain()],
     ['the serving node drains', ({ nodes }) => nodes.far.routed.drain()],
     ['the serving node stops', ({ nodes }) => nodes.far.routed.stop()],
@@ -244,7 +244,7 @@ describe('a stream', () => {
     expect(client.outcome).toMatchObject(UNAVAILABLE);
     client.emit('close');
     await turns();
-    expect([server.heard, nodes.sites.streamsServed]).toEqual([['first', 'cancelled', 'close'], 0]);
+    expect([server.heard, nodes.placements.streamsServed]).toEqual([['first', 'cancelled', 'close'], 0]);
   });
 
   it('gives its client what is on the way when that one’s node drains', async () => {
@@ -256,14 +256,14 @@ describe('a stream', () => {
     expect([client.written, client.outcome]).toMatchObject([['leased'], UNAVAILABLE]);
   });
 
-  it('of the serving node’s own client ends when its site moves, but not for that when its channel is deleted', async () => {
-    const { call, sites, state } = await twoNodes();
+  it('of the serving node’s own client ends when its target moves, but not for that when its channel is deleted', async () => {
+    const { call, placements, state } = await twoNodes();
     const { client } = await call('follow', {}, 'far');
     state.exists = false;
-    sites.moveTo('near');
+    placements.moveTo('near');
     expect(client.outcome).toBeUndefined();
     state.exists = true;
-    sites.moveTo('near');
+    placements.moveTo('near');
     expect(client.outcome).toMatchObject(UNAVAILABLE);
   });
 });

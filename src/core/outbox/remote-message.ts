@@ -3,12 +3,12 @@ import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { EnqueueRecord } from '../records/records.js';
 import { endOfLife } from '../queue/state/bounds.js';
-import type { Address, OutboxPort, Posted } from '../queue/enqueue/outbox-port.js';
+import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
-export class PostedMessage extends Acceptance implements Posted {
+export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   readonly #outboxPort: OutboxPort;
   readonly #address: Address;
   readonly #settings: QueueSettings;
