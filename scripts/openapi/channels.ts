@@ -8,6 +8,7 @@ import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../
 import { fromShape, named, query, type Topic } from './schema.js';
 
 const PREFIX = { prefix: 'Only names that begin with this.' };
+const DECODE = { decode: 'Add `decoded` to the messages whose bodies are compressed, wrapped or encoded.' };
 const WAIT = { waitMs: 'How long to wait if there is nothing to return.' };
 
 const NEW_MESSAGES = named(
@@ -55,7 +56,7 @@ export const QUEUES: Topic = {
     'GET /api/v1/queues/{channel}/messages': {
       id: 'peekMessages',
       summary: 'Read the first ready messages without changing them',
-      query: query(peekQuery),
+      query: query(peekQuery, DECODE),
       responses: { 200: ['The messages.', 'QueuedMessages'] },
       errors: [404],
     },
@@ -139,6 +140,7 @@ export const LOGS: Topic = {
       query: query(eventsQuery, {
         from: 'The first sequence to return.',
         last: 'Without `from`: begin this many events before the end. The default is `max`.',
+        ...DECODE,
         ...WAIT,
       }),
       responses: {
@@ -155,7 +157,7 @@ export const LOGS: Topic = {
     'GET /api/v1/events/{channel}': {
       id: 'watchLiveEvents',
       summary: 'Watch live events',
-      query: query(streamQuery, { group: 'Each event goes to only one member of a group.' }),
+      query: query(streamQuery, { group: 'Each event goes to only one member of a group.', ...DECODE }),
       responses: {
         200: [
           'One event on each line, and empty lines as heartbeats. If the broker ends the stream, the last line is an error.',

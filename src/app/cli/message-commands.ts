@@ -3,8 +3,9 @@ import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { decodedField, readableBody } from './readable-body.js';
 import { fieldsOf, responses } from './response-fields.js';
-import { countOf, oneLine, table, type Column } from './table.js';
+import { countOf, table, type Column } from './table.js';
 import { Warnings, warningsField, warnOfNamesakes } from './warnings.js';
 import { escapeLine } from '../../base/terminal-text.js';
 
@@ -13,6 +14,7 @@ const queueMessages = v.object({
   messages: v.array(
     v.looseObject({
       ...message.entries,
+      ...decodedField,
       enqueuedAt: v.number(),
       receiveCount: v.number(),
       blocked: v.optional(responses.WaitReason),
@@ -60,7 +62,7 @@ function peekCommand(program: Command, terminal: Terminal): void {
     .option('--json', 'print each message with all its fields, as one JSON object per line')
     .action(async (queue: string) => {
       const { max, json } = command.opts<Json & { max: number }>();
-      const path = `queues/${inPath(queue)}/messages?max=${Math.min(max, CALL_MESSAGES_MAX)}`;
+      const path = `queues/${inPath(queue)}/messages?max=${Math.min(max, CALL_MESSAGES_MAX)}&decode=${String(json !== true)}`;
       const api = new ApiClient(command);
       await warnOfNamesakes(api, terminal, queue);
       const { messages } = await api.get(queueMessages, path);
@@ -86,7 +88,7 @@ function peekCommand(program: Command, terminal: Terminal): void {
           { heading: 'RECEIVED', value: (row) => row.receiveCount },
           { heading: 'ID', value: (row) => row.id },
           ...(blocked.size > 0 ? [state] : []),
-          { heading: 'BODY', value: (row) => oneLine(row.body) },
+          { heading: 'BODY', value: (row) => readableBody(row) },
         ]),
       );
       for (const [sentence, { id }] of blocked) terminal.out(`${escapeLine(`${id} waits: ${sentence}`)}\n`);

@@ -5,9 +5,9 @@ import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.j
 import { CommandFailure, EXIT } from './output.js';
 import type { Outgoing } from './send-input.js';
 
-/** These fields describe the message's stay in its old queue, so they are not restored. */
+/** These fields describe the message's stay in its old queue, or are derived from its body, so they are not restored. */
 const PLACE_FIELDS = new Set(
-  'ref state bytes priority deliveryCount enqueuedAt delayedUntil expiresAt deadLetter sequence receiveCount storedAt sentAt channel'.split(
+  'ref state bytes decoded priority deliveryCount enqueuedAt delayedUntil expiresAt deadLetter sequence receiveCount storedAt sentAt channel'.split(
     ' ',
   ),
 );

@@ -4,19 +4,21 @@ import { addApi, ApiClient, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { Progress } from './progress.js';
+import { readableBody } from './readable-body.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { pairs, readBody } from './send-input.js';
 import { countOf, oneLine, table } from './table.js';
-import { warnOfNamesakes } from './warnings.js';
+import { Warnings, warnOfNamesakes } from './warnings.js';
 
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */
 const ROWS_DEFAULT = 100;
 
 const shown = v.looseObject(
-  fieldsOf(responses.Message, 'ref', 'messageId', 'body', 'deliveryCount', 'deadLetter'),
+  fieldsOf(responses.Message, 'ref', 'messageId', 'body', 'decoded', 'deliveryCount', 'deadLetter'),
 );
 const progressFields = {
   examined: v.optional(v.number(), 0),
+  partlyDecoded: v.optional(v.number(), 0),
   total: v.optional(v.number()),
   cursor: v.optional(v.string()),
 };
@@ -112,7 +114,10 @@ export function searchCommands(program: Command, terminal: Terminal): void {
 
 function addFilter(command: Command, states: readonly string[]): Command {
   return command
-    .option('--text <text>', 'the body, an attribute, a property or the id contains this text, in any case')
+    .option(
+      '--text <text>',
+      'the raw or decoded body, an attribute, a property or the id contains this text, in any case',
+    )
     .option(
       '--field <path=value>',
       'the JSON body has this value, such as order.items.0.sku=A7 (repeatable)',
@@ -165,7 +170,7 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
   await warnOfNamesakes(api, terminal, queue);
   const progress = new Progress(terminal, 'examined');
   const rows: v.InferOutput<typeof shown>[] = [];
-  let [found, examined] = [0, 0];
+  let [found, examined, partlyDecoded] = [0, 0, 0];
   let cursor: string | undefined;
   do {
     const asked = {
@@ -179,16 +184,23 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
     if (json) for (const one of step.messages) terminal.out(`${JSON.stringify(one)}\n`);
     else rows.push(...step.messages);
     await written(terminal);
+    partlyDecoded += step.partlyDecoded;
     found += step.messages.length;
     cursor = step.cursor;
     if (!json || terminal.outIsTerminal !== true)
       progress.show((examined += step.examined), terminal.clock.now(), step.total);
   } while (cursor !== undefined && found < max);
   progress.end();
+  warnOfPartlyDecoded(terminal, partlyDecoded);
   if (found === 0) throw new CommandFailure(EXIT.empty, []);
   if (json) return;
   terminal.out(tableOf(rows));
   if (cursor !== undefined) terminal.error(`Stopped after ${countOf(found)}. Use --max to list more.\n`);
+}
+
+function warnOfPartlyDecoded(terminal: Terminal, count: number): void {
+  if (count > 0)
+    new Warnings(terminal).print([`${countOf(count)} did not match, but could be decoded only in part.`]);
 }
 
 function tableOf(rows: readonly v.InferOutput<typeof shown>[]): string {
@@ -202,7 +214,7 @@ function tableOf(rows: readonly v.InferOutput<typeof shown>[]): string {
     { heading: 'ID', value: (row) => row.messageId },
     { heading: 'DELIVERIES', value: (row) => row.deadLetter?.deliveryCount ?? row.deliveryCount },
     ...(rows.some((row) => row.deadLetter !== undefined) ? deadLetterColumns : []),
-    { heading: 'BODY', value: (row) => oneLine(row.body) },
+    { heading: 'BODY', value: (row) => readableBody(row) },
   ]);
 }
 
@@ -214,7 +226,7 @@ async function take(
 ): Promise<void> {
   const progress = new Progress(terminal, verb);
   const left = new Map<string, number>();
-  let done = 0;
+  let [done, partlyDecoded] = [0, 0];
   let cursor: string | undefined;
   do {
     const step = await api.post(takeStep, path, { ...body, cursor });
@@ -226,10 +238,12 @@ async function take(
       if (one.status !== verb) left.set(why, (left.get(why) ?? 0) + 1);
     }
     done += step.done;
+    partlyDecoded += step.partlyDecoded;
     cursor = step.cursor;
     if (options.json !== true) progress.show(done, terminal.clock.now());
   } while (cursor !== undefined);
   progress.end();
+  warnOfPartlyDecoded(terminal, partlyDecoded);
   if (options.json !== true) terminal.out(`${countOf(done)} ${verb}\n`);
   if (left.size > 0)
     throw new CommandFailure(

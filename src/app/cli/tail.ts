@@ -4,16 +4,16 @@ import { tryParseJson } from '../../base/json.js';
 import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
+import { decodedField, readableBody } from './readable-body.js';
 import { fieldsOf, responses } from './response-fields.js';
-import { oneLine } from './table.js';
 import { warnOfNamesakes } from './warnings.js';
 
 const logEvents = v.object({
-  events: v.array(v.looseObject({ ...message.entries, storedAt: v.number() })),
+  events: v.array(v.looseObject({ ...message.entries, ...decodedField, storedAt: v.number() })),
   next: v.number(),
 });
 const liveEvent = v.looseObject(
-  fieldsOf(responses.LiveEvent, 'id', 'body', 'bodyEncoding', 'channel', 'sentAt'),
+  fieldsOf(responses.LiveEvent, 'id', 'body', 'bodyEncoding', 'decoded', 'channel', 'sentAt'),
 );
 /** Why the broker ended a stream. */
 const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));
@@ -75,7 +75,7 @@ async function tailLog(
   { log, options }: { readonly log: string; readonly options: TailOptions },
 ): Promise<void> {
   const { lines = LINES, from, follow = false, json } = options;
-  const path = `logs/${inPath(log)}/events?max=${CALL_MESSAGES_MAX}`;
+  const path = `logs/${inPath(log)}/events?max=${CALL_MESSAGES_MAX}&decode=${String(json !== true)}`;
   const interrupted = follow ? terminal.interruption?.() : undefined;
   let next = from;
   while (interrupted?.aborted !== true) {
@@ -88,7 +88,7 @@ async function tailLog(
     if (answer === undefined) return;
     for (const event of answer.events) {
       terminal.out(
-        json === true ? `${JSON.stringify(event)}\n` : lineOf(event.storedAt, event.sequence, event.body),
+        json === true ? `${JSON.stringify(event)}\n` : lineOf(event.storedAt, event.sequence, event),
       );
     }
     await written(terminal);
@@ -110,15 +110,15 @@ async function tailEvents(
 ): Promise<void> {
   const { group = '', json } = options;
   const interrupted = terminal.interruption?.();
-  const path = `events/${inPath(channel)}?group=${encodeURIComponent(group)}`;
+  const path = `events/${inPath(channel)}?group=${encodeURIComponent(group)}&decode=${String(json !== true)}`;
   for await (const line of api.lines(path, interrupted)) {
     const value = tryParseJson(line);
     const end = v.safeParse(ending, value);
     if (end.success) throw new CommandFailure(EXIT.failed, [end.output.message]);
     const event = v.safeParse(liveEvent, value);
     if (!event.success) throw api.strange();
-    const { sentAt, channel: name, body } = event.output;
-    terminal.out(json === true ? `${line}\n` : lineOf(sentAt, name, body));
+    const { sentAt, channel: name } = event.output;
+    terminal.out(json === true ? `${line}\n` : lineOf(sentAt, name, event.output));
     await written(terminal);
   }
   if (interrupted?.aborted !== true)
@@ -126,6 +126,6 @@ async function tailEvents(
 }
 
 /** One line for each event, whatever is in it. */
-function lineOf(at: number, place: string | number, body: string): string {
-  return `${new Date(at).toISOString()}  ${place}  ${oneLine(body, Infinity)}\n`;
+function lineOf(at: number, place: string | number, event: Parameters<typeof readableBody>[0]): string {
+  return `${new Date(at).toISOString()}  ${place}  ${readableBody(event, Infinity)}\n`;
 }

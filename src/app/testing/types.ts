@@ -33,7 +33,7 @@ export type MessageEventKind =
   | 'fault'
   | 'refused';
 
-/** All given conditions must hold, and none may be undefined. A message inside an SNS notification matches too. */
+/** All given conditions must hold, and none may be undefined. The decoded body, such as the message inside gzip or an SNS notification, matches too. */
 export interface MessageQuery {
   /** Such as `sqs.orders`. `*` matches any text. */
   readonly channel?: string | undefined;
@@ -86,6 +86,15 @@ export interface FoundMessage<Json = unknown> extends MessageEvent {
   readonly attributes: Readonly<Record<string, string>>;
   /** The SNS notification that the message came in. The other fields describe the message inside it. */
   readonly envelope?: Readonly<Record<string, unknown>>;
+  /** `body` without encodings such as gzip, Avro and protobuf. Absent if it has none. */
+  readonly decoded?: {
+    /** From the outside in. */
+    readonly encodings: readonly string[];
+    readonly body: string;
+    readonly json: Json;
+    /** What was cut or guessed. */
+    readonly notes: readonly string[];
+  };
 }
 
 export interface FaultInput {

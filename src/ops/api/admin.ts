@@ -144,7 +144,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);
   const streams = new EventStreams(clients, options.clock);
-  streams.addTo(app);
+  streams.addTo(app, options.resources);
   return { app, streams };
 }
 

@@ -2,10 +2,13 @@ import type { FastifyInstance } from 'fastify';
 import type { ServerResponse } from 'node:http';
 import * as v from 'valibot';
 import type { Clock, Timer } from '../../base/clock.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LiveMessage, LiveSink, LiveSubscription, LiveTraffic } from '../../core/live/types.js';
 import type { ApiClients } from './clients.js';
+import { DECODE_QUERY, decodeLive, requestedDecoders } from './decoding.js';
 import { messageJson, readBody } from './message-json.js';
+import type { ResourceSource } from './resources.js';
 import type { Json } from './responses/json.js';
 
 /** The interval of the empty lines that show a client that an idle stream is still open. */
@@ -13,7 +16,7 @@ export const EVENTS_BEAT_MS = 10_000;
 /** Most streams that are open at once. */
 export const EVENT_STREAMS_MAX = 100;
 
-export const streamQuery = v.object({ group: v.optional(v.string(), '') });
+export const streamQuery = v.object({ group: v.optional(v.string(), ''), ...DECODE_QUERY });
 
 /** Streams live events over HTTP, one JSON line each, until the client disconnects. */
 export class EventStreams {
@@ -27,13 +30,16 @@ export class EventStreams {
     this.#clock = clock;
   }
 
-  addTo(app: FastifyInstance): void {
+  addTo(app: FastifyInstance, source: ResourceSource | undefined): void {
     const options = { exposeHeadRoute: false };
     app.get<{ Params: { pattern: string }; Querystring: unknown }>(
       '/api/v1/events/:pattern',
       options,
       async (request, reply) => {
-        const { group } = readBody(streamQuery, request.query);
+        const { group, decode } = readBody(streamQuery, request.query);
+        const decoders = await requestedDecoders(source, decode);
+        // The client may have left meanwhile, and its `close` event would then never come.
+        if (reply.raw.destroyed) return;
         if (this.#isClosed) throw new BrokerError('draining', 'The broker is shutting down.');
         if (this.#open.size >= EVENT_STREAMS_MAX)
           throw new BrokerError(
@@ -41,7 +47,7 @@ export class EventStreams {
             `The limit of ${EVENT_STREAMS_MAX} open event streams is reached. Close one and try again.`,
           );
         const { live } = this.#clients.brokerOf(request);
-        const stream = new EventStream(reply.raw, this.#clock);
+        const stream = new EventStream(reply.raw, this.#clock, decoders);
         // Subscribe before hijacking the reply, so that a refusal gets an ordinary error response.
         stream.subscribe(live, request.params.pattern, group);
         reply.hijack();
@@ -70,10 +76,12 @@ export class EventStreams {
 class EventStream implements LiveSink<LiveMessage> {
   readonly #response: ServerResponse;
   readonly #clock: Clock;
+  readonly #decoders: readonly BodyDecoder[] | undefined;
   #subscription: LiveSubscription | undefined;
   #beat: Timer | undefined;
 
-  constructor(response: ServerResponse, clock: Clock) {
+  constructor(response: ServerResponse, clock: Clock, decoders: readonly BodyDecoder[] | undefined) {
+    this.#decoders = decoders;
     this.#response = response;
     this.#clock = clock;
   }
@@ -97,9 +105,10 @@ class EventStream implements LiveSink<LiveMessage> {
 
   take(event: LiveMessage): void {
     const { channel, sentAt } = event;
+    const decoded = decodeLive(event, this.#decoders);
     this.begin();
     this.#response.write(
-      `${JSON.stringify({ ...messageJson(event), channel, sentAt } satisfies Json<'LiveEvent'>)}\n`,
+      `${JSON.stringify({ ...messageJson(event), decoded, channel, sentAt } satisfies Json<'LiveEvent'>)}\n`,
     );
   }
 

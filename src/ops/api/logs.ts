@@ -5,6 +5,7 @@ import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogEvent } from '../../core/log-types.js';
 import type { ApiClients } from './clients.js';
+import { DECODE_QUERY, decodeStored, requestedDecoders } from './decoding.js';
 import { messageJson, newMessages, outgoing, prefixQuery, readBody, wholeInQuery } from './message-json.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import { Resources, withWarnings, type ResourceSource } from './resources.js';
@@ -20,6 +21,7 @@ export const eventsQuery = v.object({
   last: v.optional(wholeInQuery(0, EVENTS_PER_ANSWER_MAX)),
   max: v.optional(wholeInQuery(1, EVENTS_PER_ANSWER_MAX), '100'),
   waitMs: v.optional(wholeInQuery(0, WAIT_MS_MAX), '0'),
+  ...DECODE_QUERY,
 });
 
 interface OfChannel {
@@ -71,7 +73,8 @@ export function logRoutes(
   app.get<OfChannel>('/api/v1/logs/:channel/events', async (request): Promise<Json<'LogEvents'>> => {
     const broker = clients.brokerOf(request);
     const channel = channelName(request.params.channel);
-    const { from, last, max, waitMs } = readBody(eventsQuery, request.query);
+    const { from, last, max, waitMs, decode } = readBody(eventsQuery, request.query);
+    const decoders = await requestedDecoders(source, decode);
     await broker.refresh([channel]);
     const stats = broker.logStats(channel);
     if (stats === undefined)
@@ -94,7 +97,10 @@ export function logRoutes(
         subscription.close();
       }
     }
-    return { events: events.map(eventJson), next: (events.at(-1)?.sequence ?? first - 1) + 1 };
+    const shown = events.map(eventJson);
+    const decoded = await decodeStored(events, decoders);
+    const next = (events.at(-1)?.sequence ?? first - 1) + 1;
+    return { events: shown.map((one, index) => ({ ...one, decoded: decoded[index] })), next };
   });
 }
 

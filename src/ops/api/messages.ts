@@ -5,6 +5,7 @@ import { filledList, oneOf, structure, tableOf, whole } from '../../connectors/k
 import { MESSAGE_STATES } from '../../core/browse-types.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import { decodeAll, LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
 import { filterShape } from '../messages/filter.js';
 import { QueueReader, type ReadMessage } from '../messages/queue-reader.js';
 import { deleteMessages, redriveMessages, type TakeResult } from '../messages/redrive.js';
@@ -74,14 +75,14 @@ function readRoutes(app: FastifyInstance, context: Context): void {
   app.get<OfChannel>('/api/v1/queues/:channel/browse', async (request): Promise<Json<'BrowsePage'>> => {
     const reader = await readerOf(context, request);
     const { messages, total, cursor } = await reader.browse(readBody(browseQuery, request.query));
-    return { messages: await listJson(reader, messages, false), total, cursor };
+    return { messages: await listJson(reader, messages, 'listed'), total, cursor };
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel/messages/:ref', async (request): Promise<Json<'Message'>> => {
     const reader = await readerOf(context, request);
     const { ref } = readBody(v.object({ ref: refShape }), request.params);
     for await (const found of reader.byRefs([ref])) {
-      const [message] = await listJson(reader, found, true);
+      const [message] = await listJson(reader, found, 'whole');
       if (message !== undefined) return message;
     }
     throw new BrokerError(
@@ -94,18 +95,26 @@ function readRoutes(app: FastifyInstance, context: Context): void {
     const reader = await readerOf(context, request);
     const { filter, whole: isWhole, ...rest } = readBody(searchBody, request.body);
     const step = await reader.search(filter, rest);
-    return { ...step, messages: await listJson(reader, step.messages, isWhole) };
+    return { ...step, messages: await listJson(reader, step.messages, isWhole ? 'saved' : 'listed') };
   });
 }
 
+/** A `saved` message is whole and has no decoded body. */
 async function listJson(
   reader: QueueReader,
   messages: readonly ReadMessage[],
-  isWhole: boolean,
+  form: 'listed' | 'whole' | 'saved',
 ): Promise<Json<'Message'>[]> {
   const blocked = await reader.blockedOf(messages);
-  return messages.map((one) => ({
-    ...shownJson(reader, one, isWhole),
+  const contents = form === 'saved' ? [] : messages.map(({ shown }) => shown);
+  const decoded = await decodeAll(
+    contents,
+    reader.decoders,
+    form === 'whole' ? Infinity : LISTED_BODY_BYTES_MAX,
+  );
+  return messages.map((one, index) => ({
+    ...shownJson(reader, one, form !== 'listed'),
+    decoded: decoded[index],
     blocked: blocked.get(one.browsed.sequence),
   }));
 }

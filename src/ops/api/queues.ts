@@ -6,6 +6,7 @@ import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery, DispatchMode } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
+import { DECODE_QUERY, decodeStored, requestedDecoders } from './decoding.js';
 import { deleteQueue } from './delete-queue.js';
 import { leaseMs, receiptOf, settleRoute } from './leases.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
@@ -28,7 +29,10 @@ import { blockedAmong } from '../messages/blocked.js';
 export const QUEUES_PER_ANSWER_MAX = 1000;
 
 const count = whole(1, MESSAGES_PER_REQUEST_MAX);
-export const peekQuery = v.object({ max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), '10') });
+export const peekQuery = v.object({
+  max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), '10'),
+  ...DECODE_QUERY,
+});
 export const receiveBody = structure({
   max: v.optional(count, 1),
   waitMs: v.optional(whole(0, WAIT_MS_MAX), 0),
@@ -100,7 +104,8 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
 
   app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
     const channel = await existing(context, request, request.params.channel);
-    const { max } = readBody(peekQuery, request.query);
+    const { max, decode } = readBody(peekQuery, request.query);
+    const decoders = await requestedDecoders(context.source, decode);
     const messages = await clients.brokerOf(request).peek(channel, max);
     // The bodies are read before the next await, after which the journal may reuse their memory.
     const shown = messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
@@ -109,8 +114,15 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
       enqueuedAt,
       receiveCount,
     }));
+    const decoded = await decodeStored(messages, decoders);
     const blocked = await blockedAmong(clients.clientOf(request), channel, messages);
-    return { messages: shown.map((one) => ({ ...one, blocked: blocked.get(one.sequence) })) };
+    return {
+      messages: shown.map((one, index) => ({
+        ...one,
+        decoded: decoded[index],
+        blocked: blocked.get(one.sequence),
+      })),
+    };
   });
 }
 

@@ -2,11 +2,11 @@ import { StringDecoder } from 'node:string_decoder';
 import * as v from 'valibot';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder } from '../../base/text-search.js';
+import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.js';
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
-import { isTable } from '../../connectors/kit/schemas/read.js';
 import { structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Tags } from '../../core/message.js';
+import { decodeBody, type DecodedBody } from './decode/decode-body.js';
 import { findJsonValue, isJsonString, type Pausable } from './json-scan.js';
 
 /** Longest search text, field path or value. */
@@ -17,9 +17,6 @@ const FIELDS_MAX = 100;
 const PIECE_BYTES = 256 * 1024;
 /** An object or an array is compared with a field's value only up to this size, because it has to be parsed in one go. */
 const COMPARED_BYTES_MAX = 128 * 1024;
-/** SNS makes no larger envelope, even if it has to escape every character. */
-const ENVELOPE_BYTES_MAX = 8 * 1024 * 1024;
-const ENVELOPE_ATTRIBUTES_BYTES_MAX = 1024 * 1024;
 
 const boundedText = v.pipe(v.string(), v.maxLength(TEXT_LENGTH_MAX));
 
@@ -31,23 +28,21 @@ export const filterShape = structure({
 
 export type Filter = v.InferOutput<typeof filterShape>;
 
-/** A message as it is stored, or the one inside its SNS envelope. */
-interface View {
-  readonly body: Buffer;
-  readonly attributes: Tags;
-}
+/** A message as it is stored, or one of its decoded layers. */
+type View = EncodedBody & { readonly isGuess?: boolean };
 
 type Test = (view: View, message: ShownMessage) => Pausable<boolean>;
 
 /**
- * A message matches when all parts of the filter do. Each part may match the stored message or the one inside its SNS envelope.
- * A part takes linear time, and can be paused every few milliseconds.
+ * A message matches when all parts of the filter do. Each part may match the stored message or any of its decoded layers.
+ * A part takes linear time, and can be paused every few milliseconds. `onCut` is called for a message that might have matched if
+ * all of it had been decoded.
  */
-export function matcherOf({
-  text = '',
-  fields,
-  attributes,
-}: Filter): (message: ShownMessage) => Pausable<boolean> {
+export function matcherOf(
+  { text = '', fields, attributes }: Filter,
+  decoders: readonly BodyDecoder[] = [],
+  onCut?: () => void,
+): (message: ShownMessage) => Pausable<boolean> {
   const paths = Object.keys(fields);
   if (paths.length > FIELDS_MAX || paths.join('').length > TEXT_LENGTH_MAX)
     throw new BrokerError(
@@ -61,14 +56,26 @@ export function matcherOf({
   ];
   return function* matches(message) {
     const stored = { body: bufferOf(message.body), attributes: message.attributes };
-    let inner: { readonly view: View | undefined } | undefined;
+    let decoded: DecodedBody | undefined;
     for (const test of tests) {
       if (yield* test(stored, message)) continue;
-      inner ??= { view: yield* innerView(stored) };
-      if (inner.view === undefined || !(yield* test(inner.view, message))) return false;
+      decoded ??= decodeBody(stored, decoders);
+      if (yield* matchesLayer(decoded, test, message)) continue;
+      if (decoded.isCut && !decoded.isGuess) onCut?.();
+      return false;
     }
     return true;
   };
+}
+
+function* matchesLayer(
+  { layers, isGuess }: DecodedBody,
+  test: Test,
+  message: ShownMessage,
+): Pausable<boolean> {
+  for (const layer of layers)
+    if (yield* test({ ...layer, isGuess: isGuess && layer === layers.at(-1) }, message)) return true;
+  return false;
 }
 
 /** A name that no attribute has stands for the property of that name. */
@@ -98,7 +105,9 @@ function textTest(text: string): Test {
     }
     return false;
   }
-  return function* hasText({ body, attributes }, { messageId, groupId, searchTexts = [] }) {
+  return function* hasText({ body, attributes, isGuess }, { messageId, groupId, searchTexts = [] }) {
+    // A guess adds field numbers and digits that the sender never wrote, and `discard` deletes what matches.
+    if (isGuess === true) return false;
     for (const one of [messageId, groupId, ...searchTexts, ...attributes.values()]) {
       if (one === undefined) continue;
       yield;
@@ -145,26 +154,6 @@ function isValue(value: Buffer, wanted: string, number: number): boolean {
 function* valueAt(json: Buffer, steps: readonly string[]): Pausable<Buffer | undefined> {
   const span = yield* findJsonValue(json, steps);
   return span && json.subarray(span.start, span.end);
-}
-
-/** The message inside an SNS notification, if the body is one. */
-function* innerView({ body, attributes }: View): Pausable<View | undefined> {
-  if (body.length > ENVELOPE_BYTES_MAX || !body.includes('"TopicArn"')) return undefined;
-  const type = yield* valueAt(body, ['Type']);
-  if (type === undefined || !isJsonString(type, 'Notification')) return undefined;
-  const message = yield* valueAt(body, ['Message']);
-  if (message?.toString('latin1', 0, 1) !== '"') return undefined;
-  const inner = {
-    body: Buffer.from(JSON.parse(message.toString()) as string),
-    attributes: new Map(attributes),
-  };
-  const table = yield* valueAt(body, ['MessageAttributes']);
-  if (table === undefined || table.length > ENVELOPE_ATTRIBUTES_BYTES_MAX) return inner;
-  const published: unknown = JSON.parse(table.toString());
-  yield;
-  for (const [name, one] of Object.entries(isTable(published) ? published : {}))
-    if (isTable(one) && typeof one['Value'] === 'string') inner.attributes.set(name, one['Value']);
-  return inner;
 }
 
 function bufferOf(bytes: Uint8Array): Buffer {

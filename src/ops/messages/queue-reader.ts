@@ -1,4 +1,4 @@
-import { nextTurn } from '../../base/turn.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import {
   PLAIN_FORMAT,
   type MessageFormat,
@@ -18,6 +18,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { Resources } from '../api/resources.js';
 import { matcherOf, type Filter } from './filter.js';
 import type { Pausable } from './json-scan.js';
+import { withPauses } from './pauses.js';
 import { cursorText, type Cursor } from './refs.js';
 import type { Json } from '../api/responses/json.js';
 import { blockedAmong } from './blocked.js';
@@ -25,8 +26,6 @@ import { blockedAmong } from './blocked.js';
 /** Most messages and bytes that one step reads. A step reads at least one message, whatever its size. */
 const STEP_MESSAGES_MAX = 2000;
 const STEP_BYTES_MAX = 2 * 1024 * 1024;
-/** A search lets other work run after this time. */
-const SLICE_MS = 4;
 
 /** A message as it is stored and as clients see it. */
 export interface ReadMessage {
@@ -37,6 +36,8 @@ export interface ReadMessage {
 export interface Step {
   readonly messages: readonly ReadMessage[];
   readonly examined: number;
+  /** Of a search: the messages that did not match, but of whose decoded body only the beginning was read. Undefined for none. */
+  readonly partlyDecoded?: number | undefined;
   /** The queue's messages in this state now. */
   readonly total: number;
   /** Undefined at the end. */
@@ -57,6 +58,7 @@ export interface Queue extends QueuePlace {
 export class QueueReader {
   readonly client: Client;
   readonly queue: Queue;
+  readonly decoders: readonly BodyDecoder[];
   readonly #name: ChannelName;
   readonly #broker: Broker;
   readonly #resources: Resources;
@@ -72,6 +74,7 @@ export class QueueReader {
     this.#name = name;
     this.#broker = broker;
     this.#resources = resources;
+    this.decoders = resources.manager.decoders;
     this.queue = this.queueNamed(name);
   }
 
@@ -111,7 +114,8 @@ export class QueueReader {
   /** One step of a search. It leaves out later arrivals, so that a search ends, and a redrive never meets a message twice. */
   async search(filter: Filter, { state, cursor, max }: StepRequest): Promise<Step> {
     const page = await this.#read({ state, after: 0, ...cursor }, STEP_MESSAGES_MAX);
-    const matches = matcherOf(filter);
+    let partlyDecoded: number | undefined;
+    const matches = matcherOf(filter, this.decoders, () => (partlyDecoded = (partlyDecoded ?? 0) + 1));
     const messages: ReadMessage[] = [];
     let examined = 0;
     const show = (browsed: BrowsedMessage): ReadMessage => this.#shown(browsed);
@@ -130,6 +134,7 @@ export class QueueReader {
     return {
       messages,
       examined,
+      partlyDecoded,
       total: this.#total(state),
       cursor: cursorText(last, cursor?.upTo ?? page.newest),
     };
@@ -160,15 +165,5 @@ export class QueueReader {
 
   #total(state: MessageState): number {
     return this.#broker.queueStats(this.#name)?.[state === 'in-flight' ? 'inFlight' : state] ?? 0;
-  }
-}
-
-/** Unlike `inSlices`, it reads the time after every step, because one step can take milliseconds. */
-async function withPauses(work: Pausable<void>): Promise<void> {
-  let pauseAt = performance.now() + SLICE_MS;
-  while (work.next().done !== true) {
-    if (performance.now() < pauseAt) continue;
-    await nextTurn();
-    pauseAt = performance.now() + SLICE_MS;
   }
 }

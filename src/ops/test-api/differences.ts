@@ -1,8 +1,16 @@
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder, type TextFinder } from '../../base/text-search.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { isTable } from '../../connectors/kit/schemas/read.js';
+import { decodeBody } from '../messages/decode/decode-body.js';
 import type { KeptContent } from '../trace/store.js';
-import { boundedJsonOf, readingsOf, TOO_COMPLEX, type Reading } from './message-view.js';
+import {
+  boundedJsonOf,
+  decodedReadingsOf,
+  readingsOf,
+  TOO_COMPLEX,
+  type DecodedReading,
+} from './message-view.js';
 import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
 
 /** Longer values are cut in an error. */
@@ -13,6 +21,7 @@ const DIFFERENCES_MAX = 20;
 const NOT_KEPT =
   'the trace store does not have its content, because it was forgotten or is larger than an eighth of TRACE_MEMORY_MAX_BYTES';
 const NOT_PARSED = `its JSON has more than ${TEST_API_LIMITS.jsonValuesMax} values or is nested too deeply to be compared with \`body\`; use \`text\``;
+const NOT_DECODED = 'only the beginning of its body could be decoded';
 
 /** Whether a message matches, or why that cannot be known. */
 export type Verdict = boolean | { readonly unknown: string };
@@ -21,6 +30,7 @@ export type Verdict = boolean | { readonly unknown: string };
 type Difference = () => string;
 
 const UNPARSED: Difference = () => NOT_PARSED;
+const UNDECODED: Difference = () => NOT_DECODED;
 /** Only an exact reading can tell whether this is a difference. */
 const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
 
@@ -29,8 +39,10 @@ export class ContentConditions {
   readonly isEmpty: boolean;
   readonly #query: MessageQuery;
   readonly #findText: TextFinder | undefined;
+  readonly #decoders: () => readonly BodyDecoder[];
 
-  constructor(query: MessageQuery) {
+  constructor(query: MessageQuery, decoders: () => readonly BodyDecoder[]) {
+    this.#decoders = decoders;
     const { body, text, attributes = {} } = query;
     this.isEmpty = body === undefined && text === undefined && Object.keys(attributes).length === 0;
     this.#query = query;
@@ -42,6 +54,7 @@ export class ContentConditions {
     if (content === undefined) return { unknown: NOT_KEPT };
     const firsts = this.#compare(content, 1).map(([first]) => first);
     if (firsts.includes(undefined)) return true;
+    if (firsts.includes(UNDECODED)) return { unknown: NOT_DECODED };
     return firsts.includes(UNPARSED) && { unknown: NOT_PARSED };
   }
 
@@ -55,26 +68,40 @@ export class ContentConditions {
       : (all[0] ?? []).map((inWords) => inWords());
   }
 
-  /** The first `max` differences of each reading. */
+  /** The first `max` differences of each reading, beginning with the one that people would read. */
   #compare(content: KeptContent, max: number): readonly (readonly Difference[])[] {
-    const firstOf = (reading: Reading): Difference[] => {
+    const firstOf = (one: DecodedReading): Difference[] => {
       const differences: Difference[] = [];
-      for (const difference of this.#differences(reading, content))
+      for (const difference of this.#differences(one, content))
         if (differences.push(difference) === max) break;
       return differences;
     };
-    const rounded = readingsOf(content).map(firstOf);
-    return rounded.flat().includes(ROUNDED) ? readingsOf(content, boundedJsonOf).map(firstOf) : rounded;
+    const compare = (parse?: typeof boundedJsonOf): readonly (readonly Difference[])[] => {
+      const readings = readingsOf(content, parse);
+      const raw = readings.map((reading) => firstOf({ reading, searched: reading, isCut: false }));
+      if (raw.some((differences) => differences.length === 0)) return raw;
+      return [
+        ...decodedReadingsOf(decodeBody(content, this.#decoders()), readings[0], parse).map(firstOf),
+        ...raw,
+      ];
+    };
+    const rounded = compare();
+    return rounded.flat().includes(ROUNDED) ? compare(boundedJsonOf) : rounded;
   }
 
   /** The cheapest conditions come first, so that most bodies are never parsed. */
-  *#differences(reading: Reading, { properties }: KeptContent): Generator<Difference> {
+  *#differences(
+    { reading, searched, isCut }: DecodedReading,
+    { properties }: KeptContent,
+  ): Generator<Difference> {
     const { body, text, attributes } = this.#query;
     // A name that no attribute has stands for the property of that name.
     if (attributes !== undefined)
       yield* partialDifferences(attributes, { ...properties, ...reading.attributes }, 'attributes');
-    if (this.#findText?.(reading.body) === -1) yield () => `the body does not contain ${shown(text)}`;
-    if (body === undefined || body === reading.body) return;
+    if (this.#findText?.(searched.body) === -1)
+      yield isCut ? UNDECODED : () => `the body does not contain ${shown(text)}`;
+    if (body !== undefined && isCut) yield UNDECODED;
+    if (body === undefined || body === reading.body || isCut) return;
     const { json } = reading;
     if (json !== undefined && json !== TOO_COMPLEX) yield* partialDifferences(body, json, 'body');
     else if (typeof body === 'string') yield () => `the body is not ${shown(body)}`;

@@ -1,9 +1,10 @@
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { MessageEventKind } from '../../core/ports/observer.js';
 import { eventOf, NO_EVENT } from '../trace/slot.js';
 import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelPattern } from './channel-pattern.js';
 import { ContentConditions, type Verdict } from './differences.js';
-import { viewsOf, type MessageView } from './message-view.js';
+import { viewOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
 
 /** The events that a query without an event needs. */
@@ -31,6 +32,8 @@ export class MessageSearch {
   /** The match that the query counts up to. */
   found: FoundMessage | undefined;
   matches = 0;
+  /** The connectors' decoders. Set them before the first step. */
+  decoders: readonly BodyDecoder[] = [];
   readonly #store: TraceStore;
   /** The wanted id and the ids of its copies. */
   readonly #ids: Set<string> | undefined;
@@ -45,7 +48,7 @@ export class MessageSearch {
 
   constructor(query: MessageQuery, pattern: ChannelPattern, store: TraceStore) {
     this.query = query;
-    this.conditions = new ContentConditions(query);
+    this.conditions = new ContentConditions(query, () => this.decoders);
     this.pattern = pattern;
     this.isChannel = pattern.matches;
     this.#store = store;
@@ -141,7 +144,11 @@ export class MessageSearch {
     const contents = this.contentsOf(entry);
     const content =
       contents.length === 1 ? contents[0] : contents.find((one) => this.conditions.verdictOn(one) === true);
-    this.found = { channel: entry.resource, ...reported(entry), ...(content && viewsOf(content)[0]) };
+    this.found = {
+      channel: entry.resource,
+      ...reported(entry),
+      ...(content && viewOf(content, this.decoders)),
+    };
     return true;
   }
 

@@ -2,7 +2,9 @@ import { isUtf8 } from 'node:buffer';
 import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitProblem } from '../../base/json-limits.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
+import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.js';
 import type { KeptContent } from '../trace/store.js';
 import { TEST_API_LIMITS } from './requests.js';
 
@@ -17,6 +19,15 @@ export interface MessageView {
   readonly attributes: Readonly<Record<string, string>>;
   /** The SNS notification that the message came in. The other fields describe the message inside it. */
   readonly envelope?: Table | undefined;
+  /** `body` without encodings such as gzip. Absent if it has none. */
+  readonly decoded?: DecodedView | undefined;
+}
+
+interface DecodedView {
+  readonly encodings: readonly string[];
+  readonly body: string;
+  readonly json: unknown;
+  readonly notes: readonly string[];
 }
 
 /** Stands for JSON that would hold the event loop too long. */
@@ -78,15 +89,50 @@ export function readingsOf(content: KeptContent, parse = roundedJsonOf): readonl
   return [new Reading(message, { ...attributes, ...Object.fromEntries(values) }, parse, json), stored];
 }
 
-/** The readings of a message in full, however large its JSON is. They share no memory with `content`. */
-export function viewsOf(content: KeptContent): readonly MessageView[] {
-  return readingsOf(content, wholeJsonOf).map(({ body, json, attributes, envelope }) => ({
-    body,
+/** A reading of a decoded layer. */
+export interface DecodedReading {
+  readonly reading: Reading;
+  /** Where `text` is looked for. A guess adds field numbers that the sender never wrote, so for one it is the layer around it. */
+  readonly searched: Reading;
+  /** The body is only the beginning. */
+  readonly isCut: boolean;
+}
+
+/** The readings of the layers inside `outer`, which is the first of `readingsOf`, from the inside out. */
+export function decodedReadingsOf(
+  { layers, isCut, isGuess }: DecodedBody,
+  outer: Reading,
+  parse = roundedJsonOf,
+): readonly DecodedReading[] {
+  const readings = layers
+    .slice(outer.envelope === undefined ? 0 : 1)
+    .map(({ body, attributes }) => new Reading(body, Object.fromEntries(attributes), parse))
+    .reverse();
+  return readings.map((reading, depth) => ({
+    reading,
+    searched: depth === 0 && isGuess ? (readings[1] ?? outer) : reading,
+    isCut: depth === 0 && isCut && !isGuess,
+  }));
+}
+
+/** A message in full, however large its JSON is. The view shares no memory with `content`. */
+export function viewOf(content: KeptContent, decoders: readonly BodyDecoder[]): MessageView {
+  const [outer] = readingsOf(content, wholeJsonOf);
+  const { attributes, envelope } = outer;
+  const decoded = decodeBody(content, decoders);
+  const [inner] = decodedReadingsOf(decoded, outer, wholeJsonOf);
+  const encodings = decoded.layers.map(({ encoding }) => encoding);
+  return {
+    ...textsOf(outer),
     bodyBase64: envelope !== undefined || isUtf8(content.body) ? undefined : content.body.toString('base64'),
-    json: json === TOO_COMPLEX ? undefined : json,
     attributes,
     envelope,
-  }));
+    ...(inner && { decoded: { encodings, ...textsOf(inner.reading), notes: decoded.notes } }),
+  };
+}
+
+function textsOf({ body, json }: Reading): Pick<MessageView, 'body' | 'json'> {
+  return { body, json: json === TOO_COMPLEX ? undefined : json };
 }
 
 /** For comparing. Keeping large integers exact is several times slower, so a long text has them rounded. */

@@ -1,8 +1,9 @@
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { Json } from '../api/responses/json.js';
+import { decodeBody } from '../messages/decode/decode-body.js';
 import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.js';
 import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
 import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
-import { readingsOf } from './message-view.js';
 import { missedEvents } from '../trace/missed-routes.js';
 
 /** How many near messages are reported, and how many events of each. */
@@ -12,8 +13,9 @@ const NEAREST_EVENTS_MAX = 10;
 const CANDIDATES_MAX = 200;
 /** Bytes of bodies that are compared in other channels than the wanted one. */
 const ELSEWHERE_BYTES_MAX = 256 * 1024;
-/** Of a longer body, only the beginning is decoded. An SNS notification is then shown as it is stored. */
+/** A longer body is shown as it is stored, without decoding. */
 const DECODED_BYTES_MAX = 16 * 1024;
+const EXPANDED_BYTES_MAX = 256 * 1024;
 const EVENTS_PER_STEP = 1000;
 
 const ELSEWHERE = 'it is in another channel';
@@ -39,7 +41,7 @@ export function* nearestTo(search: MessageSearch, store: TraceStore): Generator<
     const entry = store.at(sequence);
     if (entry === undefined || listed.has(sequence)) continue;
     const { resource: channel, messageId } = entry;
-    const body = beginningOf(store.contentOf(entry));
+    const body = beginningOf(store.contentOf(entry), search.decoders);
     const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed, search.isChannel);
     const wanted = search.query.event;
     const hasIt = events.some(
@@ -138,11 +140,11 @@ function* rank(
   return candidates.sort((a, b) => a.distance - b.distance);
 }
 
-function beginningOf(content: KeptContent | undefined): string | undefined {
+function beginningOf(content: KeptContent | undefined, decoders: readonly BodyDecoder[]): string | undefined {
   if (content === undefined) return undefined;
-  const { body } = content;
-  const isLong = body.length > DECODED_BYTES_MAX;
-  return shortened(isLong ? body.toString('utf8', 0, 4 * SHOWN_LENGTH_MAX + 4) : readingsOf(content)[0].body);
+  const { body } =
+    content.body.length > DECODED_BYTES_MAX ? content : decodeBody(content, decoders, EXPANDED_BYTES_MAX);
+  return shortened(body.toString('utf8', 0, 4 * SHOWN_LENGTH_MAX + 4));
 }
 
 /** The newest events that follow from one, leaving out other publishes with the same id. Adds the sequences of all to `listed`. */

@@ -83,7 +83,7 @@ export class Waits {
     const search = await this.#search(query, signal);
     const { found } = search;
     if (found !== undefined) {
-      const what = `${found.messageId} was ${found.event} at ${found.channel}: ${shortened(found.body ?? '')}`;
+      const what = `${found.messageId} was ${found.event} at ${found.channel}: ${shortened(found.decoded?.body ?? found.body ?? '')}`;
       const text = `Expected no message to match ${describe(query)}, but ${what}`;
       throw new ExpectationFailed('unexpected-message', text, { found });
     }
@@ -145,9 +145,10 @@ export class Waits {
     return this.#whileRunning(signal, (ended) => {
       return new Promise((resolve, reject) => {
         let end = Infinity;
+        let hasDecoders = false;
         const job = (): boolean => {
           try {
-            if (ended.aborted) return false;
+            if (ended.aborted || !hasDecoders) return false;
             if (search.step(Math.min(end, store.next))) return true;
             if (search.found !== undefined || end < Infinity) resolve(search);
           } catch (error) {
@@ -164,7 +165,11 @@ export class Waits {
           unfollow();
           timer.cancel();
         });
-        this.#slices.wake(job);
+        this.#manager().then(({ decoders }) => {
+          search.decoders = decoders;
+          hasDecoders = true;
+          this.#slices.wake(job);
+        }, reject);
       });
     });
   }
@@ -243,8 +248,12 @@ export class Waits {
     return new ChannelPattern(channel, this.#naming);
   }
 
+  #manager(): Promise<ResourceManager> {
+    return (this.#resources ??= this.#parts.openResources());
+  }
+
   async #channels(): Promise<ChannelMap> {
-    const manager = await (this.#resources ??= this.#parts.openResources());
+    const manager = await this.#manager();
     return this.#slices.run(ChannelMap.read({ ...this.#parts, manager }));
   }
 

@@ -14,12 +14,20 @@ import {
   time,
   WARNINGS,
 } from './fields.js';
+import { DecodedBody } from './messages.js';
 import { WaitReason } from './waiting.js';
 
 export const RemovedMessages = object(MESSAGE_COUNTS, 'The numbers of messages that were removed.');
 
 const MORE = boolean('The list was cut. Use a longer prefix.');
-const STORED = { id: text(), clientId: text('The sender.'), metadata: text(), tags: map(text()), ...BODY };
+const STORED = {
+  id: text(),
+  clientId: text('The sender.'),
+  metadata: text(),
+  tags: map(text()),
+  ...BODY,
+  decoded: v.optional(DecodedBody),
+};
 
 export const QueuedMessages = object({
   messages: list(

@@ -3,6 +3,22 @@ import { MESSAGE_STATES } from '../../../core/browse-types.js';
 import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
 import { WaitReason } from './waiting.js';
 
+export const DecodedBody = object(
+  {
+    encodings: list(
+      text(),
+      'The encodings that were removed, from the outside in. Empty if decoding failed.',
+    ),
+    body: v.optional(text('Absent if decoding failed. Avro and protobuf are shown as JSON.')),
+    bodyEncoding: v.optional(BODY.bodyEncoding),
+    truncated: v.optional(boolean('`body` is only the beginning.')),
+    guessed: v.optional(boolean('Nothing but the bytes says that the body has the last encoding.')),
+    attributes: v.optional(map(text(), 'The attributes that an envelope holds.')),
+    notes: list(text(), 'Sentences that say what was cut, guessed or could not be decoded.'),
+  },
+  'A body in a form that people can read. It is absent for a body that needs no decoding.',
+);
+
 export const Message = object({
   ref: text('Identifies the message while it stays in its place.'),
   messageId: text("The id that the protocol's clients see."),
@@ -10,6 +26,7 @@ export const Message = object({
   blocked: v.optional(WaitReason),
   ...BODY,
   truncated: v.optional(boolean('`body` is only the beginning.')),
+  decoded: v.optional(DecodedBody),
   attributes: map(text(), 'Attributes, headers or tags.'),
   properties: map(v.optional(text()), "Other fields, under the protocol's names."),
   protocol: v.optional(
@@ -38,6 +55,11 @@ export const Message = object({
 
 const TOTAL = integer('The number of messages in that state.');
 const EXAMINED = integer('The number of messages that this step looked at.');
+const PARTLY_DECODED = {
+  partlyDecoded: v.optional(
+    integer('The messages that did not match, but of which only the beginning could be decoded.'),
+  ),
+};
 const NEXT = { cursor: v.optional(text('Pass it to the next request. Absent at the end.')) };
 
 export const SelectionResults = object({
@@ -57,6 +79,7 @@ export const SelectionResults = object({
   ),
   examined: v.optional(EXAMINED),
   total: v.optional(TOTAL),
+  ...PARTLY_DECODED,
   ...NEXT,
 });
 
@@ -73,4 +96,10 @@ export const PublishResult = object({ messageId: text(), warnings: v.optional(li
 
 export const BrowsePage = object({ messages: list(Message), total: TOTAL, ...NEXT });
 
-export const SearchStep = object({ messages: list(Message), examined: EXAMINED, total: TOTAL, ...NEXT });
+export const SearchStep = object({
+  messages: list(Message),
+  examined: EXAMINED,
+  total: TOTAL,
+  ...PARTLY_DECODED,
+  ...NEXT,
+});

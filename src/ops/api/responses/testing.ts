@@ -16,6 +16,17 @@ export const FoundMessage = object(
     json: v.optional(v.pipe(v.unknown(), v.description('The parsed body, if it is JSON.'))),
     attributes: v.optional(map(text())),
     envelope: v.optional(anyObject('The SNS notification that the message came in.')),
+    decoded: v.optional(
+      object(
+        {
+          encodings: list(text(), 'From the outside in.'),
+          body: text('As UTF-8.'),
+          json: v.optional(v.pipe(v.unknown(), v.description('The parsed body, if it is JSON.'))),
+          notes: list(text(), 'What was cut or guessed.'),
+        },
+        'The body without encodings such as gzip, Avro and protobuf. Absent if it has none.',
+      ),
+    ),
   },
   'The event that matched, with the content of its message if the trace store still has it.',
 );

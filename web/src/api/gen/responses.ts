@@ -127,6 +127,15 @@ export type ConnectionList = {
   /** The name that the client gave the connection. */ readonly name?: string;
   /** The client library, from its user agent or the connection's properties. */ readonly library?: string;
 };
+/** A body in a form that people can read. It is absent for a body that needs no decoding. */ export type DecodedBody = {
+  /** The encodings that were removed, from the outside in. Empty if decoding failed. */ readonly encodings: ReadonlyArray<string>;
+  /** Absent if decoding failed. Avro and protobuf are shown as JSON. */ readonly body?: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding?: "text" | "base64";
+  /** `body` is only the beginning. */ readonly truncated?: boolean;
+  /** Nothing but the bytes says that the body has the last encoding. */ readonly guessed?: boolean;
+  /** The attributes that an envelope holds. */ readonly attributes?: Readonly<Record<string, string>>;
+  /** Sentences that say what was cut, guessed or could not be decoded. */ readonly notes: ReadonlyArray<string>;
+};
 /** A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields. */ export type Definition = Readonly<Record<string, unknown>>;
 export type DeletedCaptures = {
   readonly deleted: number;
@@ -185,6 +194,12 @@ export type FaultList = {
   /** The parsed body, if it is JSON. */ readonly json?: unknown;
   readonly attributes?: Readonly<Record<string, string>>;
   /** The SNS notification that the message came in. */ readonly envelope?: Readonly<Record<string, unknown>>;
+  /** The body without encodings such as gzip, Avro and protobuf. Absent if it has none. */ readonly decoded?: {
+    /** From the outside in. */ readonly encodings: ReadonlyArray<string>;
+    /** As UTF-8. */ readonly body: string;
+    /** The parsed body, if it is JSON. */ readonly json?: unknown;
+    /** What was cut or guessed. */ readonly notes: ReadonlyArray<string>;
+  };
 };
 export type Health = {
   readonly status: "healthy";
@@ -220,6 +235,7 @@ export type LiveEvent = {
   readonly body: string;
   /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
   /** The size of the whole body. */ readonly bytes: number;
+  readonly decoded?: DecodedBody;
   readonly channel: string;
   /** Unix time in milliseconds. */ readonly sentAt: number;
 };
@@ -234,6 +250,7 @@ export type LogEvent = {
   readonly body: string;
   /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
   /** The size of the whole body. */ readonly bytes: number;
+  readonly decoded?: DecodedBody;
   readonly sequence: number;
   /** Unix time in milliseconds. */ readonly storedAt: number;
 };
@@ -268,6 +285,7 @@ export type Message = {
   /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
   /** The size of the whole body. */ readonly bytes: number;
   /** `body` is only the beginning. */ readonly truncated?: boolean;
+  readonly decoded?: DecodedBody;
   /** Attributes, headers or tags. */ readonly attributes: Readonly<Record<string, string>>;
   /** Other fields, under the protocol's names. */ readonly properties: Readonly<Record<string, string>>;
   /** In a whole message: the format of the queue, which is the name of its connector. */ readonly protocol?: string;
@@ -432,6 +450,7 @@ export type QueuedMessages = {
     readonly body: string;
     /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
     /** The size of the whole body. */ readonly bytes: number;
+    readonly decoded?: DecodedBody;
     readonly sequence: number;
     /** Unix time in milliseconds. */ readonly enqueuedAt: number;
     readonly receiveCount: number;
@@ -602,6 +621,7 @@ export type SearchStep = {
   readonly messages: ReadonlyArray<Message>;
   /** The number of messages that this step looked at. */ readonly examined: number;
   /** The number of messages in that state. */ readonly total: number;
+  /** The messages that did not match, but of which only the beginning could be decoded. */ readonly partlyDecoded?: number;
   /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
 };
 export type SelectionResults = {
@@ -616,6 +636,7 @@ export type SelectionResults = {
   }>;
   /** The number of messages that this step looked at. */ readonly examined?: number;
   /** The number of messages in that state. */ readonly total?: number;
+  /** The messages that did not match, but of which only the beginning could be decoded. */ readonly partlyDecoded?: number;
   /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
 };
 export type SendResults = {

@@ -1,0 +1,74 @@
+import { isUtf8 } from 'node:buffer';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
+import type { MessageContent } from '../../../core/ports/observer.js';
+import type { Json } from '../../api/responses/json.js';
+import type { Pausable } from '../json-scan.js';
+import { withPauses } from '../pauses.js';
+import { decodeBody, DECODING_LIMITS } from './decode-body.js';
+
+/** A body in a list is cut to this size. */
+export const LISTED_BODY_BYTES_MAX = 4096;
+/** What a body in a list may expand to. It is more than the list shows, because a layer that is cut hides the layers inside it. */
+const PREVIEW_BYTES_MAX = 256 * 1024;
+
+type Content = Pick<MessageContent, 'body' | 'attributes'>;
+type DecodedJson = Json<'DecodedBody'>;
+
+/** The first `bytesMax` bytes of a body as text, or in base64 if it is not UTF-8. */
+export function bodyJson(
+  bytes: Uint8Array,
+  bytesMax: number,
+): Pick<Json<'Message'>, 'body' | 'bodyEncoding' | 'bytes' | 'truncated'> {
+  const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const isText = isUtf8(body);
+  let end = Math.min(body.length, bytesMax);
+  while (isText && isContinuationByte(body[end])) end--;
+  return {
+    body: body.toString(isText ? 'utf8' : 'base64', 0, end),
+    bodyEncoding: isText ? 'text' : 'base64',
+    bytes: body.length,
+    truncated: end < body.length || undefined,
+  };
+}
+
+function isContinuationByte(byte = 0): boolean {
+  return (byte & 0xc0) === 0x80;
+}
+
+/** The `decoded` field of a message, with at most `shownBytesMax` of its body. Undefined for a body that needs no decoding. */
+export function decodedJson(
+  content: Content,
+  decoders: readonly BodyDecoder[],
+  shownBytesMax: number,
+): DecodedJson | undefined {
+  const bytesMax = Math.min(Math.max(shownBytesMax, PREVIEW_BYTES_MAX), DECODING_LIMITS.outputBytesMax);
+  const { body, attributes, layers, isCut, isGuess, notes } = decodeBody(content, decoders, bytesMax);
+  if (layers.length === 0) return notes.length === 0 ? undefined : { encodings: [], notes };
+  const { bytes: _bytes, truncated, ...shown } = bodyJson(body, shownBytesMax);
+  const added = [...attributes].filter(([name, value]) => content.attributes.get(name) !== value);
+  return {
+    encodings: layers.map(({ encoding }) => encoding),
+    ...shown,
+    truncated: isCut || truncated,
+    guessed: isGuess || undefined,
+    attributes: added.length === 0 ? undefined : Object.fromEntries(added),
+    notes,
+  };
+}
+
+/** The `decoded` field of each message in a list. Other work runs between the messages. */
+export function decodeAll(
+  contents: readonly Content[],
+  decoders: readonly BodyDecoder[],
+  shownBytesMax: number,
+): Promise<readonly (DecodedJson | undefined)[]> {
+  function* decodeEach(): Pausable<(DecodedJson | undefined)[]> {
+    const all = [];
+    for (const content of contents) {
+      all.push(decodedJson(content, decoders, shownBytesMax));
+      yield;
+    }
+    return all;
+  }
+  return withPauses(decodeEach());
+}
