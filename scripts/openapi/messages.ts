@@ -20,6 +20,9 @@ const PUBLISHING: Omit<Operation, 'id' | 'summary'> = {
   body: named(
     'NewMessage',
     fromShape(publishBody, {
+      attributeTypes:
+        'The types of attributes, by name. `GET /api/v1/protocols` lists the types of each kind.',
+      properties: "Values for the kind's `sendProperties`, such as `correlation-id`.",
       groupId: 'The message group or ordering key.',
       routingKey: 'For exchanges only.',
       delayMs: 'For SQS queues and native queues only.',

@@ -49,10 +49,10 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
   return new Set([...files].flatMap((file) => /node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1] ?? []));
 }
 
-/** The connectors whose code is among the files. Descriptors, settings and the table behind SQS's settings are always loaded. */
+/** The connectors whose code is among the files. Descriptors, settings and the tables behind them are always loaded. */
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
   const own = [...files].filter(
-    (file) => !/\/(descriptor|config|schema|queue-attribute-table)\.ts$/.test(file),
+    (file) => !/\/(descriptor|config|schema|queue-attribute-table|header-types)\.ts$/.test(file),
   );
   return [...new Set(own.flatMap((file) => /^src\/connectors\/([^/]+)\//.exec(file)?.[1] ?? []))].sort();
 }

@@ -21,6 +21,7 @@ const NODE_FEATURES = [
   'ops.trace-search',
   // Services at a routing target (`Placement`).
   'admin.resources',
+  'admin.typed-publish',
   'aws-admin-publish',
 ] as const;
 

@@ -11,8 +11,8 @@ import { openQueue } from './support/clients.js';
 const LOADED_AT_START = ['native', 'aws', 'gcp', 'amqp'];
 const HOSTED = DESCRIPTORS.filter(({ name }) => !LOADED_AT_START.includes(name));
 
-/** Every process loads the descriptors and the settings, which include the table of SQS attributes. */
-const ALWAYS_LOADED = /\/(descriptor|config|schema|queue-attribute-table)\.ts$/;
+/** Every process loads the descriptors and the settings, which include the tables of SQS attributes and AMQP header types. */
+const ALWAYS_LOADED = /\/(descriptor|config|schema|queue-attribute-table|header-types)\.ts$/;
 
 /** Runs a broker with these connectors. `codeOf` lists the files of a connector that the process has loaded. */
 async function spawnRecording(enabled: typeof DESCRIPTORS) {

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ProtocolDescription, SendOption } from '../../connectors/kit/presentation.js';
+import type { KindPresentation, ProtocolDescription, SendOption } from '../../connectors/kit/presentation.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 
 const PROTOCOLS = DESCRIPTORS.flatMap(({ protocols }) => protocols);
@@ -13,6 +13,10 @@ const ADDITIONS: Readonly<Record<string, string>> = {
   '--group <id>': termsFor('groupId'),
   '--dedup-id <id>': termsFor('deduplicationId'),
   '--routing-key <key>': termsFor('routingKey'),
+  '--tag-type <name=type>': namesByProtocol(({ attributeTypes }) => attributeTypes?.names ?? []),
+  '--property <name=value>': namesByProtocol(({ sendProperties = [] }) =>
+    sendProperties.map(({ name }) => name),
+  ),
 };
 
 /** Adds the protocols to the help of all commands. A command that only runs does not load the descriptors for this. */
@@ -41,4 +45,14 @@ function termsFor(field: SendOption['field']): string {
     return [`${title}: ${option.label.toLowerCase()}${names}`];
   };
   return PROTOCOLS.flatMap(termOf).join('; ');
+}
+
+/** The names that each protocol's queues and topics have, for the protocols that have any. */
+function namesByProtocol(
+  namesOf: (kind: Exclude<KindPresentation, { list: 'routing' }>) => readonly string[],
+): string {
+  return PROTOCOLS.flatMap(({ title, kinds }) => {
+    const names = new Set(kinds.flatMap((kind) => (kind.list === 'routing' ? [] : namesOf(kind))));
+    return names.size === 0 ? [] : `${title}: ${[...names].join(', ')}`;
+  }).join('; ');
 }

@@ -20,9 +20,9 @@ const routed = v.looseObject(fieldsOf(responses.Destinations, 'destinations'));
 /** Whether a send has an option that only the resource's own protocol can carry out. */
 export async function needsProtocol(
   channel: string,
-  { to, dryRun, jsonl, routingKey, group, dedupId }: SendOptions,
+  { to, dryRun, jsonl, routingKey, group, dedupId, property, tagType }: SendOptions,
 ): Promise<boolean> {
-  if (to === 'exchange' || (dryRun ?? jsonl ?? routingKey) !== undefined) return true;
+  if (to === 'exchange' || (dryRun ?? jsonl ?? routingKey ?? property ?? tagType) !== undefined) return true;
   if (to !== 'queue' || (group ?? dedupId) === undefined) return false;
   // The route for batches takes these two options only for topics.
   const { isQueue = false, fields = [] } = (await channelOptionsOf(channel)) ?? {};
@@ -85,7 +85,7 @@ async function* messagesOf(
 function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): string {
   if ((metadata ?? expire) !== undefined || to === 'log' || to === 'events')
     throw new CommandFailure(EXIT.usage, [
-      "--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, an exchange or a queue's message group.",
+      "--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, --property, --tag-type, an exchange or a queue's message group.",
     ]);
   if (to === 'queue') return `queues/${inPath(channel)}/publish`;
   return `resources/amqp-exchange/${inPath(`${percentEncode(vhost)}/${percentEncode(channel)}`)}/publish`;
@@ -95,7 +95,7 @@ function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): 
 function requestOf(
   { body, bodyEncoding, saved, ...given }: SavedMessage,
   deduplicates: boolean,
-  { to, tag, group, dedupId, routingKey, delay }: SendOptions,
+  { to, tag, tagType, property, group, dedupId, routingKey, delay }: SendOptions,
 ): object {
   const isLong = bodyEncoding === 'text' && body.length > TEXT_LENGTH_MAX;
   return {
@@ -103,6 +103,8 @@ function requestOf(
       ? { body: Buffer.from(body).toString('base64'), bodyEncoding: 'base64' }
       : { body, bodyEncoding }),
     attributes: tag,
+    attributeTypes: tagType,
+    properties: property,
     saved,
     groupId: group ?? given.groupId,
     // For a saved message whose own deduplication id could get it dropped as a duplicate of itself.

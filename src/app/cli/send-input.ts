@@ -15,6 +15,8 @@ export interface SendOptions {
   readonly file?: string;
   readonly lines?: boolean;
   readonly tag: Readonly<Record<string, string>>;
+  readonly tagType?: Readonly<Record<string, string>>;
+  readonly property?: Readonly<Record<string, string>>;
   readonly metadata?: string;
   readonly delay?: number;
   readonly expire?: number;

@@ -45,6 +45,8 @@ export function sendCommand(program: Command, terminal: Terminal): void {
       pairs,
       {},
     )
+    .option('--tag-type <name=type>', 'give a tag a type (repeatable)', pairs)
+    .option('--property <name=value>', "set a property of the protocol's messages (repeatable)", pairs)
     .option('-m, --metadata <text>', 'set the metadata field of the native API')
     .option('--delay <seconds>', 'queues only: delay the delivery by this long', seconds)
     .option(

@@ -3,11 +3,39 @@ import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { replacing } from '../kit/schemas/settings.js';
 import { amqpConfigSchema, withInitialUser } from './config.js';
+import { HEADER_TYPES } from './mapping/header-types.js';
 
 const settings = v.object({ connectors: v.object({ amqp: replacing(amqpConfigSchema, 'rabbitmq') }) });
 
 const AMQP = { alpn: [], tryAgain: 'close' } as const;
 const HTTP = { alpn: ['http/1.1'], tryAgain: 'http' } as const;
+
+const MESSAGE_FIELDS = {
+  attributesLabel: 'Headers',
+  attributeTypes: {
+    names: [...HEADER_TYPES.keys()],
+    help: 'Write a binary value in base64, a table or an array as JSON, and a timestamp in seconds.',
+  },
+  sendProperties: [
+    { name: 'content-type', label: 'Content type' },
+    { name: 'content-encoding', label: 'Content encoding' },
+    { name: 'correlation-id', label: 'Correlation id' },
+    { name: 'reply-to', label: 'Reply to' },
+    ...[
+      { name: 'message-id', label: 'Message id', help: 'A new message gets a random one.' },
+      {
+        name: 'delivery-mode',
+        label: 'Delivery mode',
+        help: '1 is transient. A new message gets 2, persistent.',
+      },
+      { name: 'priority', label: 'Priority' },
+      { name: 'expiration', label: 'Expiration in milliseconds' },
+      { name: 'timestamp', label: 'Timestamp in seconds' },
+      { name: 'type', label: 'Message type' },
+      { name: 'app-id', label: 'App id' },
+    ].map((one) => ({ ...one, advanced: true })),
+  ],
+} as const;
 
 const PROTOCOL: ProtocolDescription = {
   name: 'amqp',
@@ -15,12 +43,12 @@ const PROTOCOL: ProtocolDescription = {
   color: '#13ab8e',
   deadLetterSetting: 'x-dead-letter-exchange',
   kinds: [
-    { kind: 'amqp-queue', list: 'queues', sendOptions: [], attributesLabel: 'Headers' },
+    { kind: 'amqp-queue', list: 'queues', sendOptions: [], ...MESSAGE_FIELDS },
     {
       kind: 'amqp-exchange',
       list: 'topics',
       sendOptions: [{ field: 'routingKey', label: 'Routing key' }],
-      attributesLabel: 'Headers',
+      ...MESSAGE_FIELDS,
       subscribe: {
         kind: 'amqp-binding',
         button: 'Bind',

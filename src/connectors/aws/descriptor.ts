@@ -29,6 +29,8 @@ const SQS: ProtocolDescription = {
       kind: 'sqs-queue',
       list: 'queues',
       sendOptions: [...GROUP_OPTIONS, { ...DELAY, withoutSuffix: FIFO }],
+      sendProperties: [{ name: 'AWSTraceHeader', label: 'X-Ray trace header', advanced: true }],
+      attributeTypes: { names: ['String', 'Number', 'Binary'], help: 'Write a Binary value in base64.' },
       form: { ...TEXT_ATTRIBUTES, shorthand: { structure: 'deadLetter', sets: 'attributes.RedrivePolicy' } },
     },
   ],
@@ -43,6 +45,19 @@ const SNS: ProtocolDescription = {
       kind: 'sns-topic',
       list: 'topics',
       sendOptions: GROUP_OPTIONS,
+      sendProperties: [
+        { name: 'Subject', label: 'Subject' },
+        {
+          name: 'MessageStructure',
+          label: 'Message structure',
+          help: 'With json, the body has a text for each protocol.',
+          advanced: true,
+        },
+      ],
+      attributeTypes: {
+        names: ['String', 'Number', 'Binary', 'String.Array'],
+        help: 'Write a Binary value in base64, and a String.Array as JSON.',
+      },
       subscribe: {
         kind: 'sns-subscription',
         button: 'Subscribe',

@@ -31,6 +31,10 @@ interface CommonPresentation {
 interface SendablePresentation extends CommonPresentation {
   /** What a message can have besides its body and attributes. */
   readonly sendOptions: readonly SendOption[];
+  /** The protocol's own fields of a message. `publish` gets the values in `TopicMessage.properties`, and checks them. */
+  readonly sendProperties?: readonly SendProperty[];
+  /** The types that attributes can have, the default first, and a sentence on how values are written. Absent: they are text. */
+  readonly attributeTypes?: { readonly names: readonly string[]; readonly help: string };
   /** The protocol's term for attributes. Default: `Attributes`. */
   readonly attributesLabel?: string;
 }
@@ -64,6 +68,17 @@ export interface SendOption {
   readonly withoutSuffix?: string;
 }
 
+export interface SendProperty {
+  /** Its name in a publish request and in `--property`. A copy of a message gets the value of this name in `ShownMessage.properties`. */
+  readonly name: string;
+  readonly label: string;
+  readonly help?: string;
+  /** Few users need it. */
+  readonly advanced?: boolean;
+  /** Its value is the name of a resource of this kind. */
+  readonly references?: string;
+}
+
 export const DELAY: SendOption = { field: 'delayMs', label: 'Delay in seconds' };
 
 /** The dialog on a topic's page that creates a resource which receives the topic's messages. */
@@ -83,7 +98,7 @@ interface FormRules {
   readonly textStructure?: string;
   /** Emptying one of these fields removes the whole structure that holds it. */
   readonly essentialFields?: readonly string[];
-  /** A structure that only sets another field. Once that field has a value, the form offers it in place of the structure. */
+  /** A structure that only sets another field. The form offers that field in place of the structure. */
   readonly shorthand?: { readonly structure: string; readonly sets: string };
 }
 

@@ -1,9 +1,23 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { DELAY } from '../kit/presentation.js';
+import { DELAY, type SendProperty } from '../kit/presentation.js';
 import { alsoAt } from '../kit/schemas/settings.js';
 import { declaredChannelsSchema, nativeConfigSchema } from './config.js';
 import { restConfigSchema } from './rest/config.js';
+
+const METADATA: SendProperty = { name: 'metadata', label: 'Metadata' };
+/** A native queue has no dead-letter setting. Each message names its own dead-letter queue. */
+const QUEUE_PROPERTIES: readonly SendProperty[] = [
+  METADATA,
+  { name: 'expirationMs', label: 'Expiration in milliseconds' },
+  { name: 'maxReceiveCount', label: 'Maximum receive count' },
+  {
+    name: 'maxReceiveQueue',
+    label: 'Dead-letter queue',
+    help: 'Gets the message after its last delivery.',
+    references: 'native-queue',
+  },
+];
 
 const settings = v.object({
   // KubeMQ's servers accept these two groups in either place.
@@ -21,8 +35,21 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
       title: 'Native',
       color: '#9466f0',
       kinds: [
-        { kind: 'native-queue', list: 'queues', title: 'Native queue', sendOptions: [DELAY] },
-        { kind: 'native-log', list: 'topics', title: 'Native log', sendOptions: [], subscribe: null },
+        {
+          kind: 'native-queue',
+          list: 'queues',
+          title: 'Native queue',
+          sendOptions: [DELAY],
+          sendProperties: QUEUE_PROPERTIES,
+        },
+        {
+          kind: 'native-log',
+          list: 'topics',
+          title: 'Native log',
+          sendOptions: [],
+          sendProperties: [METADATA],
+          subscribe: null,
+        },
       ],
     },
   ],

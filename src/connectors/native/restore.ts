@@ -7,17 +7,22 @@ import type { PublishRequest, TopicMessage } from '../kit/resources/resources.js
 /** The fields of a message that is sent through the admin API. A saved one gets its id, metadata and policy back. */
 export function outgoingOf(
   { resource: { channel, usesLog }, client, senderId }: PublishRequest,
-  { body, tags, metadata, delayMs, saved }: TopicMessage,
+  { body, tags, metadata, delayMs, saved, properties: given }: TopicMessage,
 ): OutgoingMessage {
-  const properties = saved?.properties ?? {};
+  const properties = { ...saved?.properties, ...given };
   const { maxReceiveQueue } = properties;
   const [expirationMs, maxReceiveCount] = ['expirationMs', 'maxReceiveCount'].map((name) => {
     const text = properties[name];
     if (text === undefined || /^\d{1,12}$/.test(text)) return text === undefined ? undefined : Number(text);
     throw new BrokerError('invalid-argument', `The property ${name} must be a whole number.`);
   });
+  if (given?.['maxReceiveQueue'] !== undefined && maxReceiveCount === undefined)
+    throw new BrokerError(
+      'invalid-argument',
+      'A dead-letter queue (maxReceiveQueue) needs a maximum receive count (maxReceiveCount).',
+    );
   // A dead letter that returns to its dead-letter queue has no limit there.
-  const hasLimit = maxReceiveCount !== undefined && maxReceiveQueue !== channel;
+  const hasLimit = maxReceiveCount !== undefined && (saved === undefined || maxReceiveQueue !== channel);
   const policy = {
     ...(delayMs !== undefined && { delayMs }),
     ...(expirationMs !== undefined && { expirationMs }),

@@ -26,6 +26,8 @@ export const publishBody = structure({
   body: v.string(),
   bodyEncoding,
   attributes: v.optional(tableOf(v.string()), {}),
+  attributeTypes: v.optional(tableOf(v.string())),
+  properties: v.optional(tableOf(v.string())),
   groupId: v.optional(v.string()),
   deduplicationId: v.optional(v.string()),
   routingKey: v.optional(v.string()),

@@ -22,6 +22,7 @@ import type { ResourceKey } from '../resources/types.js';
 import { protocolOf } from '../resources/view.js';
 import type { Json } from '../api/responses/json.js';
 import { vanishedWarning, wouldVanish } from './reach.js';
+import { sendFieldsProblem } from './send-fields.js';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;
@@ -39,10 +40,14 @@ interface SavedJson extends Omit<SavedFields, 'attributeTypes'> {
 export interface PublishCall {
   readonly do: 'publish';
   readonly to: ResourceKey | ChannelName;
-  readonly message: Pick<TopicMessage, 'groupId' | 'deduplicationId' | 'routingKey' | 'delayMs'> & {
+  readonly message: Pick<
+    TopicMessage,
+    'groupId' | 'deduplicationId' | 'routingKey' | 'delayMs' | 'properties'
+  > & {
     readonly body: string;
     readonly bodyEncoding: 'text' | 'base64';
     readonly attributes: Readonly<Record<string, string>>;
+    readonly attributeTypes?: Readonly<Record<string, string>> | undefined;
     readonly saved?: SavedJson | undefined;
     readonly dryRun: boolean;
   };
@@ -65,11 +70,15 @@ export async function canPublishHere(
 export async function runPublish(
   source: ResourceSource | undefined,
   { client, senderId }: Actor & { readonly client: Client },
-  { to, message: { body, bodyEncoding, attributes, saved, dryRun, ...rest } }: PublishCall,
+  {
+    to,
+    message: { body, bodyEncoding, attributes, attributeTypes = {}, saved, dryRun, ...rest },
+  }: PublishCall,
 ): Promise<Json<'PublishResult' | 'Destinations'>> {
   const resources = await Resources.open(source, client);
   const { manager } = resources;
-  if (typeof to === 'string' && saved !== undefined && !dryRun) await createIfNative(resources, client, to);
+  if (typeof to === 'string' && (saved ?? rest.properties) !== undefined && !dryRun)
+    await createIfNative(resources, client, to);
   const resource = typeof to === 'string' ? existing(resources, client, to) : manager.get(client, to);
   manager.publisherOf(client, resource);
   const refusal = (text: string): BrokerError =>
@@ -85,8 +94,11 @@ export async function runPublish(
       ...(saved?.attributes ?? []).map(({ name, value }) => [name, value] as const),
       ...Object.entries(attributes),
     ]),
+    attributeTypes: new Map(Object.entries(attributeTypes)),
     saved: saved && { ...saved, attributeTypes: typesOf(saved) },
   };
+  const problem = sendFieldsProblem(source?.protocols, resource.kind, message);
+  if (problem !== undefined) throw refusal(problem);
   const request = { client, senderId, resource, messages: [message] };
   if (dryRun) return preview(manager, request);
   const vanishes = await wouldVanish(manager, request, message);
@@ -118,7 +130,7 @@ function lossWarnings(
   ];
 }
 
-/** A restore creates a missing native queue, as a plain send does. */
+/** A restore or a send with properties creates a missing native queue, as a plain send does. */
 async function createIfNative(resources: Resources, client: Client, channel: ChannelName): Promise<void> {
   if (
     resources.manager.prefixOf(channel) === undefined &&

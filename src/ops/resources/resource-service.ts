@@ -6,6 +6,8 @@ import type { Caller, ResourceRequest, ResourceServiceParts } from './types.js';
 type Request = ResourceRequest | PublishCall;
 
 const SERVICE = 'admin.resources';
+/** Takes a publish with properties or attribute types, which an older leader would drop without a word. */
+const TYPED_PUBLISH_SERVICE = 'admin.typed-publish';
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 
 /**
@@ -20,12 +22,18 @@ export class ResourceService {
     this.#parts = parts;
     const call = async (body: Uint8Array): Promise<Uint8Array> =>
       encode(await this.#runHere(...(decode(body) as [Caller, Request])));
-    this.stop = parts.placement?.serve(SERVICE, { call }) ?? (() => undefined);
+    const stops = [SERVICE, TYPED_PUBLISH_SERVICE].map((name) => parts.placement?.serve(name, { call }));
+    this.stop = () => {
+      for (const stop of stops) stop?.();
+    };
   }
 
   async run(caller: Caller, request: Request): Promise<unknown> {
+    const isTyped =
+      request.do === 'publish' &&
+      (request.message.properties ?? request.message.attributeTypes) !== undefined;
     const answer = await this.#parts.placement
-      ?.call(SERVICE, ON_CONTROLLER, encode([caller, request]))
+      ?.call(isTyped ? TYPED_PUBLISH_SERVICE : SERVICE, ON_CONTROLLER, encode([caller, request]))
       .catch((error: unknown) => {
         // The leader may be of a release without this service. This node then knows all but AMQP's transient resources.
         if (READS.has(request.do) && error instanceof BrokerError && error.kind === 'unavailable')

@@ -14,7 +14,13 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       title: 'Lines',
       color: '#c8372d',
       kinds: [
-        { kind: 'lines-box', list: 'queues', sendOptions: [DELAY], attributesLabel: 'Labels' },
+        {
+          kind: 'lines-box',
+          list: 'queues',
+          sendOptions: [DELAY],
+          sendProperties: [{ name: 'metadata', label: 'Remark' }],
+          attributesLabel: 'Labels',
+        },
         { kind: 'lines-scroll', list: 'topics', sendOptions: [], attributesLabel: 'Labels', subscribe: null },
       ],
     },

@@ -61,9 +61,16 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
 const publishToBox: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
   publishEach(messages, async (message) => {
     rejectGroups('Lines boxes', message);
-    const { body, tags, delayMs = 0 } = message;
+    const { body, tags, delayMs = 0, properties } = message;
     const [outcome] = await client.broker.send([
-      { channel: resource.channel, clientId: senderId, body, tags, policy: { delayMs } },
+      {
+        channel: resource.channel,
+        clientId: senderId,
+        body,
+        tags,
+        metadata: properties?.['metadata'],
+        policy: { delayMs },
+      },
     ]);
     if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
     return outcome.id;

@@ -1,7 +1,8 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
+import { NO_TAGS, type OutgoingMessage } from '../../../core/message.js';
 import type { PublishRequest, SavedFields, TopicMessage } from '../../kit/resources/resources.js';
-import { editedProperties } from '../mapping/edited-properties.js';
+import { editedProperties, propertyTexts, readable, withHeaderTypes } from '../mapping/edited-properties.js';
+import { headersOf } from '../mapping/event-view.js';
 import { foreignParts } from '../mapping/foreign-message.js';
 import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';
@@ -10,16 +11,39 @@ import { NO_PROPERTIES } from '../wire/properties.js';
 const FRAME_BYTES = 131_072;
 const SHORT_STRING_BYTES_MAX = 255;
 
-/** The property list of a saved message. One from another protocol is mapped as for an AMQP consumer. */
-export function savedProperties({ tags, metadata }: TopicMessage, saved: SavedFields): Buffer {
-  const { protocol, messageId = '', properties, encodedProperties } = saved;
-  if (protocol !== undefined && protocol !== 'amqp') {
-    const message = { id: messageId, tags, metadata: metadata ?? properties['metadata'] ?? '' };
-    return Buffer.from(foreignParts(message, '', FRAME_BYTES).properties);
+/** Whether a message has more than a body and headers that are text. */
+export function hasOwnProperties({ saved, properties, attributeTypes }: TopicMessage): boolean {
+  return (saved ?? properties) !== undefined || (attributeTypes?.size ?? 0) > 0;
+}
+
+/** The property list of a message of the admin API. `newId` is for one that is neither saved nor has an id. Throws `invalid-argument`. */
+export function propertyListOf(message: TopicMessage, newId?: string): Buffer {
+  const { tags, attributeTypes = NO_TAGS } = message;
+  return Buffer.from(withHeaderTypes(untypedProperties(message, newId), tags, attributeTypes));
+}
+
+/** A message that was saved from another protocol is mapped as for an AMQP consumer. */
+function untypedProperties(
+  { tags, metadata, saved, properties: given }: TopicMessage,
+  newId?: string,
+): Uint8Array {
+  if (saved?.protocol !== undefined && saved.protocol !== 'amqp') {
+    const message = {
+      id: saved.messageId ?? '',
+      tags,
+      metadata: metadata ?? saved.properties['metadata'] ?? '',
+    };
+    const bytes = foreignParts(message, '', FRAME_BYTES).properties;
+    const mapped = Object.entries(propertyTexts(readable(bytes))).filter(
+      (one): one is [string, string] => one[1] !== undefined,
+    );
+    return editedProperties(bytes, headersOf(bytes), { ...Object.fromEntries(mapped), ...given });
   }
-  if (encodedProperties === undefined)
-    return Buffer.from(editedProperties(NO_PROPERTIES, tags, { 'delivery-mode': '2', ...properties }));
-  return Buffer.from(editedProperties(Buffer.from(encodedProperties, 'base64'), tags, properties));
+  const properties = { ...saved?.properties, ...given };
+  if (saved?.encodedProperties !== undefined)
+    return editedProperties(Buffer.from(saved.encodedProperties, 'base64'), tags, properties);
+  const id = saved === undefined && newId !== undefined && { 'message-id': newId };
+  return editedProperties(NO_PROPERTIES, tags, { 'delivery-mode': '2', ...id, ...properties });
 }
 
 /**
@@ -37,7 +61,7 @@ export async function restoreToQueue(
       'invalid-argument',
       `An exchange or a routing key may have ${SHORT_STRING_BYTES_MAX} bytes.`,
     );
-  const { bytes, policy, priority } = readPublishProperties(savedProperties(message, saved));
+  const { bytes, policy, priority } = readPublishProperties(propertyListOf(message));
   const outgoing: OutgoingMessage = {
     channel: resource.channel,
     clientId: senderId,

@@ -27,7 +27,7 @@ import type { Binding } from '../topology/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
 import { previewPublish } from './preview.js';
-import { restoreToQueue, savedProperties } from './restore.js';
+import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
 import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
@@ -148,8 +148,7 @@ function bindingOperations(context: ConnectionContext): ResourceOperations<Decla
 function publisherOf(context: ConnectionContext): Publish {
   return async (request) => {
     const { resource, messages } = request;
-    if (resource.usesLog && messages.every(({ saved }) => saved === undefined))
-      return appendToStream(request);
+    if (resource.usesLog && !messages.some(hasOwnProperties)) return appendToStream(request);
     const client = await clientOf(context, request, vhostOf(resource));
     return publishEach(
       messages,
@@ -157,7 +156,7 @@ function publisherOf(context: ConnectionContext): Publish {
         const { exchange, key, headers } = checked(context, resource, message);
         const { saved } = message;
         if (saved !== undefined && resource.role !== 'route') return restoreToQueue(request, message, saved);
-        const bytes = saved && savedProperties(message, saved);
+        const bytes = hasOwnProperties(message) ? propertyListOf(message, context.ids.uuid()) : undefined;
         const messageId = bytes === undefined ? context.ids.uuid() : (readable(bytes).messageId ?? '');
         const properties = bytes ?? { messageId, deliveryMode: 2, headers };
         const { stored } = await client.publish(exchange, key, properties, Buffer.from(message.body));
@@ -175,7 +174,7 @@ function previewerOf(context: ConnectionContext): Preview {
     const { resource } = request;
     try {
       const { exchange, key, headers } = checked(context, resource, message);
-      const properties = message.saved ? readable(savedProperties(message, message.saved)) : { headers };
+      const properties = hasOwnProperties(message) ? readable(propertyListOf(message)) : { headers };
       if (message.saved !== undefined && resource.role !== 'route') return [{ channel: resource.channel }];
       return previewPublish(await clientOf(context, request, vhostOf(resource)), exchange, key, properties);
     } catch (caught) {

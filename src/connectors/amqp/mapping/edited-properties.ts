@@ -4,6 +4,7 @@ import { formerName } from '../../kit/resources/message-format.js';
 import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, PROPERTY_ORDER, type Properties } from '../wire/properties.js';
 import { headersOf } from './event-view.js';
+import { HEADER_TYPES, headerTypeOf } from './header-types.js';
 import { fieldToJson, tableFromJson } from './json-headers.js';
 
 /** Longest name of a header, and longest text of a property. */
@@ -63,6 +64,34 @@ export function editedProperties(
   );
 }
 
+/** The property list with these headers converted to their types. `texts` are their values. Throws `invalid-argument`. */
+export function withHeaderTypes(bytes: Uint8Array, texts: Tags, types: Tags): Uint8Array {
+  if (types.size === 0) return bytes;
+  const properties = decodedForEdit(bytes);
+  const headers = new Map(properties.headers);
+  for (const [name, type] of types) {
+    const field = headers.get(name);
+    // A header that has the type already keeps what its text cannot say, such as the types inside a table.
+    if (field === undefined || headerTypeOf(field) !== type)
+      headers.set(name, typedField(name, type, texts.get(name) ?? ''));
+  }
+  return encodeProperties({ ...properties, headers });
+}
+
+function typedField(name: string, type: string, text: string): FieldValue {
+  const tag = HEADER_TYPES.get(type);
+  if (tag === undefined)
+    throw invalid(
+      `The header '${name}' cannot have the type '${type}'. The types are: ${[...HEADER_TYPES.keys()].join(', ')}.`,
+    );
+  if (tag === 'S') return stringField(text);
+  if (tag === 'V' && (text === '' || text === 'null')) return { tag, value: null };
+  // `fieldLike` reads the value only of a table or an array, for the types of its members.
+  const field = fieldLike({ tag, value: tag === 'F' ? new Map() : [] } as FieldValue, text);
+  if (field === undefined) throw invalid(`The value of the header '${name}' is not of the type ${type}.`);
+  return field;
+}
+
 /**
  * A publish does not parse nested header values, so a malformed one can be stored. Such properties
  * are read as empty.
@@ -120,7 +149,9 @@ function fieldLike(field: FieldValue, text: string): FieldValue | undefined {
   const { tag } = field;
   if (tag === 't') return text === 'true' || text === 'false' ? { tag, value: text === 'true' } : undefined;
   if (tag === 'f' || tag === 'd')
-    return text.trim() !== '' && Number.isFinite(Number(text)) ? { tag, value: Number(text) } : undefined;
+    return text.trim() !== '' && Number.isFinite(tag === 'f' ? Math.fround(Number(text)) : Number(text))
+      ? { tag, value: Number(text) }
+      : undefined;
   if (tag === 'x') {
     const value = Buffer.from(text, 'base64');
     return value.toString('base64') === text ? { tag, value } : undefined;

@@ -17,6 +17,7 @@ import { countOf, DEATH_REASONS, deathsOf, textOf, type DeathEntry } from './dea
 import { editedProperties, propertyTexts, readable } from './edited-properties.js';
 import { AMQP_VIEW, headersOf } from './event-view.js';
 import { foreignParts, METADATA_HEADER } from './foreign-message.js';
+import { headerTypeOf } from './header-types.js';
 import { headersFromMetadata } from './json-headers.js';
 import { decodeRoute, encodeOrigin, encodeRoute, ORIGIN_PROTOCOL, partsOf } from './message-origin.js';
 import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.js';
@@ -40,6 +41,9 @@ export const AMQP_FORMAT: MessageFormat = {
     return {
       body: message.body,
       attributes: headersOf(bytes),
+      attributeTypes: new Map(
+        [...(properties.headers ?? [])].map(([name, field]) => [name, headerTypeOf(field)]),
+      ),
       messageId: AMQP_VIEW.idOf(message),
       routingKey,
       properties: { exchange, ...propertyTexts(properties) },

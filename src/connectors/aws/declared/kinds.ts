@@ -22,6 +22,11 @@ function attributeField(name: QueueAttributeName, options?: typeof ADVANCED): De
   });
 }
 
+function deadLetterTarget(help: string): DefinitionField {
+  const picker = { label: 'Dead-letter queue', references: 'sqs-queue', referencesBy: 'addresses.arn' };
+  return field('deadLetterTargetArn', 'text', help, picker);
+}
+
 const COMMON_FIELDS = [
   attributeField('Policy', ADVANCED),
   field('tags', 'map', 'Tags to add or change.', ADVANCED),
@@ -54,9 +59,19 @@ export const SQS_QUEUE: KindDescription = {
       'How often a message is received before it is dead-lettered.',
       { min: 1, max: 1_000 },
     ),
+    {
+      ...attributeField('RedrivePolicy'),
+      parts: [
+        deadLetterTarget('Gets the messages that are received too often. It sets RedrivePolicy.'),
+        field('maxReceiveCount', 'number', 'How often a message is received before it is dead-lettered.', {
+          min: 1,
+          max: 1_000,
+          default: 10,
+        }),
+      ],
+    },
     attributeField('ContentBasedDeduplication'),
     attributeField('MaximumMessageSize', ADVANCED),
-    attributeField('RedrivePolicy', ADVANCED),
     attributeField('RedriveAllowPolicy', ADVANCED),
     attributeField('DeduplicationScope', ADVANCED),
     ...COMMON_FIELDS,
@@ -112,12 +127,9 @@ export const SNS_SUBSCRIPTION: KindDescription = {
       choices: ['MessageAttributes', 'MessageBody'],
       default: 'MessageAttributes',
     }),
-    field(
-      'attributes.RedrivePolicy',
-      'json',
-      'deadLetterTargetArn: the queue for undeliverable messages.',
-      ADVANCED,
-    ),
+    field('attributes.RedrivePolicy', 'json', 'deadLetterTargetArn: the queue for undeliverable messages.', {
+      parts: [deadLetterTarget('Gets the messages that cannot be delivered. It sets RedrivePolicy.')],
+    }),
     field('attributes.DeliveryPolicy', 'json', 'How deliveries to the HTTP endpoint are retried.', ADVANCED),
   ],
 };

@@ -133,7 +133,9 @@ function inputFor(
 
 function sendInput(message: TopicMessage): Input {
   const { body, tags, metadata = '', groupId, deduplicationId, delayMs, saved } = message;
-  const traceHeader = saved && (saved.properties['AWSTraceHeader'] ?? tags.get(SYSTEM_TAGS.traceHeader));
+  const traceHeader =
+    message.properties?.['AWSTraceHeader'] ??
+    (saved && (saved.properties['AWSTraceHeader'] ?? tags.get(SYSTEM_TAGS.traceHeader)));
   if (!isUtf8(body) || metadata !== '')
     throw new BrokerError('invalid-argument', 'An SQS message has a body of UTF-8 text, and no metadata.');
   return {

@@ -53,7 +53,8 @@ export const PUBSUB_SUBSCRIPTION: KindDescription = {
     field(
       'deadLetterPolicy.deadLetterTopic',
       'text',
-      'The full name of the topic for dead letters: projects/PROJECT/topics/ID.',
+      'Gets the messages that are delivered too often. In a definition, it is projects/PROJECT/topics/ID.',
+      { label: 'Dead-letter topic', references: 'pubsub-topic', referencesBy: 'addresses.name' },
     ),
     field(
       'deadLetterPolicy.maxDeliveryAttempts',

@@ -35,6 +35,12 @@ export interface DefinitionField {
   readonly advanced?: boolean;
   /** Its value is the name of a resource of this kind. */
   readonly references?: string;
+  /** With `references`: its value is not the name, but what the resource's JSON has at this path, such as `addresses.arn`. */
+  readonly referencesBy?: string;
+  /** Replaces the path in a form. */
+  readonly label?: string;
+  /** Of a JSON object: its members, which a form edits singly. Emptying the first removes the object. */
+  readonly parts?: readonly Omit<DefinitionField, 'parts'>[];
 }
 
 /** The kinds of the channels that no connector's prefix claims. The admin API uses them even while the native connector is off. */

@@ -164,6 +164,10 @@ export interface TopicMessage {
   readonly body: Uint8Array;
   /** Become the message's attributes or headers. */
   readonly tags: Tags;
+  /** The types of some of `tags`. Only a kind that declares `attributeTypes` gets any. */
+  readonly attributeTypes?: Tags | undefined;
+  /** Values of the kind's `sendProperties`, by name. They take precedence over those of `saved`. */
+  readonly properties?: Readonly<Record<string, string>> | undefined;
   readonly metadata?: string | undefined;
   /** The message group or ordering key. */
   readonly groupId?: string | undefined;

@@ -32,7 +32,7 @@ export const Message = object({
   protocol: v.optional(
     text('In a whole message: the format of the queue, which is the name of its connector.'),
   ),
-  attributeTypes: v.optional(map(text(), 'In a whole SQS message: the data type of each attribute.')),
+  attributeTypes: v.optional(map(text(), 'In a whole SQS or AMQP message: the type of each attribute.')),
   encodedProperties: v.optional(
     text('In a whole AMQP message: its property list as on the wire, in base64.'),
   ),

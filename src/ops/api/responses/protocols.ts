@@ -1,11 +1,19 @@
 import * as v from 'valibot';
-import { choice, list, map, object, text } from './fields.js';
+import { boolean, choice, list, map, object, text } from './fields.js';
 
 const sendOption = object({
   field: choice(['groupId', 'deduplicationId', 'routingKey', 'delayMs']),
   label: text(),
   withSuffix: v.optional(text('Only resources whose names end so take it.')),
   withoutSuffix: v.optional(text('Resources whose names end so do not take it.')),
+});
+
+const sendProperty = object({
+  name: text(),
+  label: text(),
+  help: v.optional(text()),
+  advanced: v.optional(boolean('Few users need it.')),
+  references: v.optional(text('Its value is the name of a resource of this kind.')),
 });
 
 const subscribeDialog = object({
@@ -30,6 +38,10 @@ const kindPresentation = object({
   hiddenInNames: v.optional(text('A regular expression for a part of the names that is not shown.')),
   form: v.optional(formRules),
   sendOptions: v.optional(list(sendOption, 'The optional fields of a publish request that it takes.')),
+  sendProperties: v.optional(list(sendProperty, 'What the `properties` of a publish request may have.')),
+  attributeTypes: v.optional(
+    object({ names: list(text(), 'The default comes first.'), help: text('How values are written.') }),
+  ),
   attributesLabel: v.optional(text("The protocol's term for attributes.")),
   subscribe: v.optional(v.nullable(subscribeDialog)),
   from: v.optional(list(text(), "Of a route: the definition's paths that can name its source.")),

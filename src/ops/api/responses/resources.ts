@@ -120,6 +120,25 @@ export const ResourceCursorPage = object({
 
 export const ResourcePage = v.union([ResourceSearchPage, ResourceCursorPage]);
 
+const FIELD = {
+  path: list(text(), 'Where it is in the definition.'),
+  type: choice(['text', 'number', 'boolean', 'choice', 'json', 'map']),
+  help: text(),
+  required: v.optional(boolean()),
+  default: v.optional(v.union([text(), number(), boolean()])),
+  min: v.optional(number()),
+  max: v.optional(number()),
+  unit: v.optional(text()),
+  choices: v.optional(list(text())),
+  fixed: v.optional(boolean('It cannot be updated.')),
+  advanced: v.optional(boolean('Few users need it.')),
+  references: v.optional(text('Its value is the name of a resource of this kind.')),
+  referencesBy: v.optional(
+    text("Its value is not the name, but what that resource's JSON has at this path."),
+  ),
+  label: v.optional(text('Replaces the path in a form.')),
+};
+
 export const ResourceKind = object({
   kind: text(),
   protocol: text(),
@@ -130,18 +149,10 @@ export const ResourceKind = object({
   actions: ACTIONS,
   fields: list(
     object({
-      path: list(text(), 'Where it is in the definition.'),
-      type: choice(['text', 'number', 'boolean', 'choice', 'json', 'map']),
-      help: text(),
-      required: v.optional(boolean()),
-      default: v.optional(v.union([text(), number(), boolean()])),
-      min: v.optional(number()),
-      max: v.optional(number()),
-      unit: v.optional(text()),
-      choices: v.optional(list(text())),
-      fixed: v.optional(boolean('It cannot be updated.')),
-      advanced: v.optional(boolean('Few users need it.')),
-      references: v.optional(text('Its value is the name of a resource of this kind.')),
+      ...FIELD,
+      parts: v.optional(
+        list(object(FIELD), 'Of a JSON object: its members. Emptying the first removes the object.'),
+      ),
     }),
   ),
 });

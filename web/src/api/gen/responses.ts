@@ -289,7 +289,7 @@ export type Message = {
   /** Attributes, headers or tags. */ readonly attributes: Readonly<Record<string, string>>;
   /** Other fields, under the protocol's names. */ readonly properties: Readonly<Record<string, string>>;
   /** In a whole message: the format of the queue, which is the name of its connector. */ readonly protocol?: string;
-  /** In a whole SQS message: the data type of each attribute. */ readonly attributeTypes?: Readonly<Record<string, string>>;
+  /** In a whole SQS or AMQP message: the type of each attribute. */ readonly attributeTypes?: Readonly<Record<string, string>>;
   /** In a whole AMQP message: its property list as on the wire, in base64. */ readonly encodedProperties?: string;
   /** The message group or ordering key. */ readonly groupId?: string;
   readonly routingKey?: string;
@@ -388,6 +388,17 @@ export type Protocols = {
         /** Only resources whose names end so take it. */ readonly withSuffix?: string;
         /** Resources whose names end so do not take it. */ readonly withoutSuffix?: string;
       }>;
+      /** What the `properties` of a publish request may have. */ readonly sendProperties?: ReadonlyArray<{
+        readonly name: string;
+        readonly label: string;
+        readonly help?: string;
+        /** Few users need it. */ readonly advanced?: boolean;
+        /** Its value is the name of a resource of this kind. */ readonly references?: string;
+      }>;
+      readonly attributeTypes?: {
+        /** The default comes first. */ readonly names: ReadonlyArray<string>;
+        /** How values are written. */ readonly help: string;
+      };
       /** The protocol's term for attributes. */ readonly attributesLabel?: string;
       readonly subscribe?: {
         /** The kind of resource that receives the messages of a topic. */ readonly kind: string;
@@ -566,6 +577,24 @@ export type ResourceKind = {
     /** It cannot be updated. */ readonly fixed?: boolean;
     /** Few users need it. */ readonly advanced?: boolean;
     /** Its value is the name of a resource of this kind. */ readonly references?: string;
+    /** Its value is not the name, but what that resource's JSON has at this path. */ readonly referencesBy?: string;
+    /** Replaces the path in a form. */ readonly label?: string;
+    /** Of a JSON object: its members. Emptying the first removes the object. */ readonly parts?: ReadonlyArray<{
+      /** Where it is in the definition. */ readonly path: ReadonlyArray<string>;
+      readonly type: "text" | "number" | "boolean" | "choice" | "json" | "map";
+      readonly help: string;
+      readonly required?: boolean;
+      readonly default?: string | number | boolean;
+      readonly min?: number;
+      readonly max?: number;
+      readonly unit?: string;
+      readonly choices?: ReadonlyArray<string>;
+      /** It cannot be updated. */ readonly fixed?: boolean;
+      /** Few users need it. */ readonly advanced?: boolean;
+      /** Its value is the name of a resource of this kind. */ readonly references?: string;
+      /** Its value is not the name, but what that resource's JSON has at this path. */ readonly referencesBy?: string;
+      /** Replaces the path in a form. */ readonly label?: string;
+    }>;
   }>;
 };
 export type ResourceKindList = {

@@ -7,14 +7,15 @@ import type { Topic } from '../topics/topic-registry.js';
 
 /** Converts an admin API message to Publish parameters. Throws `invalid-argument` if that is impossible. */
 export function publishInput(topic: Topic, message: TopicMessage): Input {
-  const { body, tags, metadata = '' } = message;
+  const { body, tags, metadata = '', properties } = message;
   if (!isUtf8(body))
     throw invalid('SNS accepts only UTF-8 text. Encode a binary body, for example as base64.');
   if (metadata !== '' && message.moveId === undefined)
     throw invalid('SNS messages have no metadata (--metadata). Use a tag instead.');
   return {
     Message: Buffer.from(body).toString('utf8'),
-    Subject: tags.get(SYSTEM_TAGS.subject),
+    Subject: properties?.['Subject'] ?? tags.get(SYSTEM_TAGS.subject),
+    MessageStructure: properties?.['MessageStructure'],
     MessageAttributes: attributesOf(message),
     MessageGroupId: groupIdOf(topic, message),
     MessageDeduplicationId: deduplicationIdOf(topic, message),
@@ -42,11 +43,12 @@ function deduplicationIdOf(
   );
 }
 
-/** A saved attribute has its saved type. A tag `sqs_attr_{name}` of the form `{type}|{value}` keeps its type. Any other tag becomes a String attribute. */
-export function attributesOf({ tags, saved }: TopicMessage): Input {
+/** An attribute has its given type, or the one that it was saved with from SQS. A tag `sqs_attr_{name}` of the form `{type}|{value}` keeps its type. Any other tag becomes a String attribute. */
+export function attributesOf({ tags, attributeTypes, saved }: TopicMessage): Input {
+  const savedTypes = (saved?.protocol ?? 'aws') === 'aws' ? saved?.attributeTypes : undefined;
   const attributes = new Map<string, Input>();
   for (const [tag, text] of tags) {
-    const DataType = saved?.attributeTypes.get(tag);
+    const DataType = attributeTypes?.get(tag) ?? savedTypes?.get(tag);
     if (DataType !== undefined)
       attributes.set(tag, {
         DataType,
