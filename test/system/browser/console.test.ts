@@ -213,11 +213,11 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     await go('#/pubsub-topic/sign-ups');
     await press('Subscribe');
     await field('name').fill('welcome');
-    await field('deadLetterPolicy.deadLetterTopic').fill('projects/polymq/topics/rejected');
+    await field('Dead-letter topic').selectOption({ label: 'rejected' });
     await confirm('Create');
     await policy.waitFor();
     await press('Edit');
-    await field('deadLetterPolicy.deadLetterTopic').clear();
+    await field('Dead-letter topic').selectOption({ label: 'None' });
     await confirm('Save');
     await policy.waitFor({ state: 'detached' });
     await heading('welcome');
@@ -349,7 +349,7 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     for (const hash of ['#/logs/large', '#/queues/large?tab=messages']) {
       await go(hash);
       await page.locator('button.preview').click();
-      const [download] = await Promise.all([page.waitForEvent('download'), press('Download the body')]);
+      const [download] = await Promise.all([page.waitForEvent('download'), press('Download the raw body')]);
       expect(readFileSync(await download.path()).equals(body)).toBe(true);
       expect((await dialog().innerText()).length).toBeLessThan(10_000);
     }

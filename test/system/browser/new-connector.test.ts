@@ -85,10 +85,18 @@ describe.skipIf(found === undefined)('the console, with a connector that it was 
     expect(await page.locator('.sidebar [aria-current]').innerText()).toContain('Queues');
     await dialog().getByText('Labels').waitFor();
     await dialog().getByLabel('Body').fill('word');
+    await dialog().getByLabel('Remark').fill('fragile');
     await dialog().getByLabel('Delay in seconds').fill('600');
     await dialog().getByRole('button', { name: 'Send', exact: true }).click();
     await page.getByText('Sent 1 message').waitFor();
     expect(running.broker.queueStats(channelName('lines.outbox'))).toMatchObject({ delayed: 1 });
+    const { messages } = await running.broker.browse({
+      channel: channelName('lines.outbox'),
+      select: { state: 'delayed', after: 0 },
+      max: 1,
+      maxBytes: 1024,
+    });
+    expect(messages[0]?.message.metadata).toBe('fragile');
   });
 
   it('names its connections', async () => {

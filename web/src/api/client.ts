@@ -62,7 +62,7 @@ export function queuePath(channel: string): string {
 
 /** The live events that match a pattern, until `signal` or the broker ends the stream. */
 export async function* liveEvents(pattern: string, signal: AbortSignal): AsyncGenerator<LogEvent> {
-  const { body } = await call(`events/${encodeURIComponent(pattern)}`, { signal });
+  const { body } = await call(`events/${encodeURIComponent(pattern)}?decode=true`, { signal });
   if (body === null) return;
   let rest = '';
   for await (const text of body.pipeThrough(new TextDecoderStream())) {

@@ -13,11 +13,12 @@ export interface Loaded<T> {
   readonly refresh: () => void;
 }
 
-/** Polls a GET route while the tab is visible. With `everyMs` 0, it loads once. */
-export function useApi<T>(path: string, everyMs = POLL_MS): Loaded<T> {
+/** Polls a GET route while the tab is visible. With `everyMs` 0, it loads once, and without a path not at all. */
+export function useApi<T>(path: string | undefined, everyMs = POLL_MS): Loaded<T> {
   const [state, setState] = useState<{ readonly data?: T; readonly error?: unknown }>({});
   const [round, setRound] = useState(0);
   useEffect(() => {
+    if (path === undefined) return undefined;
     const stop = new AbortController();
     const { signal } = stop;
     let timer: ReturnType<typeof setTimeout> | undefined;

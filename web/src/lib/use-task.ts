@@ -28,7 +28,7 @@ export function useTask(): Task {
 const TYPING_PAUSE_MS = 250;
 
 /** The value once the user has stopped typing. */
-export function useDebounced(value: string): string {
+export function useDebounced<T>(value: T): T {
   const [settled, setSettled] = useState(value);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(value), TYPING_PAUSE_MS);

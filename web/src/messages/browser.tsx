@@ -7,7 +7,7 @@ import { Icon } from '../ui/icon.js';
 import { Card, Tabs } from '../ui/layout.js';
 import { Empty, Failure, Loading } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
-import { BodyButton } from './events.js';
+import { BodyButton } from './body.js';
 import { MessageDrawer } from './message-drawer.js';
 import { filterOf, SearchForm } from './search-form.js';
 import { SelectionBar } from './selection-bar.js';
@@ -153,7 +153,9 @@ function MessageTable(props: {
     {
       title: 'Body',
       look: 'main',
-      show: ({ body, ref }) => <BodyButton body={body} open={() => setParams({ message: ref })} />,
+      show: ({ body, decoded, ref }) => (
+        <BodyButton body={body} decoded={decoded} open={() => setParams({ message: ref })} />
+      ),
     },
     ...(messages.some(({ blocked }) => blocked) ? [STATE_COLUMN] : []),
     ...(messages.some(({ deadLetter }) => deadLetter) ? DEAD_LETTER_COLUMNS : PLAIN_COLUMNS),
@@ -191,7 +193,7 @@ function NoMessages({
 }
 
 function ScanStatus({ scan, isSearch }: { readonly scan: Scan; readonly isSearch: boolean }) {
-  const { messages, examined, total, status } = scan;
+  const { messages, examined, partlyDecoded, total, status } = scan;
   if (!isSearch && messages.length === 0) return null;
   return (
     <div class="card-footer">
@@ -199,6 +201,7 @@ function ScanStatus({ scan, isSearch }: { readonly scan: Scan; readonly isSearch
         {isSearch
           ? `${count(messages.length)} found · searched ${count(examined)} of ${plural(total)}`
           : `${count(messages.length)} of ${plural(total)}`}
+        {partlyDecoded > 0 && ` · ${count(partlyDecoded)} could be decoded only in part`}
       </span>
       {isSearch && status !== 'finished' && (
         <progress aria-label="Search progress" value={examined} max={Math.max(1, total)} />

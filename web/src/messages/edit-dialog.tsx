@@ -5,12 +5,10 @@ import { bytes } from '../lib/format.js';
 import { FormDialog } from '../ui/dialog.js';
 import { PairsField, TextField, type PairList } from '../ui/inputs.js';
 import { notify } from '../ui/states.js';
+import { EDITED_BYTES_MAX } from './draft.js';
 import { TargetField } from './selection-bar.js';
 import { changeMessages } from './selection.js';
 import type { Scope } from './use-scan.js';
-
-/** A text area with more than this makes the page unresponsive. It is the size of the largest SQS message. */
-const EDITED_BYTES_MAX = 1024 * 1024;
 
 interface Props {
   readonly scope: Scope;

@@ -1,49 +1,41 @@
 import { useState } from 'preact/hooks';
 import type { LogEvent, Pairs } from '../api/types.js';
-import { bytes, moment, shorten } from '../lib/format.js';
+import { moment } from '../lib/format.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { SendCommand } from '../pages/endpoints.js';
-import { BodyBlock, ShortValue } from '../ui/code.js';
+import { ShortValue } from '../ui/code.js';
 import { Dialog } from '../ui/dialog.js';
 import { Card, Facts } from '../ui/layout.js';
 import { Await, Empty } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
+import { Body, BodyButton } from './body.js';
 
-const PREVIEW_CHARACTERS = 200;
 const NEWEST = 100;
 
-/** The start of a body, which opens the whole message. */
-export function BodyButton({ body, open }: { readonly body: string; readonly open: () => void }) {
-  return (
-    <button class="preview" onClick={open}>
-      <code>{body.trim() === '' ? '(empty)' : shorten(body, PREVIEW_CHARACTERS)}</code>
-    </button>
-  );
-}
-
-export function Body({ message }: { readonly message: Pick<LogEvent, 'body' | 'bodyEncoding' | 'bytes'> }) {
-  return (
-    <section>
-      <h3>
-        Body{' '}
-        <small>
-          {bytes(message.bytes)}
-          {message.bodyEncoding === 'base64' && ', binary, shown as base64'}
-        </small>
-      </h3>
-      <BodyBlock text={message.body} isBase64={message.bodyEncoding === 'base64'} />
-    </section>
-  );
-}
-
-export function PairsSection({ title, pairs }: { readonly title: string; readonly pairs: Pairs }) {
+export function PairsSection({
+  title,
+  pairs,
+  types = {},
+}: {
+  readonly title: string;
+  readonly pairs: Pairs;
+  readonly types?: Pairs | undefined;
+}) {
   const entries = Object.entries(pairs);
   if (entries.length === 0) return null;
   return (
     <section>
       <h3>{title}</h3>
-      <Facts entries={entries.map(([name, value]) => [name, <ShortValue text={value} />])} />
+      <Facts
+        entries={entries.map(([name, value]) => [
+          name,
+          <>
+            <ShortValue text={value} />{' '}
+            {Object.hasOwn(types, name) && <span class="badge">{types[name]}</span>}
+          </>,
+        ])}
+      />
     </section>
   );
 }
@@ -55,7 +47,7 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
     {
       title: 'Body',
       look: 'main',
-      show: (event) => <BodyButton body={event.body} open={() => setOpened(event)} />,
+      show: (event) => <BodyButton body={event.body} decoded={event.decoded} open={() => setOpened(event)} />,
     },
     events[0]?.sequence === undefined
       ? { title: 'Channel', look: 'text', show: ({ channel }) => channel }
@@ -83,6 +75,7 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
               ]}
             />
             <PairsSection title="Attributes" pairs={opened.tags} />
+            <PairsSection title="Attributes in the envelope" pairs={opened.decoded?.attributes ?? {}} />
           </div>
         </Dialog>
       )}
@@ -93,7 +86,7 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
 /** The newest events of a log. */
 export function StoredEvents({ channel }: { readonly channel: string }) {
   const log = useApi<{ events: readonly LogEvent[] }>(
-    `logs/${encodeURIComponent(channel)}/events?last=${NEWEST}`,
+    `logs/${encodeURIComponent(channel)}/events?last=${NEWEST}&decode=true`,
   );
   return (
     <Card>

@@ -9,9 +9,12 @@ import { Dialog } from '../ui/dialog.js';
 import { Icon } from '../ui/icon.js';
 import { Facts } from '../ui/layout.js';
 import { Await } from '../ui/states.js';
+import { Body } from './body.js';
 import { EditAndRedrive } from './edit-dialog.js';
-import { Body, PairsSection } from './events.js';
+import { PairsSection } from './events.js';
 import { messagePath } from './selection.js';
+import { SendDialog } from './send-dialog.js';
+import { useCopyTarget } from './use-copy-target.js';
 import type { Scope } from './use-scan.js';
 
 function close(): void {
@@ -30,7 +33,11 @@ export function MessageDrawer({
 }) {
   const loaded = useApi<Message>(messagePath(scope.channel, messageRef), 0);
   const [isEditing, setEditing] = useState(false);
+  const [isCopying, setCopying] = useState(false);
+  const target = useCopyTarget(scope.channel);
   const message = loaded.data;
+  if (isCopying && message && target)
+    return <SendDialog resource={target} original={message} sent={reload} close={close} />;
   if (isEditing && message)
     return <EditAndRedrive scope={scope} message={message} reload={reload} close={close} />;
   return (
@@ -43,6 +50,7 @@ export function MessageDrawer({
           <a class="button" href={linkTo('trace', message.messageId)}>
             <Icon name="trace" /> Show trace
           </a>
+          {target && <button onClick={() => setCopying(true)}>Send a copy</button>}
           {message.state !== 'in-flight' && (
             <button onClick={() => setEditing(true)}>Edit and redrive</button>
           )}
@@ -69,7 +77,8 @@ function Content({ message }: { readonly message: Message }) {
         </section>
       )}
       <Body message={message} />
-      <PairsSection title="Attributes" pairs={message.attributes} />
+      <PairsSection title="Attributes" pairs={message.attributes} types={message.attributeTypes} />
+      <PairsSection title="Attributes in the envelope" pairs={message.decoded?.attributes ?? {}} />
       <section>
         <h3>Delivery</h3>
         <Facts

@@ -104,7 +104,7 @@ export async function downloadMessages(
   const lines: string[] = [];
   let size = 0;
   for await (const message of wholeMessages(scope, selection, signal)) {
-    const line = `${JSON.stringify(message)}\n`;
+    const line = `${JSON.stringify({ ...message, decoded: undefined })}\n`;
     size += line.length;
     if (size > DOWNLOAD_BYTES_MAX)
       throw new Error('The selection is too large for a download. Narrow the search.');

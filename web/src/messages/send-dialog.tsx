@@ -1,14 +1,17 @@
 import { useEffect, useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.js';
-import type { Pairs, Resource, SendOption } from '../api/types.js';
+import type { PublishResult } from '../api/gen/responses.js';
+import type { Message, Resource } from '../api/types.js';
 import { nameOf } from '../lib/format.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useDebounced } from '../lib/use-task.js';
 import { FormDialog } from '../ui/dialog.js';
 import { Icon } from '../ui/icon.js';
-import { PairsField, pairsToObject, TextField, type PairList } from '../ui/inputs.js';
+import { TextField } from '../ui/inputs.js';
 import { notify } from '../ui/states.js';
+import { AttributesField, BodyField, PropertyFields } from './draft-fields.js';
+import { copyOf, EMPTY_DRAFT, optionsOf, propertiesOf, requestOf, type Draft } from './draft.js';
 
 interface Destination {
   readonly target: string;
@@ -17,76 +20,67 @@ interface Destination {
   readonly reason?: string;
 }
 
-/** The optional fields that a resource takes. */
-function optionsOf({ kind, name }: Resource): readonly SendOption[] {
-  return (presentationOf(kind)?.sendOptions ?? []).filter(
-    ({ withSuffix = '', withoutSuffix }) =>
-      name.endsWith(withSuffix) && (withoutSuffix === undefined || !name.endsWith(withoutSuffix)),
-  );
-}
-
-export function SendDialog({ resource, close }: { readonly resource: Resource; readonly close: () => void }) {
-  const [body, setBody] = useState('');
-  const [attributes, setAttributes] = useState<PairList>([]);
-  const [options, setOptions] = useState<Pairs>({});
+export function SendDialog(props: {
+  readonly resource: Resource;
+  /** The whole message that the form begins with. */
+  readonly original?: Message;
+  readonly sent?: () => void;
+  readonly close: () => void;
+}) {
+  const { resource, original, sent, close } = props;
+  const [draft, setDraft] = useState(() => (original ? copyOf(original, resource) : EMPTY_DRAFT));
+  const change = (part: Partial<Draft>): void => setDraft((before) => ({ ...before, ...part }));
   const path = `${resourcePath(resource)}/publish`;
-  // The user types the delay in seconds.
-  const { delayMs: delay, ...given } = Object.fromEntries(
-    Object.entries(options).filter(([, value]) => value !== ''),
-  );
-  const message = {
-    body,
-    attributes: pairsToObject(attributes),
-    ...given,
-    ...(delay !== undefined && { delayMs: Number(delay) * 1000 }),
-  };
   const send = async (): Promise<void> => {
-    const { messageId } = await api<{ messageId: string }>(path, { body: message });
+    const { messageId, warnings = [] } = await api<PublishResult>(path, { body: requestOf(draft) });
     notify(
       <>
-        Sent 1 message. <a href={linkTo('trace', messageId)}>Show its trace</a>
+        Sent 1 message. {warnings.join(' ')}{' '}
+        {messageId !== '' && <a href={linkTo('trace', messageId)}>Show its trace</a>}
       </>,
     );
+    sent?.();
   };
+  const title = `Send ${original ? 'a copy ' : ''}to ${nameOf(resource)}`;
   return (
-    <FormDialog title={`Send to ${nameOf(resource)}`} isDrawer button="Send" submit={send} close={close}>
-      <TextField label="Body" rows={7} value={body} set={setBody} />
-      <PairsField
-        label={presentationOf(resource.kind)?.attributesLabel ?? 'Attributes'}
-        pairs={attributes}
-        set={setAttributes}
+    <FormDialog title={title} isDrawer button="Send" submit={send} close={close}>
+      <BodyField draft={draft} change={change} />
+      <AttributesField
+        of={presentationOf(resource.kind)}
+        rows={draft.attributes}
+        set={(attributes) => change({ attributes })}
       />
       {optionsOf(resource).map(({ field: key, label }) => (
         <TextField
           key={key}
           label={label}
-          value={options[key] ?? ''}
-          set={(value) => setOptions({ ...options, [key]: value })}
+          value={draft.options[key] ?? ''}
+          set={(value) => change({ options: { ...draft.options, [key]: value } })}
         />
       ))}
-      <Preview path={path} request={JSON.stringify({ ...message, dryRun: true })} isBlank={body === ''} />
+      <PropertyFields
+        declared={propertiesOf(resource)}
+        values={draft.properties}
+        set={(properties) => change({ properties })}
+      />
+      <Preview path={path} draft={draft} />
     </FormDialog>
   );
 }
 
 /** Where the message would go. It follows the form, and stores nothing. */
-function Preview({
-  path,
-  request,
-  isBlank,
-}: {
-  readonly path: string;
-  readonly request: string;
-  readonly isBlank: boolean;
-}) {
-  const settled = useDebounced(request);
+function Preview({ path, draft }: { readonly path: string; readonly draft: Draft }) {
+  const settled = useDebounced(draft);
+  const isBlank = draft.text === '' && draft.attachment === undefined;
   const [result, setResult] = useState<readonly Destination[] | Error>();
   useEffect(() => {
     const stop = new AbortController();
-    api<{ destinations: readonly Destination[] }>(path, {
-      body: JSON.parse(settled),
-      signal: stop.signal,
-    }).then(
+    const ask = async () =>
+      api<{ destinations: readonly Destination[] }>(path, {
+        body: { ...requestOf(settled), dryRun: true },
+        signal: stop.signal,
+      });
+    ask().then(
       ({ destinations }) => setResult(destinations),
       (error: unknown) => !stop.signal.aborted && error instanceof Error && setResult(error),
     );

@@ -14,6 +14,7 @@ export interface Scope {
 interface Progress {
   readonly messages: readonly Message[];
   readonly examined: number;
+  readonly partlyDecoded: number;
   readonly total: number;
   /** Where to continue. */
   readonly cursor?: string | undefined;
@@ -27,7 +28,7 @@ export interface Scan extends Progress {
   readonly restart: () => void;
 }
 
-const START: Progress = { messages: [], examined: 0, total: 0, status: 'running' };
+const START: Progress = { messages: [], examined: 0, partlyDecoded: 0, total: 0, status: 'running' };
 
 function step(
   { channel, state, filter }: Scope,
@@ -51,12 +52,19 @@ export function useScan(scope: Scope): Scan {
     setProgress(now);
     while (now.status === 'running') {
       try {
-        const { messages, examined = messages.length, total, cursor } = await step(scope, now.cursor, signal);
+        const {
+          messages,
+          examined = messages.length,
+          partlyDecoded = 0,
+          total,
+          cursor,
+        } = await step(scope, now.cursor, signal);
         const all = [...now.messages, ...messages];
         const unfinished = all.length - from.messages.length < PAGE_SIZE ? 'running' : 'paused';
         now = {
           messages: all,
           examined: now.examined + examined,
+          partlyDecoded: now.partlyDecoded + partlyDecoded,
           total,
           cursor,
           status: cursor === undefined ? 'finished' : unfinished,

@@ -4,7 +4,7 @@ import type { Pairs } from '../api/types.js';
 import { moment, plural } from '../lib/format.js';
 import { linkTo, linkWith, query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
-import { BodyButton } from '../messages/events.js';
+import { BodyButton } from '../messages/body.js';
 import { BodyBlock } from '../ui/code.js';
 import { Dialog, FormDialog } from '../ui/dialog.js';
 import { SearchBox } from '../ui/inputs.js';

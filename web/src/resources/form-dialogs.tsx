@@ -7,7 +7,7 @@ import { FormDialog } from '../ui/dialog.js';
 import { TypeMark } from '../ui/layout.js';
 import { notify } from '../ui/states.js';
 import { FormFields } from './form-fields.js';
-import { definitionOf, editableFields, type Changes } from './form-values.js';
+import { definitionOf, formFieldsOf, type Changes } from './form-values.js';
 
 export function CreateDialog(props: {
   readonly kinds: readonly Kind[];
@@ -49,7 +49,7 @@ export function CreateDialog(props: {
       )}
       <FormFields
         key={kind.kind}
-        fields={kind.fields}
+        fields={formFieldsOf(kind)}
         definition={{}}
         changes={changes}
         setChanges={setChanges}
@@ -73,7 +73,7 @@ export function EditDialog({
     await api(resourcePath(resource), { method: 'PATCH', body: definitionOf(kind, changes) });
     notify('Saved the settings.');
   };
-  const fields = editableFields(kind, resource.definition);
+  const fields = formFieldsOf(kind).filter(({ fixed }) => fixed !== true);
   return (
     <FormDialog title={`Edit ${nameOf(resource)}`} button="Save" submit={save} close={close}>
       <FormFields

@@ -6,7 +6,16 @@ import { query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { useDebounced } from '../lib/use-task.js';
 import { Labelled, PairsField, TextField } from '../ui/inputs.js';
-import { formValueOf, keyOf, labelOf, type Changes, type FormValue } from './form-values.js';
+import {
+  formValueOf,
+  keyOf,
+  labelOf,
+  membersOf,
+  withPart,
+  type Changes,
+  type FormValue,
+} from './form-values.js';
+import { ResourcePicker } from './resource-picker.js';
 
 const SUGGESTIONS_MAX = 20;
 
@@ -24,6 +33,8 @@ export function FormFields(props: {
     const { [key]: value = original, ...others } = changes;
     const set = (next: FormValue): void =>
       setChanges(next === original ? others : { ...others, [key]: next });
+    if (field.parts !== undefined && typeof value === 'string' && membersOf(value) !== undefined)
+      return <Parts key={key} field={field} text={value} set={set} />;
     return <Control key={key} field={field} value={value} set={set} />;
   };
   const advanced = fields.filter((field) => field.advanced === true);
@@ -38,6 +49,26 @@ export function FormFields(props: {
       )}
     </>
   );
+}
+
+/** The members of a JSON object. The others wait until the first has a value. */
+function Parts(props: {
+  readonly field: Field;
+  readonly text: string;
+  readonly set: (text: string) => void;
+}) {
+  const { field, text, set } = props;
+  const members = membersOf(text);
+  return (field.parts ?? [])
+    .slice(0, text === '' ? 1 : undefined)
+    .map((part) => (
+      <Control
+        key={keyOf(part)}
+        field={part}
+        value={formValueOf(part, members)}
+        set={(value) => set(withPart(field, text, part, textOf(value)))}
+      />
+    ));
 }
 
 function helpOf({ help, min, max, unit }: Field): string {
@@ -55,11 +86,13 @@ function Control({
   readonly value: FormValue;
   readonly set: (value: FormValue) => void;
 }) {
-  const { type, required = false, references, min, max } = field;
-  const text = { label: labelOf(keyOf(field)), help: helpOf(field) };
+  const { type, required = false, references, referencesBy, min, max } = field;
+  const text = { label: field.label ?? labelOf(keyOf(field)), help: helpOf(field) };
   const fallback = textOf(field.default);
   if (typeof value !== 'string') return <PairsField {...text} pairs={value} set={set} />;
   if (type === 'json') return <TextField {...text} rows={3} required={required} value={value} set={set} />;
+  if (references !== undefined && referencesBy !== undefined)
+    return <ResourcePicker {...text} kind={references} by={referencesBy} value={value} set={set} />;
   if (references !== undefined)
     return (
       <NameField

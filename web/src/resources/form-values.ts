@@ -51,13 +51,26 @@ export function definitionOf(kind: Kind, changes: Changes): Record<string, unkno
   return definition;
 }
 
-/** The fields of the edit form. A shorthand only sets another field, so an existing value of that field is edited in its place. */
-export function editableFields({ kind, fields }: Kind, definition: unknown): readonly Field[] {
+/** The fields of a form. A shorthand only sets another field, which is offered in its place. */
+export function formFieldsOf({ kind, fields }: Kind): readonly Field[] {
   const shorthand = presentationOf(kind)?.form?.shorthand;
-  const full = fields.find((field) => keyOf(field) === shorthand?.sets);
-  const editable = fields.filter(({ fixed }) => fixed !== true);
-  if (full === undefined || formValueOf(full, definition) === '') return editable;
-  return editable
-    .filter(({ path }) => path[0] !== shorthand?.structure)
-    .map((field) => (field === full ? { ...field, advanced: false } : field));
+  return fields.filter(({ path }) => path[0] !== shorthand?.structure);
+}
+
+/** The members of a field that has `parts`. Undefined if its text is not a JSON object. */
+export function membersOf(text: string): Record<string, unknown> | undefined {
+  try {
+    const parsed: unknown = JSON.parse(text === '' ? '{}' : text);
+    return isRecord(parsed) ? parsed : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The text of a field that has `parts`, after one of them has changed. Choosing the first gives the others their defaults. */
+export function withPart({ parts = [] }: Field, text: string, part: Field, value: string): string {
+  if (part === parts[0] && value === '') return '';
+  const defaults = text === '' ? Object.fromEntries(parts.map((one) => [keyOf(one), one.default])) : {};
+  const member = value === '' ? undefined : part.type === 'number' ? Number(value) : value;
+  return JSON.stringify({ ...defaults, ...membersOf(text), [keyOf(part)]: member });
 }

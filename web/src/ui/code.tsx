@@ -88,18 +88,20 @@ export function ShortValue({ text }: { readonly text: string }) {
 export function BodyBlock({
   text,
   isBase64 = false,
+  what = 'the body',
 }: {
+  readonly what?: string;
   readonly text: string;
   readonly isBase64?: boolean;
 }) {
-  if (text.length <= WHOLE_CHARACTERS_MAX) return <CodeBlock text={text} what="the body" />;
+  if (text.length <= WHOLE_CHARACTERS_MAX) return <CodeBlock text={text} what={what} />;
   const save = (): void => download(isBase64 ? 'body.bin' : 'body.txt', [isBase64 ? fromBase64(text) : text]);
   return (
     <>
       <p class="row muted preview-note">
         Only the first {count(PREVIEW_CHARACTERS)} characters are shown.
         <button type="button" class="small" onClick={save}>
-          Download the body
+          Download {what}
         </button>
       </p>
       <div class="code-block">

@@ -1,0 +1,95 @@
+import { useMemo, useState } from 'preact/hooks';
+import type { Message } from '../api/types.js';
+import { download, fromBase64 } from '../lib/download.js';
+import { bytes, count, shorten } from '../lib/format.js';
+import { hexDump } from '../lib/hex.js';
+import { BodyBlock } from '../ui/code.js';
+
+const PREVIEW_CHARACTERS = 200;
+const HEX_BYTES_MAX = 1024;
+
+type Content = Pick<Message, 'body' | 'bodyEncoding' | 'bytes' | 'decoded'>;
+
+/** The start of a body, decoded if it can be, which opens the whole message. */
+export function BodyButton(props: {
+  readonly body: string;
+  readonly decoded?: Message['decoded'];
+  readonly open: () => void;
+}) {
+  const { decoded, open } = props;
+  const text = decoded?.body ?? props.body;
+  return (
+    <button class="preview" onClick={open}>
+      {decoded?.body !== undefined && <span class="badge">{decoded.encodings.at(-1)}</span>}
+      <code>{text.trim() === '' ? '(empty)' : shorten(text, PREVIEW_CHARACTERS)}</code>
+    </button>
+  );
+}
+
+/** The decoded body, and below it the body as it is stored. */
+export function Body({ message }: { readonly message: Content }) {
+  const { decoded, bodyEncoding } = message;
+  const isBinary = bodyEncoding === 'base64';
+  const [showsOther, setShowsOther] = useState(false);
+  const raw = <BodyBlock text={message.body} isBase64={isBinary} />;
+  return (
+    <>
+      {decoded && <Decoded decoded={decoded} />}
+      <section>
+        <h3>
+          {decoded?.body === undefined ? 'Body' : 'Raw body'}{' '}
+          <small>
+            {bytes(message.bytes)}
+            {isBinary && ', binary'}
+          </small>
+        </h3>
+        {isBinary ? <Hex message={message} /> : raw}
+        <details class="other-form" onToggle={(event) => setShowsOther(event.currentTarget.open)}>
+          <summary>{isBinary ? 'As base64' : 'As hex'}</summary>
+          {showsOther && (isBinary ? raw : <Hex message={message} />)}
+        </details>
+      </section>
+    </>
+  );
+}
+
+function Decoded({ decoded }: { readonly decoded: NonNullable<Content['decoded']> }) {
+  const { body, bodyEncoding, encodings, notes, truncated } = decoded;
+  const isBinary = bodyEncoding === 'base64';
+  return (
+    <section>
+      <h3>
+        {body === undefined ? 'Not decoded' : 'Decoded body'}{' '}
+        <small>
+          {encodings.join(' › ')}
+          {isBinary && ', binary, shown as base64'}
+          {truncated && ', only the beginning'}
+        </small>
+      </h3>
+      {notes.length > 0 && <p class="muted preview-note">{notes.join(' ')}</p>}
+      {body !== undefined && <BodyBlock text={body} isBase64={isBinary} what="the decoded body" />}
+    </section>
+  );
+}
+
+function Hex({ message: { body, bodyEncoding, bytes: size } }: { readonly message: Content }) {
+  const bytesOf = (text: string) =>
+    bodyEncoding === 'base64' ? fromBase64(text) : new TextEncoder().encode(text);
+  const dump = useMemo(
+    () => hexDump(bytesOf(body.slice(0, 2 * HEX_BYTES_MAX)).subarray(0, HEX_BYTES_MAX)),
+    [body],
+  );
+  return (
+    <>
+      <pre class="code-block hex" role="group" aria-label="The raw bytes" tabIndex={0}>
+        {dump}
+      </pre>
+      <p class="row muted">
+        {size > HEX_BYTES_MAX && `These are the first ${count(HEX_BYTES_MAX)} bytes.`}
+        <button type="button" class="small" onClick={() => download('body.bin', [bytesOf(body)])}>
+          Download the raw body
+        </button>
+      </p>
+    </>
+  );
+}
