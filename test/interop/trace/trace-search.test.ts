@@ -191,4 +191,22 @@ describe('a search under access rules', () => {
         expect(await search(running, query, clientId)).toEqual(nothing);
     }
   });
+
+  it("shows a consumer's connection only to an administrator", async () => {
+    const { running } = server();
+    server().allowAll();
+    await runCli(running, ['trace', '--enable', '--content']);
+    const sdk = new SdkClients(running);
+    const url = await sdk.queues.create({}, 'held');
+    await sdk.queues.send(url, 'held message');
+    await sdk.queues.receive(url, { VisibilityTimeout: 3600 });
+    await sdk.close();
+    expect((await runCli(running, ['trace', 'held message'])).out).toMatch(
+      /delivered .*on connection .*127\.0\.0\.1/,
+    );
+    server().allow([right('Queues', 'Read', 'sqs.held')]);
+    const answer = await search(running, 'text=held message');
+    expect(answer.waiting).toMatchObject([{ code: 'in-flight' }]);
+    expect(JSON.stringify(answer)).not.toContain('127.0.0.1');
+  });
 });

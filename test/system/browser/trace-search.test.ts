@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { runCli } from '../../support/broker/cli.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { DESKTOP } from '../../support/console/console-pages.js';
+import { SdkClients } from '../../support/clients/sdk-clients.js';
 import { program } from '../../support/harness/foreign.js';
 
 const found = program('chromium');
@@ -16,9 +17,14 @@ it.skipIf(found === undefined)('finds a message in the console by a word in its 
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ messages: [{ body }] }),
     });
-  await post('queues/orders/messages', 'order A-101');
+  await post('queues/orders/messages', 'order K-101');
   await runCli(server(), ['receive', 'orders']);
-  await post('events/unheard', 'order A-102');
+  await post('events/unheard', 'order K-102');
+  const sdk = new SdkClients(server());
+  const url = await sdk.queues.create({ FifoQueue: 'true', ContentBasedDeduplication: 'true' }, 'jobs');
+  const { MessageId: blocker = '' } = await sdk.queues.send(url, 'first job', { MessageGroupId: 'g' });
+  await sdk.queues.receive(url, { VisibilityTimeout: 3600 });
+  await sdk.queues.send(url, 'second job', { MessageGroupId: 'g' });
   const browser = await chromium.launch({ executablePath: found ?? '', args: ['--no-sandbox'] });
   try {
     const page = await browser.newPage({ viewport: DESKTOP });
@@ -29,21 +35,32 @@ it.skipIf(found === undefined)('finds a message in the console by a word in its 
       await page.getByLabel('Search for').fill(text);
       await page.keyboard.press('Enter');
     };
-    await find('a-10');
-    await expect.poll(async () => (await rows()).sort(), PATIENCE).toEqual(['order A-101', 'order A-102']);
+    await find('k-10');
+    await expect.poll(async () => (await rows()).sort(), PATIENCE).toEqual(['order K-101', 'order K-102']);
     expect(await page.locator('.timeline').count()).toBe(0);
 
     await page.getByLabel('Problems only').click();
-    await expect.poll(rows, PATIENCE).toEqual(['order A-102']);
+    await expect.poll(rows, PATIENCE).toEqual(['order K-102']);
     await page.locator('.timeline').getByText('dropped', { exact: true }).waitFor();
-    await find('A-101');
+    await find('K-101');
     await page.getByText('No message found').waitFor();
 
     await page.getByLabel('Problems only').click();
-    await page.getByRole('link', { name: 'order A-101' }).click();
+    await page.getByRole('link', { name: 'order K-101' }).click();
     await page.getByRole('heading', { name: 'Message trace' }).waitFor();
     await page.locator('.timeline').getByText('acked', { exact: true }).waitFor();
+
+    await page.getByRole('main').getByRole('link', { name: 'Traces' }).click();
+    await find('second job');
+    await page
+      .locator('.wait')
+      .getByRole('link', { name: `message ${blocker}` })
+      .click();
+    await page.locator('.wait').getByText('it is in flight').waitFor();
+    await page.locator('.wait').getByRole('link', { name: '127.0.0.1' }).click();
+    await page.getByRole('heading', { name: /^Connection /, level: 1 }).waitFor();
   } finally {
+    await sdk.close();
     await browser.close();
   }
 });
