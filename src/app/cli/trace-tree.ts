@@ -119,7 +119,9 @@ function detailsOf({
 }
 
 function connectionText({ id, name, address, library }: NonNullable<TraceEvent['connection']>): string {
-  return `on connection ${id} (${[name, address, library].filter(Boolean).join(', ')})`;
+  // A user agent begins with its product and version, and may go on at length.
+  const product = /^\S+\/\S+/.exec(library ?? '')?.[0] ?? library;
+  return `on connection ${id} (${[name, address, product].filter(Boolean).join(', ')})`;
 }
 
 function duration(ms: number): string {

@@ -146,6 +146,23 @@ describe('a message that waits', () => {
   });
 });
 
+describe('a refused send', () => {
+  const server = useServer({ config: { trace: { enable: true, content: true } } });
+
+  it('is found by its text, also among the problems of the queue that was meant', async () => {
+    const sdk = new SdkClients(server());
+    const url = await sdk.queues.create({}, 'invoices');
+    await expect(sdk.queues.send(url.replace('invoices', 'invoces'), 'invoice K-7')).rejects.toThrow();
+    await sdk.close();
+    expect((await runCli(server(), ['trace', 'K-7'])).out).toMatch(
+      /└─ refused .*did you mean sqs.invoices\?\n$/,
+    );
+    expect((await search(server(), 'problems=true&channel=sqs.invoices')).messages).toMatchObject([
+      { resource: 'sqs.invoces', preview: { text: 'invoice K-7' }, outcome: { state: 'refused' } },
+    ]);
+  });
+});
+
 describe('a broker that traces without content', () => {
   const server = useServer({ connectors: [], config: { trace: { enable: true } } });
 

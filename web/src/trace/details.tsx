@@ -1,5 +1,6 @@
 import type { TraceEvent, Waiting } from '../api/types.js';
 import { linkTo } from '../lib/route.js';
+import { ConnectionLink } from '../ui/connection-link.js';
 import { detailsOf } from './journey.js';
 
 /** A delivery also names the consumer's connection. */
@@ -11,12 +12,8 @@ export function EventDetails({ event }: { readonly event: TraceEvent }) {
       {connection && (
         <>
           {' · '}
-          <a href={connectionLink(connection.id)}>
-            {connection.name === undefined
-              ? connection.address
-              : `${connection.name} at ${connection.address}`}
-          </a>
-          {connection.library && ` · ${connection.library}`}
+          <ConnectionLink connection={connection} />
+          {connection.library && ` · ${productOf(connection.library)}`}
         </>
       )}
     </span>
@@ -37,7 +34,7 @@ export function WaitDetails({
       ? [
           {
             text: `${connection.name === undefined ? '' : `${connection.name} `}at ${connection.address}`,
-            href: connectionLink(connection.id),
+            href: linkTo('connections', connection.id),
           },
         ]
       : []),
@@ -58,6 +55,7 @@ export function WaitDetails({
   );
 }
 
-function connectionLink(id: string): string {
-  return linkTo('connections', id);
+/** A user agent begins with its product and version, and may go on at length. */
+function productOf(library: string): string {
+  return /^\S+\/\S+/.exec(library)?.[0] ?? library;
 }

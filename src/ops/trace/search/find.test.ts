@@ -195,6 +195,20 @@ describe('the outcome of a message', () => {
     expect((await find('', { onlyProblems: true })).ids).toEqual(isProblem ? ['m'] : []);
   });
 
+  it('is no problem for the reader of a topic if a hidden queue got the message, nor found by a hidden name', async () => {
+    const { emit, find } = node();
+    emit('published', 't', 'm');
+    emit('filtered', 't', 'm', { target: 'other' });
+    emit('enqueued', 'hidden', 'm');
+    const mayRead: Reader['mayRead'] = ({ resource }) => resource === 't';
+    const reader: Partial<Reader> = { mayRead, visibleOf: (all) => all.filter(mayRead) };
+    expect((await find('m', {}, reader)).found).toMatchObject([
+      { outcome: { state: 'published', isProblem: false } },
+    ]);
+    expect((await find('m', { channel: 'other' })).ids).toEqual(['m']);
+    expect((await find('m', { channel: 'other' }, reader)).ids).toEqual([]);
+  });
+
   it('is found as a problem behind a backlog that matches too', async () => {
     const { emit, send, find } = node();
     send('q', 'lost', 'order');

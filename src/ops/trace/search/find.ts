@@ -7,7 +7,7 @@ import type { Json } from '../../api/responses/json.js';
 import { Families } from './families.js';
 import { SearchGaps } from './gaps.js';
 import { hasConditions } from './matches.js';
-import { outcomeOf, type Outcome } from './outcome.js';
+import { outcomeSeenIn, type Outcome } from './outcome.js';
 import { placeKey, type Hit, type Place, type Preview, type Scope, type SearchQuestion } from './question.js';
 
 /** Most messages that a search returns, and of each kind that a node offers as possible problems. */
@@ -116,13 +116,13 @@ export class TraceSearch {
     }
     const candidates = [...journeys]
       .filter(([family]) => previews.has(family) || !hasConditions(filter))
-      .map(([family, journey]) => ({ family, events: this.#reader.visibleOf(journey) }));
+      .map(([family, journey]) => ({ family, journey, events: this.#reader.visibleOf(journey) }));
     const waits = await this.#reader.waitingOf(candidates.flatMap(({ events }) => events));
-    const found = candidates.flatMap(({ family, events }): Found[] => {
+    const found = candidates.flatMap(({ family, journey, events }): Found[] => {
       const [first] = events;
       if (first === undefined) return [];
       const waiting = waits.filter(({ messageId }) => families.of(messageId) === family);
-      const outcome = outcomeOf(events, waiting);
+      const outcome = outcomeSeenIn(events, journey, waiting);
       if (!outcome.isProblem && waiting.some(({ code }) => code === 'unknown'))
         this.gaps.hasUnknownWaits ||= onlyProblems;
       const { messageId, at, resource } = first;

@@ -16,6 +16,8 @@ type Question = Extract<SearchQuestion, { find: 'matches' }>;
 
 /** A text of this length also finds the ids that begin with it. Shorter texts, or the middle of a random id, would match by accident. */
 const ID_PREFIX_LENGTH_MIN = 12;
+/** A body up to this size is compared in one step, because the pauses would cost more than the work. */
+const UNPAUSED_BYTES_MAX = 4096;
 /** The events that bring a message's content, if it is kept. */
 const WITH_CONTENT: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered', 'refused'];
 
@@ -82,36 +84,53 @@ export class Matches {
       return undefined;
     }
     this.#lastContentAt = contentAt;
-    return this.#compare({ messageId, at }, { ...content, resource }, matches);
+    return this.#compare({ messageId, at }, resource, content, matches);
   }
 
   /** Returns whether the search goes on. */
   *#compare(
     hit: Hit,
-    content: OwnContent & { readonly resource: ChannelName },
+    resource: ChannelName,
+    content: OwnContent,
     matches: ReturnType<typeof matcherOf> | undefined,
   ): Pausable<boolean> {
     const family = this.#families.of(hit.messageId);
-    const { body, bodyBytes, attributes, properties, resource } = content;
+    const { body, bodyBytes, attributes, properties } = content;
     const { unsearchedProperties = [] } = this.#tracer.viewOf(resource);
-    const searchTexts = Object.keys(properties).flatMap((name) =>
-      unsearchedProperties.includes(name) ? [] : properties[name],
-    );
+    const searchTexts = Object.keys(properties)
+      .filter((name) => !unsearchedProperties.includes(name))
+      .map((name) => properties[name]);
     const { groupId, routingKey } = properties;
-    const shown = { messageId: '', properties, searchTexts, groupId, routingKey, deadLetter: undefined };
     this.#compared.add(family);
     yield;
     const decoded = decodeBody(content, this.#decoders);
     // An envelope's own text has ids and times that would match by accident. A guess may have got the body wrong.
     const readings = decoded.isGuess ? [decoded, { body, attributes }] : [decoded];
     let isMatch = matches === undefined;
-    for (const reading of readings)
-      isMatch ||=
-        matches !== undefined &&
-        (yield* matches({ ...shown, body: reading.body, attributes: reading.attributes }));
+    for (const reading of readings) {
+      if (isMatch || matches === undefined) break;
+      const steps = matches({
+        messageId: '',
+        body: reading.body,
+        attributes: reading.attributes,
+        properties,
+        searchTexts,
+        groupId,
+        routingKey,
+        deadLetter: undefined,
+      });
+      isMatch = reading.body.length > UNPAUSED_BYTES_MAX ? yield* steps : withoutPauses(steps);
+    }
     if (isMatch)
       this.#hits.set(family, { ...hit, preview: previewOf(decoded, bodyBytes, this.#question.filter.text) });
     else if (body.length < bodyBytes || (decoded.isCut && !decoded.isGuess)) this.#cut.add(family);
     return this.#hits.size <= this.#question.max;
+  }
+}
+
+function withoutPauses<T>(steps: Pausable<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
   }
 }

@@ -53,8 +53,25 @@ export function leavesInQueue({
   return resourceKind === 'queue' && IN_QUEUE.includes(event);
 }
 
+/** What became of a message, for a caller who sees only the `visible` events of its journey. */
+export function outcomeSeenIn(
+  visible: readonly TracedEvent[],
+  journey: readonly TracedEvent[],
+  waiting: readonly CopyWait[],
+): Outcome {
+  const outcome = outcomeOf(visible, waiting);
+  if (outcome.state !== 'filtered' && outcome.state !== 'fault') return outcome;
+  // The reader of a topic must not be told that a message went nowhere when it is in a queue that is hidden from them.
+  const published = visible.find(({ event }) => event === 'published');
+  const hasArrived = (events: readonly TracedEvent[]): boolean =>
+    events.some(({ event }) => IN_QUEUE.includes(event));
+  return published !== undefined && hasArrived(journey) && !hasArrived(visible)
+    ? outcomeAfter(published)
+    : outcome;
+}
+
 /** What became of a message, from the events of its journey, of which there must be at least one. */
-export function outcomeOf(events: readonly TracedEvent[], waiting: readonly CopyWait[]): Outcome {
+function outcomeOf(events: readonly TracedEvent[], waiting: readonly CopyWait[]): Outcome {
   const lastOfCopies = new Map<string, TracedEvent>();
   for (const event of events)
     if (!isAside(event)) lastOfCopies.set(`${event.resource} ${event.messageId}`, event);

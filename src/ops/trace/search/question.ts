@@ -9,7 +9,7 @@ export type Place = Pick<TracedEvent, 'resource' | 'resourceKind'>;
 export interface Scope {
   /** The places that the caller may read, by `placeKey`. Absent: all. */
   readonly places?: readonly string[] | undefined;
-  /** A pattern for the event's channel or its target. */
+  /** A pattern for the event's channel or the one that the message was meant for. */
   readonly channel?: string | undefined;
 }
 

@@ -28,8 +28,12 @@ export class Scan {
   isInScope(entry: TraceEntry): boolean {
     if (this.#places?.has(placeKey(entry)) === false) return false;
     const isChannel = this.#isChannel;
-    const { resource, target } = entry;
-    return isChannel === undefined || isChannel(resource) || (target !== undefined && isChannel(target));
+    if (isChannel === undefined || isChannel(entry.resource)) return true;
+    // Finding an event by a name that the caller may not read would give that name away.
+    const meant = entry.target ?? entry.suggestion;
+    return (
+      meant !== undefined && isChannel(meant) && this.#places?.has(placeKey({ resource: meant })) !== false
+    );
   }
 
   /**
