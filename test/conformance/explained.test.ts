@@ -83,10 +83,10 @@ describe.each(EACH_QUEUE_DRIVER)('Explained: %s', (_, driver) => {
 
   it('finds a message by a word in its body, and ends its trace with why it waits', async () => {
     const { client, name } = await openQueue(driver, broker());
-    await client.send(name, `order for ${name}`, 'red');
+    await client.send(name, `order-for-${name}`, 'red');
     await expect
-      .poll(() => polymq({ POLYMQ_API: urlOf(broker(), 'api') }, 'trace', `ORDER for ${name}`))
-      .toMatch(new RegExp(`^order for ${name}\\n[^]*└─ (stuck|waiting)  .*\\n$`));
+      .poll(() => polymq({ POLYMQ_API: urlOf(broker(), 'api') }, 'trace', `ORDER-for-${name}`))
+      .toMatch(new RegExp(`^order-for-${name}\\n[^]*└─ (stuck|waiting)  .*\\n$`));
   });
 
   it('says why a message was removed', async () => {

@@ -31,7 +31,9 @@ function network(unreachable = 0, warnings: readonly string[] = []): (traces: Tr
   const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
   return (traces) => {
     const peers: Pick<Peers, 'serve' | 'askAll'> = {
-      serve: (service, answer) => void (service === 'trace' && services.set(traces, answer)),
+      serve: (service, answer) => {
+        if (service === 'trace') services.set(traces, answer);
+      },
       askAll: async (_service, question) => ({
         answers: [...services]
           .filter(([other]) => other !== traces)

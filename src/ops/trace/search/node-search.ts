@@ -30,7 +30,10 @@ export class NodeSearch {
   *#find(question: SearchQuestion, scan: Scan): Pausable<Findings> {
     if (question.find === 'places') return { places: yield* placesIn(scan) };
     const families = new Families();
-    yield* scan.each((entry) => void families.link(entry));
+    yield* scan.each((entry) => {
+      families.link(entry);
+      return undefined;
+    });
     if (question.find === 'suspects') return yield* suspectsIn(scan, families, question.max);
     return yield* new Matches(question, this.#tracer, families, this.#decoders).findIn(scan);
   }

@@ -19,8 +19,9 @@ export function* suspectsIn(scan: Scan, families: Families, max: number): Pausab
     if (event === 'published' || !scan.isInScope(entry)) return undefined;
     const family = families.of(messageId);
     const isLastOfCopy = isAside(entry) || copies.size < copies.add(`${resource} ${messageId}`).size;
-    const add = (hits: Map<string, Hit>): void =>
-      void (hits.has(family) || hits.set(family, { messageId, at }));
+    const add = (hits: Map<string, Hit>): void => {
+      if (!hits.has(family)) hits.set(family, { messageId, at });
+    };
     if (isFailure(entry)) add(failed);
     else if (!isLastOfCopy) return undefined;
     else if (event === 'filtered' || event === 'fault') add(filtered);
