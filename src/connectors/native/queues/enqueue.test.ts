@@ -8,7 +8,11 @@ import { sendQueueMessages } from './enqueue.js';
 /** A broker that refuses each message with this error. */
 function refusing(error: BrokerError): NativeService {
   const send = (messages: readonly unknown[]) => Promise.resolve(messages.map(() => ({ ok: false, error })));
-  return { broker: { send }, counters: { requests_refused: 0, messages_sent: 0 } } as never;
+  return {
+    broker: { send },
+    events: { isObserved: false },
+    counters: { requests_refused: 0, messages_sent: 0 },
+  } as never;
 }
 
 const message = () =>
