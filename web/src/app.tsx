@@ -98,7 +98,7 @@ function Page(props: {
     case 'live':
       return <LivePage channel={params['channel']} />;
     case 'connections':
-      return <ConnectionsPage id={name} params={params} />;
+      return <ConnectionsPage id={params['id'] ?? name} params={params} />;
     default:
       return <PageHeader title="Page not found" about={<a href="#/">Go to the overview</a>} />;
   }

@@ -421,6 +421,16 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
       .toEqual(['unread', 'unread-news']);
   });
 
+  it("goes from a queue's consumer to its connection, and says when that has closed", async () => {
+    const connection = await shop.consumeAmqp('stock-keeper', 'stock-updates');
+    await go(`#/amqp-queue/${encodeURIComponent('%2F/stock-updates')}`);
+    await see(/\d+ unacknowledged · prefetch/);
+    await page.getByRole('link', { name: /^stock-keeper \(127/ }).click();
+    await see(/^amqplib /);
+    await connection.close();
+    await see('This connection has closed');
+  });
+
   it('closes a connection', async () => {
     const connection = await shop.consumeAmqp('label-printer', 'shipping-labels');
     const closed = new Promise((resolve) => connection.once('close', resolve));
