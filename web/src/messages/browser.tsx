@@ -1,4 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
+import type { WaitReason } from '../api/gen/responses.js';
 import type { Message, Pairs, Stats } from '../api/types.js';
 import { bytes, count, moment, plural } from '../lib/format.js';
 import { linkTo, linkWith, setParams } from '../lib/route.js';
@@ -36,29 +37,37 @@ const PLAIN_COLUMNS: readonly Column<Message>[] = [
   { title: 'Deliveries', look: 'number', show: ({ deliveryCount }) => count(deliveryCount) },
 ];
 
-const STATE_COLUMN: Column<Message> = {
-  title: 'State',
-  look: 'text',
-  show: ({ blocked }) =>
-    blocked === undefined ? (
-      <span class="badge">ready</span>
+function Blocked({ reason, isFirst }: { readonly reason: WaitReason; readonly isFirst: boolean }) {
+  const { sentence, blockingMessageId, connection } = reason;
+  return (
+    <div title={isFirst ? undefined : sentence}>
+      <span class="badge warning">blocked</span> {isFirst && <small>{sentence}</small>}{' '}
+      {blockingMessageId !== undefined && <a href={linkTo('trace', blockingMessageId)}>Blocking message</a>}
+      {isFirst && connection && (
+        <div>
+          <ConnectionLink connection={connection} />
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** No column unless a message is blocked. The messages of a group share their reason, so only the first one spells it out. */
+function stateColumns(messages: readonly Message[]): readonly Column<Message>[] {
+  const firsts = new Map<string | undefined, Message>();
+  for (const message of messages) {
+    const key = message.groupId ?? message.blocked?.blockingMessageId;
+    if (message.blocked && !firsts.has(key)) firsts.set(key, message);
+  }
+  const explained = new Set(firsts.values());
+  const show = (message: Message) =>
+    message.blocked ? (
+      <Blocked reason={message.blocked} isFirst={explained.has(message)} />
     ) : (
-      <div>
-        <span class="badge warning">blocked</span> <small>{blocked.sentence}</small>
-        {blocked.blockingMessageId !== undefined && (
-          <div>
-            <a href={linkTo('trace', blocked.blockingMessageId)}>Blocking message</a>
-            {blocked.connection && (
-              <>
-                {' '}
-                · <ConnectionLink connection={blocked.connection} />
-              </>
-            )}
-          </div>
-        )}
-      </div>
-    ),
-};
+      <span class="badge">ready</span>
+    );
+  return explained.size === 0 ? [] : [{ title: 'State', look: 'text', show }];
+}
 
 /** A queue's messages. Looking at them changes nothing. */
 export function MessageBrowser({
@@ -157,7 +166,7 @@ function MessageTable(props: {
         <BodyButton body={body} decoded={decoded} open={() => setParams({ message: ref })} />
       ),
     },
-    ...(messages.some(({ blocked }) => blocked) ? [STATE_COLUMN] : []),
+    ...stateColumns(messages),
     ...(messages.some(({ deadLetter }) => deadLetter) ? DEAD_LETTER_COLUMNS : PLAIN_COLUMNS),
     messages[0]?.state === 'delayed'
       ? { title: 'Due', show: ({ delayedUntil }) => moment(delayedUntil) }
