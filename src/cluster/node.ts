@@ -143,15 +143,7 @@ export class ClusterNode {
     });
     this.#live = { service, peers, scheduler };
     this.broker = new ClusterBroker({ ...shared, access, routes, own, extensions, live: service });
-    this.placement = new ClusterPlacement({
-      ...shared,
-      access,
-      routes,
-      own,
-      links,
-      broker: this.broker,
-      node: coordinator.self.id,
-    });
+    this.placement = new ClusterPlacement({ ...shared, access, routes, own, links, broker: this.broker });
     // This also fires when this node's lease is valid again, and its partitions can be served again.
     this.#unwatch = coordinator.watchLeaderships(() => this.placement.changed());
   }

@@ -26,7 +26,7 @@ const RETRY_MS = 10;
 const [ACCEPTED, REFUSED] = [Uint8Array.of(1), Uint8Array.of(0)];
 
 export interface ClusterPlacementParts {
-  readonly node: string;
+  readonly coordinator: { readonly self: Member };
   readonly access: CatalogAccess;
   readonly broker: ClusterBroker;
   readonly own: OwnPartitions;
@@ -49,7 +49,7 @@ export class ClusterPlacement implements Placement {
 
   constructor(parts: ClusterPlacementParts) {
     this.#parts = parts;
-    this.node = parts.node;
+    this.node = parts.coordinator.self.id;
     this.#unserve = [
       parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
       parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),

@@ -5,6 +5,8 @@ import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { SdkClients } from '../../support/clients/sdk-clients.js';
 import { queueArn } from '../../interop/aws/sns-rig.js';
+import type { Json } from '../../../src/ops/api/responses/json.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 
 /** Enough for every partition to get one. */
 const QUEUES = ['a', 'b', 'c', 'd', 'e'];
