@@ -1,6 +1,7 @@
 import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { StoredMessage } from './message.js';
+import type { ConsumerConnection } from './ports/observer.js';
 
 export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */
@@ -47,6 +48,7 @@ export interface SubscribeRequest {
   readonly createMissing?: boolean;
   /** The reader's name in message events. Absent: reading is not reported as a delivery. */
   readonly consumer?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
 }
 
 /** A pull-based reader, so a slow one is never dropped. */
@@ -66,6 +68,7 @@ export interface LogReadRequest {
   readonly maxBytes?: number;
   /** The reader's name in message events. Absent: reading is not reported as a delivery. */
   readonly consumer?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
 }
 
 /** Describes the new content of a queue; see `Broker.rewind`. */

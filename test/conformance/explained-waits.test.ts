@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { Json } from '../../src/ops/api/responses/json.js';
 import { urlOf } from '../support/broker/server.js';
 import { AdminApi } from '../support/clients/admin-api.js';
-import { connect, EACH_DRIVER, openQueue, take } from './support/clients.js';
+import { connect, EACH_DRIVER, EACH_QUEUE_DRIVER, openQueue, take } from './support/clients.js';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true', TRACE_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());
@@ -15,7 +15,7 @@ async function traceIn(channel: string): Promise<Json<'Trace'>> {
   return api().call('GET', `trace?messageId=${encodeURIComponent(first?.messageId ?? 'none')}`);
 }
 
-describe.each(EACH_DRIVER)('Explained while it waits: %s', (_, driver) => {
+describe.each(EACH_QUEUE_DRIVER)('Explained while it waits: %s', (_, driver) => {
   it('says that nobody takes a message', async () => {
     const { client, name, channel } = await openQueue(driver, broker());
     await client.send(name, 'hello', 'red');
@@ -61,3 +61,17 @@ describe.each(EACH_DRIVER)('Explained while it waits: %s', (_, driver) => {
     await expect.poll(async () => (await traceIn(channel)).waiting ?? []).toEqual([]);
   });
 });
+
+it.each(EACH_DRIVER.filter(([, { isLog }]) => isLog))(
+  "names the connection of a log's reader: %s",
+  async (_, driver) => {
+    const { client, name, channel } = await openQueue(driver, broker());
+    await client.send(name, 'hello', 'red');
+    await take(client, name);
+    expect(
+      (await traceIn(channel)).events.find(({ event }) => event === 'delivered')?.connection,
+    ).toMatchObject({
+      id: expect.stringMatching(new RegExp(`^${driver.listener}-`)),
+    });
+  },
+);

@@ -133,9 +133,14 @@ class RemotePartition implements Partition {
     return new RemoteSubscription(this.#attachment, request);
   }
 
-  readLog({ channel, fromSequence, max, maxBytes, consumer }: LogReadRequest): Promise<readonly LogEvent[]> {
+  readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
+    const { channel, fromSequence, max, maxBytes, consumer, connection } = request;
     const bounded = Math.min(maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax);
-    return this.#ask(Ask.readLog, { channel, fromSequence, max, maxBytes: bounded, consumer }, readEvents);
+    return this.#ask(
+      Ask.readLog,
+      { channel, fromSequence, max, maxBytes: bounded, consumer, connection },
+      readEvents,
+    );
   }
 
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {

@@ -129,9 +129,9 @@ export class RemoteSubscription implements LogSubscription {
   constructor(attachment: Attachment, request: SubscribeRequest) {
     this.#attachment = attachment;
     this.#id = attachment.nextId();
-    const { channel, start, durable, createMissing, consumer } = request;
+    const { channel, start, durable, createMissing, consumer, connection } = request;
     attachment.tell(Ask.subscribe, this.#id, (w) =>
-      writeValue(w, { channel, start, durable, createMissing, consumer }),
+      writeValue(w, { channel, start, durable, createMissing, consumer, connection }),
     );
   }
 

@@ -14,6 +14,7 @@ import {
 import { placeOf, Sent } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { EventLog } from './event-log.js';
+import type { NamedConsumer } from '../waiting-types.js';
 
 /** What one fan-out target made of the event at an index of the batch. */
 type Routed =
@@ -103,7 +104,7 @@ export function reportRead(
   core: CoreContext,
   log: EventLog,
   events: readonly LogEvent[],
-  consumer: string,
+  { consumer, connection }: NamedConsumer,
 ): void {
   const place = core.events.placeOf(log, 'log');
   if (place === undefined) return;
@@ -113,6 +114,7 @@ export function reportRead(
     const event = newEvent('delivered', at, resource, view.idOf(message));
     event.resourceKind = 'log';
     event.consumer = consumer;
+    event.connection = connection;
     event.attempt = 1;
     event.content = () => view.contentOf(message);
     core.events.emit(event);

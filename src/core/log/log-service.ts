@@ -256,7 +256,7 @@ export class LogService {
       read: this.read.bind(this),
       delivered: (events) => {
         const { consumer } = request;
-        if (consumer !== undefined && isReporting(this.#core)) reportRead(this.#core, log, events, consumer);
+        if (consumer !== undefined && isReporting(this.#core)) reportRead(this.#core, log, events, request);
       },
       saveCursor: this.#saveCursor.bind(this),
       mayAnswer: () => leadership.held,
@@ -343,7 +343,7 @@ export class LogService {
     const reading = this.read(log, fromSequence, { max, maxBytes });
     if (consumer === undefined) return reading;
     return reading.then((events) => {
-      if (isReporting(this.#core)) reportRead(this.#core, log, events, consumer);
+      if (isReporting(this.#core)) reportRead(this.#core, log, events, request);
       return events;
     });
   }

@@ -30,7 +30,7 @@ describe('consumers and the messages that wait for them', () => {
   afterAll(() => sdk.close());
 
   it('shows a blocked FIFO message as blocked in its trace, a browse and a peek', async () => {
-    const { first, second } = await blockGroup(sdk, 'orders.fifo');
+    const { first, second } = await blockGroup(sdk, 'orders');
     const blocked = {
       code: 'group-blocked',
       blockingMessageId: first,
@@ -69,7 +69,7 @@ describe('consumers and the messages that wait for them', () => {
     expect(await receiversAt('amqp.default.jobs')).toMatchObject([
       { name: 'worker', prefetch: 2, unacknowledged: 2 },
     ]);
-    const { out } = await runCli(server(), ['resources', 'show', 'amqp-queue', '%2F/jobs']);
+    const { out } = await runCli(server(), ['resources', 'get', 'amqp-queue', 'jobs']);
     expect(out).toMatch(/consumer worker: prefetch 2, 2 unacknowledged \(connection amqp-\d+\S*, billing-1/);
     await channel.prefetch(1, true);
     expect((await waitOf('job-3'))?.sentence).toContain('shared prefetch limit of 1');
@@ -112,7 +112,7 @@ describe('with access rules', () => {
     await new AdminApi(running).call('PUT', 'trace/settings', { enable: true });
     const sdk = new SdkClients(running);
     onTestFinished(() => sdk.close());
-    const { first, second } = await blockGroup(sdk, 'secret.fifo');
+    const { first, second } = await blockGroup(sdk, 'secret');
     const paths = [
       `trace?messageId=${first}`,
       `trace?messageId=${second}`,

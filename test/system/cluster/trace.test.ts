@@ -57,6 +57,18 @@ it.skipIf(natsMissing !== undefined)(
         });
         expect(found.error).not.toMatch(/did not answer|not kept|does not keep/);
       }
+
+      const api = new AdminApi(cluster.nodes[0]!);
+      const { MessageId: again = '' } = await sdk.queues.send(urls[0]!, 'again');
+      // The first request loads the admin API, which can take longer than an idle connection lasts.
+      await api.call('GET', 'connections');
+      await sdk.queues.receive(urls[0]!, { WaitTimeSeconds: 20 });
+      const { waiting = [] } = await api.call<Json<'Trace'>>('GET', `trace?messageId=${again}`);
+      const id = encodeURIComponent(waiting[0]?.connection?.id ?? 'none');
+      const { connections } = await api.call<Json<'ConnectionList'>>('GET', `connections?id=${id}`);
+      expect(connections[0]?.receivers).toContainEqual(
+        expect.objectContaining({ kind: 'poller', channel: 'sqs.a' }),
+      );
     } finally {
       await sdk.close();
       await cluster.stop(0);

@@ -100,7 +100,7 @@ export class HostedConnection implements PeerConnection {
     return { ...client, broker, brokerWithoutFaults };
   }
 
-  /** The same broker, which names this connection in every receive and consumer. */
+  /** The same broker, which names this connection in every request for messages. */
   #naming(broker: Broker, consumer: string): Broker {
     const textsOf = (): ClientTexts => this.describe();
     return withMethods(broker, {
@@ -108,6 +108,9 @@ export class HostedConnection implements PeerConnection {
         const connection = takingFrom(request.channel, connectionOf(this.#socket, textsOf));
         return broker.receive({ consumer, ...request, connection });
       },
+      subscribe: (request) =>
+        broker.subscribe({ ...request, connection: connectionOf(this.#socket, textsOf) }),
+      readLog: (request) => broker.readLog({ ...request, connection: connectionOf(this.#socket, textsOf) }),
       consume: (request) =>
         broker.consume({ consumer, ...request, connection: connectionOf(this.#socket, textsOf) }),
     });

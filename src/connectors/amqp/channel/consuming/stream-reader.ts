@@ -4,12 +4,14 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { LogEvent, LogSubscription } from '../../../../core/log-types.js';
 import type { Consumer, Delivery } from '../../../../core/queue-types.js';
 import type { ChannelHost } from '../host.js';
+import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 
 type Host = Pick<ChannelHost, 'broker' | 'placement' | 'clock'>;
 
 export interface StreamReaderOptions {
   readonly channel: ChannelName;
   readonly consumer?: string | undefined;
+  readonly connection?: ConsumerConnection | undefined;
   /** The first event to read. */
   readonly sequence: number;
   readonly credit: number;
@@ -66,8 +68,8 @@ export class StreamReader implements Consumer {
 
   #subscribe(): LogSubscription {
     const start = { from: 'sequence', sequence: this.#sequence } as const;
-    const { channel, consumer } = this.#options;
-    return this.#host.broker.subscribe({ channel, start, consumer });
+    const { channel, consumer, connection } = this.#options;
+    return this.#host.broker.subscribe({ channel, start, consumer, connection });
   }
 
   /**
