@@ -59,12 +59,16 @@ it.skipIf(natsMissing !== undefined)(
       }
 
       const api = new AdminApi(cluster.nodes[0]!);
-      const { MessageId: again = '' } = await sdk.queues.send(urls[0]!, 'again');
-      // The first request loads the admin API, which can take longer than an idle connection lasts.
-      await api.call('GET', 'connections');
-      await sdk.queues.receive(urls[0]!, { WaitTimeSeconds: 20 });
+      const { MessageId: again = '' } = await sdk.topics.publish(topic, 'again');
+      await sdk.queues.receive(urls[0]!, {
+        WaitTimeSeconds: 20,
+        MaxNumberOfMessages: 10,
+        VisibilityTimeout: 600,
+      });
       const { waiting = [] } = await api.call<Json<'Trace'>>('GET', `trace?messageId=${again}`);
-      const id = encodeURIComponent(waiting[0]?.connection?.id ?? 'none');
+      const id = encodeURIComponent(
+        waiting.find(({ resource }) => resource === 'sqs.a')?.connection?.id ?? 'none',
+      );
       const { connections } = await api.call<Json<'ConnectionList'>>('GET', `connections?id=${id}`);
       expect(connections[0]?.receivers).toContainEqual(
         expect.objectContaining({ kind: 'poller', channel: 'sqs.a' }),
