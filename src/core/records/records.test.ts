@@ -31,6 +31,8 @@ const METHODS = [
     'logAppend',
     'cursor',
     'logTrim',
+    'batchTrim',
+    'batchRewrite',
     'registryPut',
     'registryRemove',
     'aliasSet',
@@ -249,7 +251,37 @@ const cases: fc.Arbitrary<Case>[] = [
     },
     told: (position, end) => [
       'logAppend',
-      { log, sequence, storedAt, position: position + end - bytes.length, length: bytes.length },
+      {
+        log,
+        sequence,
+        storedAt,
+        position: position + end - bytes.length,
+        length: bytes.length,
+        payload: bytes,
+      },
+    ],
+  })),
+  fc.tuple(id, big).map(([log, offset]) => ({
+    write: (w) => {
+      w.u8(RecordType.batchTrim);
+      w.u32(log);
+      w.u64(offset);
+    },
+    told: () => ['batchTrim', log, offset],
+  })),
+  fc.tuple(id, big, fc.uint8Array()).map(([log, lastOffset, bytes]) => ({
+    write: (w) => {
+      w.u8(RecordType.batchRewrite);
+      w.u32(log);
+      w.varint(1);
+      w.u64(lastOffset);
+      w.u32(bytes.length);
+      w.bytes(bytes);
+    },
+    told: (position, end) => [
+      'batchRewrite',
+      log,
+      [{ lastOffset, position: position + end - bytes.length, length: bytes.length }],
     ],
   })),
   fc.tuple(enqueued, big, fc.nat(500)).map(([a, at, length]) => ({
