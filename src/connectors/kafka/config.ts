@@ -60,6 +60,30 @@ const kafka = v.object({
     7 * 24 * 3_600_000,
     'How long records are kept, for topics without their own `retention.ms`. -1: for ever.',
   ),
+  maxGroups: wholeSetting([1], 10_000, 'Consumer groups, with the empty ones that still have offsets.'),
+  groupInitialRebalanceDelayMs: inDev(
+    wholeSetting(
+      [0, 300_000],
+      3_000,
+      'How long an empty classic group waits for further members after the first has joined.',
+    ),
+    0,
+  ),
+  groupMinSessionTimeoutMs: wholeSetting(
+    [1],
+    6_000,
+    'The lowest `session.timeout.ms` of a member of a classic group.',
+  ),
+  groupMaxSessionTimeoutMs: wholeSetting(
+    [1, 2 ** 31 - 1],
+    1_800_000,
+    'The highest `session.timeout.ms` of a member of a classic group.',
+  ),
+  offsetsRetentionMs: wholeSetting(
+    [1],
+    7 * 24 * 3_600_000,
+    'How long a group without members keeps its offsets.',
+  ),
   topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
 });
 

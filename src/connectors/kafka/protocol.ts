@@ -4,7 +4,10 @@ import type { CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { declarationsIn } from '../kit/resources/declarations.js';
 import type { KafkaConfig } from './config.js';
+import { GroupCoordinator } from './groups/coordinator.js';
+import { groupOperations } from './groups/operations.js';
 import { Brokers } from './network/brokers.js';
+import { onController } from './network/on-controller.js';
 import { FORMAT, translator } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
 import { runningResources } from './resources/operations.js';
@@ -35,11 +38,14 @@ export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<
 }
 
 function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
+  const groups = new GroupCoordinator(config, context);
+  const groupService = onController(context.placement, 'kafka.groups', groupOperations(groups));
   const shared: Shared = {
     config,
     counters: newCounters(),
     brokers: new Brokers(config),
     topics: new Topics(config, context),
+    groups: groupService.operations,
     current: () => context.placement?.current(),
   };
   return {
@@ -48,7 +54,15 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),
     shared,
     counters: shared.counters,
-    clear: () => undefined,
-    stop: () => Promise.resolve(),
+    async lead() {
+      groups.lead();
+    },
+    async clear() {
+      await groups.clear();
+    },
+    async stop() {
+      groupService.stop();
+      await groups.stop();
+    },
   };
 }

@@ -1,4 +1,5 @@
 import type { KafkaConfig } from './config.js';
+import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
 import type { Topics } from './topics/topics.js';
 
@@ -8,6 +9,7 @@ export interface Shared {
   readonly counters: Counters;
   readonly brokers: Brokers;
   readonly topics: Topics;
+  readonly groups: GroupOperations;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
 }

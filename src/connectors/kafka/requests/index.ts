@@ -2,6 +2,7 @@ import type { Handlers } from '../session/handler.js';
 import { apiVersions } from './api-versions.js';
 import { fetch } from './fetch.js';
 import { findCoordinator } from './find-coordinator.js';
+import { GROUP_HANDLERS } from './groups/index.js';
 import { initProducerId } from './init-producer-id.js';
 import { listOffsets } from './list-offsets.js';
 import { metadata } from './metadata.js';
@@ -18,4 +19,5 @@ export const HANDLERS: Handlers = {
   ListOffsets: listOffsets,
   OffsetForLeaderEpoch: offsetForLeaderEpoch,
   InitProducerId: initProducerId,
+  ...GROUP_HANDLERS,
 };

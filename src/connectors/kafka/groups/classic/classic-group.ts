@@ -1,0 +1,226 @@
+import { deferred } from '../../../../base/deferred.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import {
+  fencedInstance,
+  unknownMember,
+  type Group,
+  type GroupContext,
+  type GroupDescription,
+  type GroupSummary,
+  type Membership,
+} from '../group.js';
+import { groupIsFull } from '../limits.js';
+import type { GroupRecord, StoredGroup } from '../stored-groups.js';
+import {
+  describeMember,
+  hasSameProtocols,
+  NO_BYTES,
+  profileOf,
+  type JoinRequest,
+  type JoinResult,
+  type Member,
+  type StoredMember,
+  type SyncRequest,
+  type SyncResult,
+} from './member.js';
+import { rebalanceInProgress, Rebalancer } from './rebalancer.js';
+
+/** The versions of JoinGroup from which a new member must come back with its id, and a leader can be told not to assign. */
+const MEMBER_ID_REQUIRED_FROM = 4;
+const SKIP_ASSIGNMENT_FROM = 9;
+
+export type Leaver = Pick<Membership, 'memberId' | 'instanceId'>;
+
+/** A group whose leader, one of its clients, assigns the partitions. This class answers the members' requests. */
+export class ClassicGroup implements Group {
+  readonly #id: string;
+  readonly #context: GroupContext;
+  readonly #machine: Rebalancer;
+
+  constructor(id: string, context: GroupContext, stored: StoredGroup) {
+    this.#id = id;
+    this.#context = context;
+    this.#machine = new Rebalancer(id, context, stored as StoredGroup<StoredMember>);
+  }
+
+  get record(): GroupRecord {
+    return this.#machine.record;
+  }
+
+  get summary(): GroupSummary {
+    const { state, record, roster } = this.#machine;
+    return {
+      groupId: this.#id,
+      type: 'classic',
+      state,
+      protocolType: record.protocolType,
+      memberCount: roster.size,
+    };
+  }
+
+  get isUnused(): boolean {
+    return this.#machine.state === 'Empty' && !this.#machine.roster.hasPromises;
+  }
+
+  describe(): GroupDescription {
+    const { protocolType, protocol, generation } = this.record;
+    const members = this.#machine.roster.all.map((member) => describeMember(member, protocolType, protocol));
+    return { ...this.summary, protocol, generation, members };
+  }
+
+  /** Resolves when the next generation begins. */
+  async join(request: JoinRequest, connection?: AbortSignal): Promise<JoinResult> {
+    const machine = this.#machine;
+    const { roster } = machine;
+    const profile = profileOf(request);
+    if (!roster.hasRoomFor(request)) throw groupIsFull(this.#id);
+    this.#requireCommonProtocol(request);
+    const isNew = request.memberId === '';
+    const id = isNew
+      ? `${profile.instanceId ?? profile.clientId}-${this.#context.ids.uuid()}`
+      : request.memberId;
+    if (isNew && profile.instanceId === null && request.version >= MEMBER_ID_REQUIRED_FROM) {
+      roster.promise(id, profile.sessionTimeoutMs);
+      return { errorCode: ErrorCode.MEMBER_ID_REQUIRED, memberId: id };
+    }
+    const restarted = isNew ? roster.withInstanceId(profile.instanceId) : undefined;
+    if (restarted !== undefined)
+      return this.#replace(Object.assign(restarted, { profile, connection }), id, request.version);
+    if (isNew || (profile.instanceId === null && roster.takePromise(id))) {
+      const member: Member = { id, profile, assignment: NO_BYTES, connection };
+      machine.record = { ...machine.record, protocolType: request.protocolType };
+      roster.add(member);
+      return this.#awaitGeneration(member);
+    }
+    const member = roster.require(request);
+    const isUnchanged = hasSameProtocols(member.profile, profile);
+    member.profile = { ...profile, instanceId: member.profile.instanceId };
+    this.#heardFrom(member, connection);
+    // Such a member has missed the answer to its join. A stable group's leader joins when it sees that topics have changed.
+    const isRepeat =
+      machine.state === 'CompletingRebalance' || (machine.state === 'Stable' && id !== this.record.leaderId);
+    return isUnchanged && isRepeat ? machine.joinResultOf(member) : this.#awaitGeneration(member);
+  }
+
+  /** Resolves when the leader's assignment is durable. */
+  async sync(request: SyncRequest, connection?: AbortSignal): Promise<SyncResult> {
+    const machine = this.#machine;
+    const member = this.#requireCurrent(request);
+    const { protocolType, protocol, leaderId } = this.record;
+    if (
+      (request.protocolType ?? protocolType) !== protocolType ||
+      (request.protocolName ?? protocol) !== protocol
+    )
+      throw this.#inconsistentProtocol();
+    if (machine.state === 'PreparingRebalance') throw rebalanceInProgress();
+    this.#heardFrom(member, connection);
+    machine.noteSync(member);
+    if (machine.state === 'Stable') return machine.syncResultOf(member);
+    const { promise } = (member.syncing ??= deferred());
+    if (member.id === leaderId) machine.assign(request.assignments);
+    return promise;
+  }
+
+  heartbeat(request: Membership, connection?: AbortSignal): void {
+    this.#heardFrom(this.#requireCurrent(request), connection);
+    if (this.#machine.state === 'PreparingRebalance') throw rebalanceInProgress();
+  }
+
+  /** Returns an error code for each. An administrator names a static member by its instance id alone. */
+  async leave(leavers: readonly Leaver[]): Promise<number[]> {
+    const { roster } = this.#machine;
+    const leaving = new Set<Member>();
+    const codes = leavers.map(({ memberId, instanceId }) => {
+      if (roster.takePromise(memberId)) return ErrorCode.NONE;
+      const id = memberId === '' ? (roster.withInstanceId(instanceId)?.id ?? '') : memberId;
+      try {
+        leaving.add(roster.require({ groupId: this.#id, memberId: id, instanceId }));
+        return ErrorCode.NONE;
+      } catch (caught) {
+        return (caught as KafkaError).code;
+      }
+    });
+    const savedBefore = this.#machine.saved;
+    this.#machine.remove([...leaving]);
+    if (this.#machine.saved !== savedBefore) await this.#machine.saved;
+    return codes;
+  }
+
+  validateCommit(request: Membership, isTransactional: boolean): void {
+    const { state, roster } = this.#machine;
+    if (request.generation < 0 && state === 'Empty') return;
+    if (request.generation < 0 && request.memberId === '' && request.instanceId === null) {
+      // Producers before Kafka 2.5 do not say for which member they commit.
+      if (isTransactional) return;
+      throw unknownMember(request);
+    }
+    const member = this.#requireCurrent(request);
+    if (isTransactional) return;
+    if (state === 'CompletingRebalance') throw rebalanceInProgress();
+    roster.renewSession(member);
+  }
+
+  rebalance(): void {
+    if (this.#machine.state !== 'Empty') this.#machine.rebalance();
+  }
+
+  dropDisconnected(): void {
+    const machine = this.#machine;
+    machine.roster.dropPromises();
+    machine.remove(machine.roster.all.filter(({ connection }) => connection?.aborted !== false));
+    if (machine.state === 'Stable') void machine.save();
+  }
+
+  close(): void {
+    this.#machine.close();
+  }
+
+  #awaitGeneration(member: Member): Promise<JoinResult> {
+    const { promise } = (member.joining ??= deferred());
+    this.#machine.rebalance();
+    return promise;
+  }
+
+  /** A static member that restarts gets its partitions back without a rebalance, unless the group's protocol would change. */
+  async #replace(member: Member, id: string, version: number): Promise<JoinResult> {
+    const machine = this.#machine;
+    const formerLeader = this.record.leaderId;
+    machine.rename(member, id, fencedInstance({ groupId: this.#id }));
+    if (machine.state !== 'Stable' || machine.roster.electProtocol() !== this.record.protocol)
+      return this.#awaitGeneration(member);
+    const result = machine.joinResultOf(member);
+    await machine.save();
+    // A stable group would ignore a new assignment, so an older client must not learn that it is the leader.
+    return version >= SKIP_ASSIGNMENT_FROM
+      ? { ...result, skipAssignment: result.leader === id }
+      : { ...result, leader: formerLeader, members: [] };
+  }
+
+  #heardFrom(member: Member, connection: AbortSignal | undefined): void {
+    member.connection = connection;
+    this.#machine.roster.renewSession(member);
+  }
+
+  #requireCurrent(request: Membership): Member {
+    const member = this.#machine.roster.require(request);
+    if (request.generation === this.record.generation) return member;
+    throw new KafkaError(
+      ErrorCode.ILLEGAL_GENERATION,
+      `Group '${this.#id}' is in generation ${this.record.generation}, not ${request.generation}.`,
+    );
+  }
+
+  #requireCommonProtocol({ protocolType, protocols }: JoinRequest): void {
+    const { roster } = this.#machine;
+    const isSameType = roster.size === 0 ? protocolType !== '' : protocolType === this.record.protocolType;
+    if (!isSameType || !protocols.some(({ name }) => roster.isSupportedByAll(name)))
+      throw this.#inconsistentProtocol();
+  }
+
+  #inconsistentProtocol(): KafkaError {
+    return new KafkaError(
+      ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+      `The member has no protocol in common with the other members of group '${this.#id}'.`,
+    );
+  }
+}

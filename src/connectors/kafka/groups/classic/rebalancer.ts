@@ -1,0 +1,213 @@
+import { realTime, type Timer } from '../../../../base/clock.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { unknownMember, type GroupContext } from '../group.js';
+import { GROUP_LIMITS } from '../limits.js';
+import type { GroupRecord, StoredGroup } from '../stored-groups.js';
+import {
+  memberOf,
+  metadataOf,
+  NO_BYTES,
+  storedMemberOf,
+  type JoinResult,
+  type Member,
+  type StoredMember,
+  type SyncRequest,
+  type SyncResult,
+} from './member.js';
+import { Roster } from './roster.js';
+
+export function rebalanceInProgress(): KafkaError {
+  return new KafkaError(ErrorCode.REBALANCE_IN_PROGRESS, 'The group is rebalancing. Join it again.');
+}
+
+/**
+ * The state machine of a classic group. It collects the members' joins (PreparingRebalance), begins a generation and waits for the
+ * leader's assignment (CompletingRebalance), and stores that before any member learns of it (Stable).
+ */
+export class Rebalancer {
+  readonly roster: Roster;
+  state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
+  record: GroupRecord;
+  /** The latest write of the group. */
+  saved: Promise<void> = Promise.resolve();
+  readonly #groupId: string;
+  readonly #context: GroupContext;
+  /** Ends the wait for joins or for syncs. */
+  #deadline: Timer | undefined;
+  /** The first rebalance of an empty group waits for further members, although all known ones have joined. */
+  #isDelayed = false;
+  #isStoringAssignment = false;
+  #unsynced = new Set<Member>();
+
+  constructor(groupId: string, context: GroupContext, { record, members }: StoredGroup<StoredMember>) {
+    this.#groupId = groupId;
+    this.#context = context;
+    this.record = record;
+    this.state = members.length === 0 ? 'Empty' : 'Stable';
+    this.roster = new Roster(realTime(context.clock), (member) =>
+      this.remove(member === undefined ? [] : [member]),
+    );
+    for (const member of members) this.roster.add(memberOf(member));
+  }
+
+  /** Begins a rebalance, or completes the running one if all members have joined. */
+  rebalance(): void {
+    if (this.state !== 'PreparingRebalance') {
+      const isFirst = this.state === 'Empty';
+      this.#endSyncs(rebalanceInProgress());
+      this.state = 'PreparingRebalance';
+      if (isFirst)
+        return this.#delay(this.#context.config.groupInitialRebalanceDelayMs, this.roster.rebalanceTimeoutMs);
+      this.#setDeadline(this.roster.rebalanceTimeoutMs, () => this.#completeJoin());
+    }
+    const { all, hasPromises } = this.roster;
+    if (!this.#isDelayed && !hasPromises && all.every(({ joining }) => joining !== undefined))
+      this.#completeJoin();
+  }
+
+  /** Without members, it only checks whether the rebalance still has somebody to wait for. */
+  remove(members: readonly Member[]): void {
+    for (const member of members) this.roster.remove(member, unknownMember({ groupId: this.#groupId }));
+    if (members.length > 0 || this.state === 'PreparingRebalance') this.rebalance();
+  }
+
+  /** Gives a static member that has restarted a new id, and fences the old one with `error`. */
+  rename(member: Member, id: string, error: Error): void {
+    this.roster.remove(member, error);
+    if (this.record.leaderId === member.id) this.record = { ...this.record, leaderId: id };
+    member.id = id;
+    this.roster.add(member);
+  }
+
+  joinResultOf(member: Member): JoinResult {
+    const { generation, protocolType, protocol, leaderId } = this.record;
+    const members = (member.id === leaderId ? this.roster.all : []).map((one) => ({
+      memberId: one.id,
+      groupInstanceId: one.profile.instanceId,
+      metadata: metadataOf(one, protocol) ?? NO_BYTES,
+    }));
+    return {
+      memberId: member.id,
+      generationId: generation,
+      protocolType,
+      protocolName: protocol,
+      leader: leaderId,
+      members,
+    };
+  }
+
+  syncResultOf({ assignment }: Member): SyncResult {
+    return { protocolType: this.record.protocolType, protocolName: this.record.protocol, assignment };
+  }
+
+  noteSync(member: Member): void {
+    if (this.#unsynced.delete(member) && this.#unsynced.size === 0) this.#deadline?.cancel();
+  }
+
+  /** Stores the leader's assignment, and then answers the members that wait for it. */
+  assign(assignments: SyncRequest['assignments']): void {
+    if (this.#isStoringAssignment) return;
+    const { memberBytesMax, groupBytesMax } = GROUP_LIMITS;
+    const sizes = assignments.map(({ assignment }) => assignment.length);
+    if (sizes.some((size) => size > memberBytesMax) || sizes.reduce((a, b) => a + b, 0) > groupBytesMax) {
+      const reason = `An assignment may have ${memberBytesMax} bytes for a member and ${groupBytesMax} in all.`;
+      this.#endSyncs(new KafkaError(ErrorCode.MESSAGE_TOO_LARGE, reason));
+      return this.rebalance();
+    }
+    const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
+    for (const member of this.roster.all)
+      member.assignment = new Uint8Array(byMember.get(member.id) ?? NO_BYTES);
+    const { generation } = this.record;
+    const isCurrent = (): boolean =>
+      this.state === 'CompletingRebalance' && this.record.generation === generation;
+    this.#isStoringAssignment = true;
+    this.save().then(
+      () => {
+        if (!isCurrent()) return;
+        this.state = 'Stable';
+        this.#endSyncs(undefined);
+      },
+      (error: unknown) => {
+        if (!isCurrent()) return;
+        this.#endSyncs(error as Error);
+        this.rebalance();
+      },
+    );
+  }
+
+  save(): Promise<void> {
+    const members = this.roster.all.map(storedMemberOf);
+    return (this.saved = this.#context.save(this.#groupId, { record: this.record, members }));
+  }
+
+  close(): void {
+    this.#deadline?.cancel();
+    this.roster.close();
+    this.state = 'Empty';
+  }
+
+  #setDeadline(delayMs: number, run: () => void): void {
+    this.#deadline?.cancel();
+    this.#deadline = realTime(this.#context.clock).after(delayMs, run);
+  }
+
+  /** Waits again for as long as new members arrive, up to the rebalance time-out. */
+  #delay(delayMs: number, leftMs: number): void {
+    const waitMs = Math.min(delayMs, leftMs);
+    if (waitMs <= 0) return this.#completeJoin();
+    const known = new Set(this.roster.all);
+    this.#isDelayed = true;
+    this.#setDeadline(waitMs, () =>
+      this.#delay(this.roster.all.every((member) => known.has(member)) ? 0 : delayMs, leftMs - waitMs),
+    );
+  }
+
+  /** Begins the next generation. Members that have not joined are removed, except static ones, which keep their session. */
+  #completeJoin(): void {
+    const { roster } = this;
+    this.#isDelayed = false;
+    this.#deadline?.cancel();
+    for (const member of roster.all)
+      if (member.joining === undefined && member.profile.instanceId === null)
+        roster.remove(member, unknownMember({ groupId: this.#groupId }));
+    const generation = this.record.generation + 1;
+    if (roster.size === 0) {
+      this.state = 'Empty';
+      this.record = {
+        ...this.record,
+        generation,
+        protocol: '',
+        leaderId: '',
+        emptySince: this.#context.clock.now(),
+      };
+      return void this.save();
+    }
+    const joined = roster.all.filter(({ joining }) => joining !== undefined);
+    const leader = joined.find(({ id }) => id === this.record.leaderId) ?? joined[0];
+    // Only absent static members are left. The next join or the end of their sessions moves the group on.
+    if (leader === undefined) {
+      const waitMs = Math.max(roster.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
+      return this.#setDeadline(waitMs, () => this.#completeJoin());
+    }
+    this.state = 'CompletingRebalance';
+    this.record = { ...this.record, generation, protocol: roster.electProtocol(), leaderId: leader.id };
+    this.#isStoringAssignment = false;
+    this.#unsynced = new Set(roster.all);
+    this.#setDeadline(roster.rebalanceTimeoutMs, () => this.remove([...this.#unsynced]));
+    for (const member of joined) {
+      member.joining?.resolve(this.joinResultOf(member));
+      member.joining = undefined;
+      roster.renewSession(member);
+    }
+  }
+
+  #endSyncs(error: Error | undefined): void {
+    for (const member of this.roster.all) {
+      if (member.syncing === undefined) continue;
+      if (error === undefined) member.syncing.resolve(this.syncResultOf(member));
+      else member.syncing.reject(error);
+      member.syncing = undefined;
+      this.roster.renewSession(member);
+    }
+  }
+}

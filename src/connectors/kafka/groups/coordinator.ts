@@ -1,0 +1,260 @@
+import { periodOf, type Timer } from '../../../base/clock.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import type { KafkaConfig } from '../config.js';
+import { TOPIC_KIND } from '../topics/names.js';
+import { findTopic } from '../topics/topics.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ClassicGroup } from './classic/classic-group.js';
+import { notCoordinator, topicsOf, type Group, type GroupContext, type Membership } from './group.js';
+import { requireGroupId } from './limits.js';
+import {
+  isOfCurrentTopic,
+  keyPrefixOf,
+  offsetChanges,
+  OFFSETS_KIND,
+  staleOffsetKeys,
+  type CommittedOffset,
+  type GroupCommit,
+  type NewOffset,
+} from './offsets.js';
+import {
+  NEW_GROUP,
+  putGroup,
+  removeGroup,
+  storedGroup,
+  storedGroupIds,
+  type StoredGroup,
+} from './stored-groups.js';
+import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
+
+/** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
+const EXPIRY_PERIOD_MS = 10 * 60_000;
+
+export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log'> & {
+  readonly ownBroker: Pick<Broker, 'registry' | 'change'>;
+};
+
+/** Commits that share a write are reported as one. */
+export interface CommitEvent extends CommittedOffset {
+  /** Undefined for the group's first commit in this partition. */
+  readonly previous: number | undefined;
+}
+
+/** Holds all groups, on the controller's leader. Requests from any node reach it through `groupOperations`. */
+export class GroupCoordinator {
+  readonly context: GroupContext;
+  /** The transaction coordinator sets this. It returns the offsets that open transactions are about to commit for a group. */
+  pendingOffsets: (groupId: string) => readonly Pick<NewOffset, 'topicId' | 'partition'>[] = () => [];
+  /** Called for each partition once its commit is durable. It must not throw. */
+  onCommit: ((event: CommitEvent) => void) | undefined;
+  readonly #registry: RegistryView;
+  readonly #log: CoordinatorContext['log'];
+  readonly #writer: RegistryWriter;
+  readonly #groups = new Map<string, Group>();
+  /** The groups with a commit that waits for its batch, which keeps them from expiring. */
+  readonly #committing = new Map<string, GroupCommit>();
+  #state: 'following' | 'leading' | 'stopped' = 'following';
+  #unwatch: (() => void) | undefined;
+  #expiry: Timer | undefined;
+  #hasWarnedOfLimit = false;
+
+  constructor(config: KafkaConfig, { ownBroker, clock, ids, log }: CoordinatorContext) {
+    this.#registry = ownBroker.registry;
+    this.#log = log;
+    this.#writer = new RegistryWriter(ownBroker, (changes) => this.#reportCommits(changes));
+    const save: GroupContext['save'] = (groupId, group) =>
+      this.#supervised((batch) => putGroup(batch, groupId, group));
+    this.context = { config, clock, ids, registry: this.#registry, save };
+  }
+
+  /** Takes over the stored groups. Their members have one session time-out in which to send a heartbeat. */
+  lead(): void {
+    if (this.#state !== 'following') return;
+    const registry = this.#registry;
+    this.#state = 'leading';
+    for (const id of storedGroupIds(registry)) this.#install(id, storedGroup(registry, id));
+    this.#unwatch = registry.watch(TOPIC_KIND, (topic) => {
+      void this.#supervised((batch) => batch.remove(OFFSETS_KIND, staleOffsetKeys(registry, topic)));
+    });
+    void this.#supervised((batch) => {
+      for (const { key, value } of registry.scan<CommittedOffset>(OFFSETS_KIND, ''))
+        if (!isOfCurrentTopic(registry, value)) batch.remove(OFFSETS_KIND, [key]);
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#state = 'stopped';
+    this.#unwatch?.();
+    this.#expiry?.cancel();
+    for (const group of this.#groups.values()) group.close();
+    this.#groups.clear();
+    await this.#writer.settled();
+  }
+
+  /**
+   * For the test API's reset: removes all offsets, and all members that are no longer connected. The others carry on undisturbed, because
+   * a consumer that joined again without offsets would skip or repeat the next test's records. They rebalance if a topic has gone.
+   */
+  async clear(): Promise<void> {
+    if (this.#state !== 'leading') return;
+    const registry = this.#registry;
+    for (const [id, group] of this.#groups) {
+      group.dropDisconnected();
+      if (group.summary.memberCount === 0) void this.#remove(id);
+      else if ([...topicsOf(group.describe())].some((topic) => findTopic(registry, topic) === undefined))
+        group.rebalance();
+    }
+    await this.write((batch) => {
+      for (const id of storedGroupIds(registry)) if (!this.#groups.has(id)) removeGroup(batch, id);
+      batch.remove(OFFSETS_KIND, batch.keys(OFFSETS_KIND, ''));
+    });
+  }
+
+  /** Like every lookup, it throws an error that clients retry while this node does not lead. */
+  all(): Group[] {
+    this.#requireLeading();
+    return [...this.#groups.values()];
+  }
+
+  find(groupId: string): Group | undefined {
+    this.#requireLeading();
+    return this.#groups.get(groupId);
+  }
+
+  /** Creates a group, or replaces an empty one. Throws POLICY_VIOLATION at the limit. */
+  create(groupId: string, stored: StoredGroup = NEW_GROUP): Group {
+    const { maxGroups } = this.context.config;
+    if (this.find(groupId) === undefined && this.#groups.size >= maxGroups) {
+      const message = `Cannot create group '${groupId}': the limit is ${maxGroups} groups. Delete one, or raise CONNECTORS_KAFKA_MAX_GROUPS.`;
+      // Most responses about groups have no room for a message.
+      if (!this.#hasWarnedOfLimit) this.#log.warn(message);
+      this.#hasWarnedOfLimit = true;
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, message);
+    }
+    return this.#install(groupId, stored);
+  }
+
+  /** Removes a group with its offsets. */
+  async delete(groupId: string): Promise<void> {
+    try {
+      await this.#remove(groupId);
+    } catch (caught) {
+      if (this.find(groupId) === undefined) this.#install(groupId, storedGroup(this.#registry, groupId));
+      throw caught;
+    }
+  }
+
+  /** Throws KafkaError unless the member may commit now. A commit from outside any group creates the group. */
+  validateCommit(member: Membership, { isTransactional }: { readonly isTransactional: boolean }): void {
+    const { groupId, generation } = member;
+    requireGroupId(groupId, { mayBeEmpty: true });
+    const group = this.find(groupId) ?? (generation < 0 ? this.create(groupId) : undefined);
+    if (group === undefined)
+      throw new KafkaError(ErrorCode.ILLEGAL_GENERATION, `Group '${groupId}' does not exist.`);
+    group.validateCommit(member, isTransactional);
+  }
+
+  /** Commits offsets after all earlier commits, and atomically with `alsoChanges`, such as the end of a transaction. */
+  async commit(commits: readonly GroupCommit[], alsoChanges: readonly EntryChange[] = []): Promise<void> {
+    // The limit has been checked, and a transaction that has been decided must not fail on it.
+    for (const commit of commits) {
+      if (this.find(commit.groupId) === undefined) this.#install(commit.groupId, NEW_GROUP);
+      this.#committing.set(commit.groupId, commit);
+    }
+    await this.write((batch) => {
+      for (const commit of commits) {
+        if (this.#committing.get(commit.groupId) === commit) this.#committing.delete(commit.groupId);
+        const hasMembers = (this.#groups.get(commit.groupId)?.summary.memberCount ?? 0) > 0;
+        for (const change of offsetChanges(this.#registry, commit, this.context.clock.now())) {
+          const old = batch.get(change.kind, change.key) as CommittedOffset | undefined;
+          // Idle consumers repeat their commits. The time of a commit matters only in an empty group, so this saves the write.
+          const value =
+            hasMembers && old?.offset === change.value.offset
+              ? { ...change.value, committedAt: old.committedAt }
+              : change.value;
+          batch.add({ do: 'put', kind: change.kind, key: change.key, value });
+        }
+      }
+      for (const change of alsoChanges) batch.add(change);
+    });
+  }
+
+  /** Changes the registry in order with the commits. */
+  write(fill: (batch: Batch) => void): Promise<void> {
+    return this.#writer.write(fill);
+  }
+
+  #requireLeading(): void {
+    if (this.#state === 'stopped') throw notCoordinator();
+    if (this.#state === 'following')
+      throw new KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, 'The group coordinator is starting.');
+  }
+
+  #install(groupId: string, stored: StoredGroup): Group {
+    this.#groups.get(groupId)?.close();
+    const group = new ClassicGroup(groupId, this.context, stored);
+    this.#groups.set(groupId, group);
+    this.#scheduleExpiry();
+    return group;
+  }
+
+  #remove(groupId: string): Promise<void> {
+    this.#groups.get(groupId)?.close();
+    this.#groups.delete(groupId);
+    this.#hasWarnedOfLimit = false;
+    return this.#supervised((batch) => removeGroup(batch, groupId));
+  }
+
+  /** A write whose failure is logged, so that nobody has to wait for it. */
+  #supervised(fill: (batch: Batch) => void): Promise<void> {
+    const written = this.write(fill);
+    written.catch((error: unknown) => {
+      if (this.#state === 'leading' && BrokerError.from(error).kind !== 'draining')
+        this.#log.warn("Failed to store a change to Kafka's consumer groups", { error });
+    });
+    return written;
+  }
+
+  #reportCommits(changes: readonly EntryChange[]): (() => void) | undefined {
+    const { onCommit } = this;
+    if (onCommit === undefined) return undefined;
+    const events = changes.flatMap((change) => {
+      if (change.do !== 'put' || change.kind !== OFFSETS_KIND) return [];
+      const previous = this.#registry.get<CommittedOffset>(OFFSETS_KIND, change.key)?.value.offset;
+      return { ...(change.value as CommittedOffset), previous };
+    });
+    return () => events.forEach((event) => onCommit(event));
+  }
+
+  #scheduleExpiry(): void {
+    const { clock } = this.context;
+    if (this.#expiry !== undefined || this.#groups.size === 0 || this.#state !== 'leading') return;
+    this.#expiry = clock.after(periodOf(clock, EXPIRY_PERIOD_MS), () => {
+      this.#expiry = undefined;
+      const expired = this.#supervised((batch) => this.#expire(batch));
+      clock.track?.(expired.catch(() => undefined));
+      this.#scheduleExpiry();
+    });
+  }
+
+  /** An offset expires when both its commit and its group's last member are older than the retention. */
+  #expire(batch: Batch): void {
+    const now = this.context.clock.now();
+    const oldest = now - this.context.config.offsetsRetentionMs;
+    for (const [id, { isUnused, record }] of this.#groups) {
+      if (!isUnused || this.#committing.has(id) || this.pendingOffsets(id).length > 0) continue;
+      const keys = [...batch.keys(OFFSETS_KIND, keyPrefixOf(id))];
+      const expired = keys.filter((key) => {
+        const offset = batch.get(OFFSETS_KIND, key) as CommittedOffset | undefined;
+        return offset === undefined || Math.max(offset.committedAt, record.emptySince) <= oldest;
+      });
+      batch.remove(OFFSETS_KIND, expired);
+      if (expired.length < keys.length || record.emptySince > now - EXPIRY_PERIOD_MS) continue;
+      this.#groups.delete(id);
+      removeGroup(batch, id);
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import type { Clock } from '../../../base/clock.js';
+import type { IdSource } from '../../../base/ids.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import type { KafkaConfig } from '../config.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
+
+/** Kafka's names. `Assigning` and `Reconciling` are the rebalances of a group of the type `consumer`. */
+export type GroupState =
+  'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Assigning' | 'Reconciling' | 'Stable';
+
+export interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+export interface GroupSummary {
+  readonly groupId: string;
+  readonly type: GroupType;
+  readonly state: GroupState;
+  readonly protocolType: string;
+  readonly memberCount: number;
+}
+
+export interface GroupDescription extends GroupSummary, Pick<GroupRecord, 'protocol' | 'generation'> {
+  readonly members: readonly MemberDescription[];
+}
+
+export interface MemberDescription {
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  readonly clientId: string;
+  readonly host: string;
+  /** The topics that it subscribes to. This and `assignment` are empty unless the member is a consumer. */
+  readonly topics: readonly string[];
+  readonly assignment: readonly TopicPartitions[];
+  /** In a classic group: the bytes that the clients have exchanged. */
+  readonly classic?: { readonly metadata: Uint8Array; readonly assignment: Uint8Array };
+  /** In a group of the type `consumer`. */
+  readonly consumer?: {
+    readonly epoch: number;
+    readonly rackId: string | null;
+    readonly topicNames: readonly string[];
+    readonly regex: string | null;
+    readonly target: readonly TopicPartitions[];
+  };
+}
+
+/** Who a request claims to be. A client outside the group has the member id '' and the generation -1. */
+export interface Membership {
+  readonly groupId: string;
+  readonly memberId: string;
+  readonly instanceId: string | null;
+  /** The generation or the member epoch. */
+  readonly generation: number;
+}
+
+export interface GroupContext {
+  readonly config: KafkaConfig;
+  /** Message time. */
+  readonly clock: Clock;
+  readonly ids: IdSource;
+  readonly registry: RegistryView;
+  /** Resolves when the group, and every commit before it, is durable. The caller need not handle a failure. */
+  save(groupId: string, group: StoredGroup): Promise<void>;
+}
+
+/** What the coordinator needs of a group of either type. */
+export interface Group {
+  readonly summary: GroupSummary;
+  readonly record: GroupRecord;
+  /** It has no members, and nobody is about to join. */
+  readonly isUnused: boolean;
+  describe(): GroupDescription;
+  /** Throws KafkaError unless this member may commit offsets now. */
+  validateCommit(member: Membership, isTransactional: boolean): void;
+  /** Makes the members give up their partitions and get them again. */
+  rebalance(): void;
+  /** For the test API's reset: removes the members whose connection has closed, and stores the group again. */
+  dropDisconnected(): void;
+  /** Cancels its timers, and ends the requests that wait. */
+  close(): void;
+}
+
+/** The topics that a group's members subscribe to or are assigned. */
+export function topicsOf({ members }: GroupDescription): Set<string> {
+  return new Set(
+    members.flatMap(({ topics, assignment }) => [...topics, ...assignment.map(({ topic }) => topic)]),
+  );
+}
+
+export function unknownMember({ groupId }: Pick<Membership, 'groupId'>): KafkaError {
+  return new KafkaError(ErrorCode.UNKNOWN_MEMBER_ID, `Group '${groupId}' has no such member.`);
+}
+
+export function fencedInstance({ groupId }: Pick<Membership, 'groupId'>): KafkaError {
+  return new KafkaError(
+    ErrorCode.FENCED_INSTANCE_ID,
+    `Another member of group '${groupId}' has joined with the same group.instance.id.`,
+  );
+}
+
+export function groupNotFound(groupId: string): KafkaError {
+  return new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`);
+}
+
+/** The client looks for the coordinator again, and repeats its request. */
+export function notCoordinator(): KafkaError {
+  return new KafkaError(ErrorCode.NOT_COORDINATOR, 'This node no longer coordinates the group.');
+}

@@ -1,0 +1,274 @@
+import { findTopic, partitionLog, unknownTopic } from '../topics/topics.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ClassicGroup, type Leaver } from './classic/classic-group.js';
+import {
+  CONSUMER,
+  type JoinRequest,
+  type JoinResult,
+  type SyncRequest,
+  type SyncResult,
+} from './classic/member.js';
+import type { GroupCoordinator } from './coordinator.js';
+import {
+  groupNotFound,
+  notCoordinator,
+  topicsOf,
+  unknownMember,
+  type Group,
+  type GroupDescription,
+  type GroupSummary,
+  type Membership,
+} from './group.js';
+import { GROUP_LIMITS, requireGroupId } from './limits.js';
+import {
+  committedOffset,
+  offsetKeyOf,
+  OFFSETS_KIND,
+  offsetsOfGroup,
+  type GroupCommit,
+  type NewOffset,
+  type TopicPartition,
+} from './offsets.js';
+import { NEW_GROUP } from './stored-groups.js';
+
+/** What an offset's entry holds besides the texts that clients choose. */
+const OFFSET_ENTRY_CHARS = 256;
+/** The version of OffsetCommit that knows member epochs and GROUP_ID_NOT_FOUND. */
+const MEMBER_EPOCH_FROM = 9;
+
+interface OfGroup {
+  readonly groupId: string;
+}
+
+interface FetchOffsetsRequest extends OfGroup {
+  /** Only members of a group of the type `consumer` name themselves. */
+  readonly memberId: string | null;
+  readonly memberEpoch: number;
+  /** Null: all that have an offset. */
+  readonly partitions: readonly TopicPartition[] | null;
+  readonly requireStable: boolean;
+}
+
+export interface FetchedOffset extends Omit<NewOffset, 'topicId'> {
+  /** An open transaction is about to commit another one. */
+  readonly isUnstable: boolean;
+}
+
+/** A group that has members or is rebalancing. */
+export interface ActiveGroup extends GroupSummary {
+  /** All partitions of the existing topics that its members subscribe to or are assigned. */
+  readonly partitions: readonly TopicPartition[];
+}
+
+/** What any node can ask of the coordinator. Nothing here checks access rules. Refusals are KafkaErrors. */
+export interface GroupOperations {
+  readonly join: (request: JoinRequest, signal?: AbortSignal) => Promise<JoinResult>;
+  readonly sync: (request: SyncRequest, signal?: AbortSignal) => Promise<SyncResult>;
+  readonly heartbeat: (request: Membership, signal?: AbortSignal) => Promise<void>;
+  /** Returns an error code for each member. */
+  readonly leave: (request: OfGroup & { readonly members: readonly Leaver[] }) => Promise<number[]>;
+  readonly commitOffsets: (request: Membership & GroupCommit & { readonly version: number }) => Promise<void>;
+  /** A partition without an offset has -1. */
+  readonly fetchOffsets: (request: FetchOffsetsRequest) => Promise<FetchedOffset[]>;
+  /** Sets offsets of a group without members, and creates the group if it is missing. */
+  readonly setOffsets: (
+    request: OfGroup & { readonly offsets: readonly (TopicPartition & { readonly offset: number })[] },
+  ) => Promise<void>;
+  /** Returns the topics whose offsets were kept, because the group subscribes to them. */
+  readonly deleteOffsets: (
+    request: OfGroup & { readonly partitions: readonly TopicPartition[] },
+  ) => Promise<string[]>;
+  /** Sorted by id. */
+  readonly list: (request: undefined) => Promise<GroupSummary[]>;
+  readonly describe: (request: OfGroup) => Promise<GroupDescription | undefined>;
+  /** Deletes a group without members, and its offsets. */
+  readonly delete: (request: OfGroup) => Promise<void>;
+  readonly activeGroups: (request: undefined) => Promise<ActiveGroup[]>;
+  /** Rebalances the groups with members that match all given fields, and returns their ids. */
+  readonly forceRebalance: (request: {
+    readonly groupId?: string;
+    readonly topic?: string;
+  }) => Promise<string[]>;
+}
+
+export function groupOperations(coordinator: GroupCoordinator): GroupOperations {
+  return {
+    ...memberOperations(coordinator),
+    ...offsetOperations(coordinator),
+    ...adminOperations(coordinator),
+  };
+}
+
+function memberOperations(
+  coordinator: GroupCoordinator,
+): Pick<GroupOperations, 'join' | 'sync' | 'heartbeat' | 'leave'> {
+  const classic = (request: OfGroup): ClassicGroup => {
+    requireGroupId(request.groupId);
+    const group = coordinator.find(request.groupId);
+    if (group instanceof ClassicGroup) return group;
+    throw unknownMember(request);
+  };
+  return {
+    async join(request, signal) {
+      const { groupId, memberId, sessionTimeoutMs } = request;
+      const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = coordinator.context.config;
+      requireGroupId(groupId);
+      if (sessionTimeoutMs < min || sessionTimeoutMs > max)
+        throw new KafkaError(
+          ErrorCode.INVALID_SESSION_TIMEOUT,
+          `The session time-out must be between ${min} and ${max} ms.`,
+        );
+      const group = coordinator.find(groupId);
+      if (group?.record.type === 'consumer' && !group.isUnused)
+        throw new KafkaError(
+          ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
+          `Group '${groupId}' has members with group.protocol=consumer. Stop them before classic members join.`,
+        );
+      if (!(group instanceof ClassicGroup) && memberId === '')
+        coordinator.create(groupId, {
+          record: { ...(group ?? NEW_GROUP).record, type: 'classic' },
+          members: [],
+        });
+      return untilAborted(classic(request).join(request, signal), signal);
+    },
+    sync: async (request, signal) => untilAborted(classic(request).sync(request, signal), signal),
+    heartbeat: async (request, signal) => classic(request).heartbeat(request, signal),
+    async leave({ groupId, members }) {
+      requireGroupId(groupId);
+      const group = coordinator.find(groupId);
+      return group instanceof ClassicGroup
+        ? group.leave(members)
+        : members.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
+    },
+  };
+}
+
+function offsetOperations(
+  coordinator: GroupCoordinator,
+): Pick<GroupOperations, 'commitOffsets' | 'fetchOffsets' | 'setOffsets' | 'deleteOffsets'> {
+  const { registry } = coordinator.context;
+  const idOf = (topic: string): string => findTopic(registry, topic)?.id ?? '';
+  const commitOffsets: GroupOperations['commitOffsets'] = async (request) => {
+    const { groupId, generation, version } = request;
+    requireCommitSize(request);
+    if (version >= MEMBER_EPOCH_FROM && generation >= 0) requireGroup(coordinator, groupId);
+    coordinator.validateCommit(request, { isTransactional: false });
+    await coordinator.commit([request]);
+  };
+  return {
+    commitOffsets,
+    async fetchOffsets({ groupId, partitions, requireStable }) {
+      coordinator.find(groupId);
+      const pending = requireStable ? coordinator.pendingOffsets(groupId) : [];
+      const unstable = new Set(pending.map(({ topicId, partition }) => `${topicId}/${partition}`));
+      return (partitions ?? offsetsOfGroup(registry, groupId)).map(({ topic, partition }) => {
+        const isUnstable = unstable.has(`${idOf(topic)}/${partition}`);
+        const found = isUnstable ? undefined : committedOffset(registry, groupId, { topic, partition });
+        const { offset = -1, leaderEpoch = -1, metadata = '' } = found ?? {};
+        return { topic, partition, offset, leaderEpoch, metadata, isUnstable };
+      });
+    },
+    async setOffsets({ groupId, offsets: wanted }) {
+      requireGroupId(groupId);
+      const group = coordinator.find(groupId);
+      if (group !== undefined) requireEmpty(group);
+      const offsets = wanted.map(({ topic: name, partition, offset }) => {
+        const topic = findTopic(registry, name);
+        if (topic === undefined) throw unknownTopic(name);
+        partitionLog(topic, partition);
+        return { topic: name, topicId: topic.id, partition, offset, leaderEpoch: -1, metadata: '' };
+      });
+      await commitOffsets({
+        groupId,
+        memberId: '',
+        instanceId: null,
+        generation: -1,
+        clientId: '',
+        offsets,
+        version: MEMBER_EPOCH_FROM,
+      });
+    },
+    async deleteOffsets({ groupId, partitions }) {
+      const group = requireGroup(coordinator, groupId);
+      // Only consumers say which topics they use.
+      if (group.record.protocolType !== CONSUMER) requireEmpty(group);
+      const subscribed = topicsOf(group.describe());
+      const keys = partitions
+        .filter(({ topic }) => !subscribed.has(topic))
+        .map(({ topic, partition }) => offsetKeyOf(groupId, { topicId: idOf(topic), partition }));
+      await coordinator.write((batch) => batch.remove(OFFSETS_KIND, keys));
+      return [...subscribed];
+    },
+  };
+}
+
+function adminOperations(
+  coordinator: GroupCoordinator,
+): Pick<GroupOperations, 'list' | 'describe' | 'delete' | 'activeGroups' | 'forceRebalance'> {
+  const active = (): Group[] => coordinator.all().filter(({ summary }) => summary.state !== 'Empty');
+  const partitionsOf = (topic: string): TopicPartition[] =>
+    Array.from(
+      { length: findTopic(coordinator.context.registry, topic)?.partitions ?? 0 },
+      (_, partition) => ({ topic, partition }),
+    );
+  return {
+    list: async () =>
+      coordinator
+        .all()
+        .map(({ summary }) => summary)
+        .sort((a, b) => (a.groupId < b.groupId ? -1 : 1)),
+    describe: async ({ groupId }) => coordinator.find(groupId)?.describe(),
+    async delete({ groupId }) {
+      requireEmpty(requireGroup(coordinator, groupId));
+      await coordinator.delete(groupId);
+    },
+    activeGroups: async () =>
+      active().map((group) => ({
+        ...group.summary,
+        partitions: [...topicsOf(group.describe())].flatMap(partitionsOf),
+      })),
+    async forceRebalance({ groupId, topic }) {
+      const groups = active()
+        .filter(({ summary }) => groupId === undefined || summary.groupId === groupId)
+        .filter((group) => topic === undefined || topicsOf(group.describe()).has(topic));
+      for (const group of groups) group.rebalance();
+      return groups.map(({ summary }) => summary.groupId);
+    },
+  };
+}
+
+function requireGroup(coordinator: GroupCoordinator, groupId: string): Group {
+  requireGroupId(groupId, { mayBeEmpty: true });
+  const group = coordinator.find(groupId);
+  if (group === undefined) throw groupNotFound(groupId);
+  return group;
+}
+
+function requireEmpty({ summary }: Group): void {
+  if (summary.state !== 'Empty')
+    throw new KafkaError(
+      ErrorCode.NON_EMPTY_GROUP,
+      `Group '${summary.groupId}' has members. Stop its consumers first.`,
+    );
+}
+
+function requireCommitSize({ groupId, clientId, offsets }: GroupCommit): void {
+  const fixed = OFFSET_ENTRY_CHARS + 2 * groupId.length + clientId.length;
+  const chars = offsets.reduce((sum, { topic, metadata }) => sum + fixed + topic.length + metadata.length, 0);
+  if (chars > GROUP_LIMITS.commitCharsMax)
+    throw new KafkaError(
+      ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
+      'The commit is too large. Commit fewer partitions at once.',
+    );
+}
+
+/** Ends the wait of a caller that has left. The member still counts as having joined or synced, as in Kafka. */
+function untilAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return result;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(notCoordinator());
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort);
+    result.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
+  });
+}

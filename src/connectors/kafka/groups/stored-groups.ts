@@ -1,0 +1,65 @@
+// A group is one registry entry, and each member another, so that a large group stays below the limit of one value.
+import type { RegistryView } from '../../../core/registry/types.js';
+import { keyPrefixOf, OFFSETS_KIND, type CommittedOffset } from './offsets.js';
+import type { Batch } from './writer.js';
+
+export const GROUP_KIND = 'kafka.group';
+export const MEMBER_KIND = 'kafka.group-member';
+
+/** `consumer` is the protocol of KIP-848, in which the broker assigns the partitions. */
+export type GroupType = 'classic' | 'consumer';
+
+export interface GroupRecord {
+  readonly type: GroupType;
+  /** Such as `consumer` or `connect`. Empty for a group that nobody has joined. */
+  readonly protocolType: string;
+  /** The assignor. */
+  readonly protocol: string;
+  /** The generation or the group epoch. */
+  readonly generation: number;
+  readonly leaderId: string;
+  /** When its last member left, in message time. 0 if it has never had one. */
+  readonly emptySince: number;
+}
+
+export interface StoredGroup<Member extends { readonly id: string } = { readonly id: string }> {
+  readonly record: GroupRecord;
+  readonly members: readonly Member[];
+}
+
+export const NEW_GROUP: StoredGroup<never> = {
+  record: { type: 'classic', protocolType: '', protocol: '', generation: 0, leaderId: '', emptySince: 0 },
+  members: [],
+};
+
+/** The groups that have been joined or have offsets, sorted. */
+export function storedGroupIds(registry: RegistryView): string[] {
+  const ids = new Set(registry.list(GROUP_KIND).map(({ key }) => key));
+  for (const { value } of registry.scan<CommittedOffset>(OFFSETS_KIND, '')) ids.add(value.groupId);
+  return [...ids].sort();
+}
+
+/** A group as it was when it last became stable or empty. */
+export function storedGroup(registry: RegistryView, groupId: string): StoredGroup {
+  const record = registry.get<GroupRecord>(GROUP_KIND, groupId)?.value;
+  if (record === undefined) return NEW_GROUP;
+  const members = registry.scan<{ id: string }>(MEMBER_KIND, '', keyPrefixOf(groupId));
+  return { record, members: Array.from(members, ({ value }) => value) };
+}
+
+export function putGroup(batch: Batch, groupId: string, { record, members }: StoredGroup): void {
+  const prefix = keyPrefixOf(groupId);
+  const gone = batch.keys(MEMBER_KIND, prefix);
+  batch.add({ do: 'put', kind: GROUP_KIND, key: groupId, value: record });
+  for (const value of members) {
+    gone.delete(prefix + value.id);
+    batch.add({ do: 'put', kind: MEMBER_KIND, key: prefix + value.id, value });
+  }
+  batch.remove(MEMBER_KIND, gone);
+}
+
+/** With its members and offsets. */
+export function removeGroup(batch: Batch, groupId: string): void {
+  batch.remove(GROUP_KIND, [groupId]);
+  for (const kind of [MEMBER_KIND, OFFSETS_KIND]) batch.remove(kind, batch.keys(kind, keyPrefixOf(groupId)));
+}

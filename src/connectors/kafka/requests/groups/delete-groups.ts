@@ -1,0 +1,14 @@
+import type { Handler } from '../../session/handler.js';
+import { withGroup } from './group-call.js';
+
+export const deleteGroups: Handler<'DeleteGroups'> = {
+  versions: [0, 2],
+  async handle({ groupsNames }, call) {
+    const results = [];
+    for (const groupId of new Set(groupsNames)) {
+      const failure = await withGroup(call, 'read', groupId, () => call.shared.groups.delete({ groupId }));
+      results.push({ groupId, errorCode: failure?.errorCode });
+    }
+    return { results };
+  },
+};

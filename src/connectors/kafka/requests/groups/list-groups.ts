@@ -1,0 +1,32 @@
+import type { Handler } from '../../session/handler.js';
+import { groupChannelOf } from '../../session/rights.js';
+import { groupFailureOf } from './group-call.js';
+
+export const listGroups: Handler<'ListGroups'> = {
+  versions: [0, 5],
+  async handle({ statesFilter, typesFilter }, call) {
+    const [hasState, hasType] = [filterOf(statesFilter), filterOf(typesFilter)];
+    try {
+      const groups = (await call.shared.groups.list(undefined))
+        .filter(
+          ({ groupId, state, type }) =>
+            hasState(state) && hasType(type) && call.client.sees('log', groupChannelOf(groupId)),
+        )
+        .map(({ groupId, protocolType, state, type }) => ({
+          groupId,
+          protocolType,
+          groupState: state,
+          groupType: type,
+        }));
+      return { groups };
+    } catch (caught) {
+      return groupFailureOf(caught, call);
+    }
+  },
+};
+
+/** An empty filter lets everything pass. */
+function filterOf(names: readonly string[]): (name: string) => boolean {
+  const wanted = new Set(names.map((name) => name.trim().toLowerCase()));
+  return (name) => wanted.size === 0 || wanted.has(name.toLowerCase());
+}

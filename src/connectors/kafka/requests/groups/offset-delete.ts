@@ -1,0 +1,29 @@
+import type { TopicPartition } from '../../groups/offsets.js';
+import { failureOf } from '../../session/failures.js';
+import type { Handler } from '../../session/handler.js';
+import { requireTopic } from '../../session/rights.js';
+import { partitionLog } from '../../topics/topics.js';
+import { ErrorCode } from '../../wire/errors.js';
+import { topicResults } from './commit-topics.js';
+import { withGroup } from './group-call.js';
+
+export const offsetDelete: Handler<'OffsetDelete'> = {
+  versions: [0, 0],
+  handle: ({ groupId, topics }, call) =>
+    withGroup(call, 'read', groupId, async () => {
+      const partitions: TopicPartition[] = [];
+      const results = topicResults(topics, (topic, { partitionIndex: partition }) => {
+        try {
+          partitionLog(requireTopic(call.client, 'read', topic), partition);
+          partitions.push({ topic, partition });
+          return ErrorCode.NONE;
+        } catch (caught) {
+          return failureOf(caught, call).errorCode;
+        }
+      });
+      const subscribed = new Set(await call.shared.groups.deleteOffsets({ groupId, partitions }));
+      for (const topic of results.filter(({ name }) => subscribed.has(name)))
+        for (const result of topic.partitions) result.errorCode ||= ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC;
+      return { topics: results };
+    }),
+};
