@@ -1,6 +1,14 @@
 // Replaces the two programs in dist/, the command and the test kit's thread, with a bundle of the compiled modules (ADR-0045).
 // Node takes longer to find, read and link hundreds of files than to run them. The other modules stay in place, for those who import them.
-import { chmodSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, normalize, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 
@@ -11,12 +19,17 @@ const PROGRAMS = ['app/main', 'app/testing/thread'];
 /** The libraries that a start loads. All others are loaded from node_modules when they are first used. */
 const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|pino|valibot)(\/|$)/;
 
+/** The connectors that a start loads. A protocol that the kit hosts has no index, and is loaded on first use. */
+const CONNECTORS = readdirSync(join(dist, 'connectors'))
+  .filter((name) => name !== 'kit' && existsSync(join(dist, 'connectors', name, 'index.js')))
+  .sort();
+
 /** What a start imports, step by step. The parts of one step can be loaded without each other. */
 const START = [
   { main: ['base/clock', 'app/cli/standard-output', 'app/process/v8-settings'] },
   { program: ['app/cli/program'], settings: ['app/read-config'] },
   { serve: ['app/cli/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
-  Object.fromEntries(['amqp', 'aws', 'gcp', 'native'].map((name) => [name, [`connectors/${name}/index`]])),
+  Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/index`]])),
 ];
 
 /** These change V8's flags, or import what does. They share no chunk with code that a test broker might load into its host's process. */

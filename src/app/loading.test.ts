@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { build, type Metafile } from 'esbuild';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { CONNECTORS } from './connector-list.js';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -13,6 +14,12 @@ const SERVE = [
   'src/app/process/run.ts',
   'src/journal/disk/index.ts',
 ] as const;
+
+/** The file through which each connector's code is loaded. A protocol that the kit hosts has no index. */
+const ENTRIES = CONNECTORS.map(({ name, code }) => ({
+  name,
+  entry: `src/connectors/${name}/${code.loads === 'on-use' ? 'protocol' : 'index'}.ts`,
+}));
 
 let inputs: Metafile['inputs'];
 beforeAll(async () => {
@@ -52,7 +59,8 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
 /** The connectors whose code is among the files. Descriptors, settings and the tables behind them are always loaded. */
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
   const own = [...files].filter(
-    (file) => !/\/(descriptor|config|schema|queue-attribute-table|header-types)\.ts$/.test(file),
+    (file) =>
+      !/\/(descriptor|config|schema|queue-attribute-table|header-types|topics\/names)\.ts$/.test(file),
   );
   return [...new Set(own.flatMap((file) => /^src\/connectors\/([^/]+)\//.exec(file)?.[1] ?? []))].sort();
 }
@@ -95,14 +103,12 @@ describe('a broker loads what is on', () => {
     expect([...loadedWith(SERVE)].filter((file) => /^src\/(app\/)?cluster\//.test(file))).toEqual([]);
   });
 
-  it.each(['aws', 'gcp', 'native'])('and with %s none of the other connectors', (name) => {
-    expect(connectorsIn(loadedWith([...SERVE, `src/connectors/${name}/index.ts`]))).toEqual(
-      ['kit', name].sort(),
-    );
+  it.each(ENTRIES)('and with $name none of the other connectors', ({ name, entry }) => {
+    expect(connectorsIn(loadedWith([...SERVE, entry]))).toEqual(['kit', name].sort());
   });
 
   it('and with every connector no package that only schemas, transforms, push tokens or WebSockets need', () => {
-    const all = ['amqp', 'aws', 'gcp', 'native'].map((name) => `src/connectors/${name}/index.ts`);
+    const all = ENTRIES.map(({ entry }) => entry);
     const packages = packagesOf(loadedWith([...SERVE, ...all]));
     expect(
       ['avsc', 'protobufjs', 'jose', 'ws', 'quickjs-emscripten-core'].filter((name) => packages.has(name)),

@@ -68,7 +68,9 @@ describe('the repository', () => {
   it('names the true default ports in the README', () => {
     const readme = read('README.md');
     for (const setting of SETTINGS.filter((one) => one.path.at(-1) === 'port')) {
-      expect(readme, setting.environment).toContain(String(setting.defaultValue));
+      // A port that yields when it is taken has its default only in its description.
+      const port = setting.defaultValue ?? /port (\d+) is used/.exec(setting.description)?.[1];
+      expect(readme, setting.environment).toContain(`| ${String(port)} `);
     }
   });
 });

@@ -12,7 +12,12 @@ export const SHOP_CONFIG: ConfigOverrides = {
   api: { port: 0 },
   grpc: { port: 0 },
   rest: { port: 0 },
-  connectors: { aws: { port: 0 }, pubSub: { port: 0 }, amqp: { port: 0, managementPort: 0 } },
+  connectors: {
+    aws: { port: 0 },
+    pubSub: { port: 0 },
+    amqp: { port: 0, managementPort: 0 },
+    kafka: { port: 0 },
+  },
 };
 
 const raw = { RawMessageDelivery: true };

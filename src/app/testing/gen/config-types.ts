@@ -770,6 +770,28 @@ export interface TestBrokerConfig {
                 | undefined;
             }
           | undefined;
+        readonly kafka?:
+          | {
+              readonly enable?: boolean | undefined;
+              readonly port?: number | undefined;
+              readonly tlsPort?: number | undefined;
+              readonly advertisedHost?: string | undefined;
+              readonly advertisedPort?: number | undefined;
+              readonly maxConnections?: number | undefined;
+              readonly maxRequestBytes?: number | undefined;
+              readonly maxMessageBytes?: number | undefined;
+              readonly autoCreateTopicsEnable?: boolean | undefined;
+              readonly numPartitions?: number | undefined;
+              readonly retentionMs?: number | undefined;
+              readonly topics?:
+                | readonly {
+                    readonly name?: string | undefined;
+                    readonly partitions?: number | undefined;
+                    readonly configs?: Readonly<Record<string, unknown>> | undefined;
+                  }[]
+                | undefined;
+            }
+          | undefined;
       }
     | undefined;
   readonly rest?:
