@@ -84,6 +84,8 @@ export interface MessageEvent {
   readonly content?: (() => MessageContent) | undefined;
   /** On `published`: the routes that did not take the message. A trace shows them as `filtered` events. */
   readonly missed?: MissedRoutes | undefined;
+  /** What those routes were compared with. It is apart from them, so that publishes with different keys can share `missed`. */
+  readonly routingKey?: string | undefined;
 }
 
 /**
@@ -96,7 +98,7 @@ export interface MissedRoutes {
   /** An observer calls it when it keeps this object. Returns the bytes that no earlier call has counted. */
   retain(): number;
   /** The closest few routes, and then one without a target that counts the rest. With `isTarget`, only routes to such channels. */
-  read(isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[];
+  read(routingKey: string, isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[];
 }
 
 export type MissedRoute = Pick<MessageEvent, 'target' | 'reason'>;
@@ -163,6 +165,7 @@ export function newEvent(
     queueSlot: undefined,
     content: undefined,
     missed: undefined,
+    routingKey: undefined,
   };
 }
 

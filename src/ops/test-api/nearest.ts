@@ -183,7 +183,7 @@ function* journeyOf(
     if (queueSlot !== undefined) queueSlots.add(queueSlot);
     events.push(reported(entry));
     // Of the routes that a publish missed, only those to the awaited channel explain the failure.
-    for (const missed of missedEvents(entry, entry.missed?.read(isAwaited) ?? [])) {
+    for (const missed of missedEvents(entry, entry.missed?.read(entry.routingKey ?? '', isAwaited) ?? [])) {
       const { sequence: _sequence, resourceKind: _kind, ...event } = missed;
       events.push(event);
     }

@@ -9,7 +9,7 @@ const COMPARED_MAX = 20_000;
 const PUBLISH_COST = 10;
 
 /** The `filtered` events that stand for the routes that a `published` event missed. They take no room in the store. */
-export function missedEvents(published: TraceEntry, routes = published.missed?.read() ?? []): TracedEvent[] {
+export function missedEvents(published: TraceEntry, routes: readonly MissedRoute[]): TracedEvent[] {
   const { at, resource, resourceKind, messageId, sequence } = published;
   return routes.map((route) => ({
     event: 'filtered',
@@ -33,14 +33,14 @@ export function selectWithMisses(
   },
 ): TracedEvent[] {
   const { matches, isTarget, max, from = 0 } = question;
-  // Publishes that took the same way share one object.
-  const known = new Map<MissedRoutes, readonly MissedRoute[]>();
+  const known = new Map<MissedRoutes, Map<string, readonly MissedRoute[]>>();
   let compared = 0;
-  const routesOf = (missed: MissedRoutes, isMatch: boolean): readonly MissedRoute[] => {
-    let routes = known.get(missed);
+  const routesOf = (missed: MissedRoutes, key: string, isMatch: boolean): readonly MissedRoute[] => {
+    let routes = known.get(missed)?.get(key);
     if (routes === undefined && compared < COMPARED_MAX) {
       compared += PUBLISH_COST + missed.size;
-      known.set(missed, (routes = missed.read(isMatch ? undefined : isTarget)));
+      routes = missed.read(key, isMatch ? undefined : isTarget);
+      known.set(missed, (known.get(missed) ?? new Map<string, readonly MissedRoute[]>()).set(key, routes));
     }
     return routes ?? [];
   };
@@ -50,7 +50,7 @@ export function selectWithMisses(
     const entry = store.at(sequence) as TraceEntry;
     const isMatch = matches(entry);
     if (entry.missed !== undefined && (isMatch || isTarget !== undefined))
-      found.push(...missedEvents(entry, routesOf(entry.missed, isMatch)).reverse());
+      found.push(...missedEvents(entry, routesOf(entry.missed, entry.routingKey ?? '', isMatch)).reverse());
     if (isMatch) found.push(eventOf(entry));
   }
   return found.slice(0, max).reverse();

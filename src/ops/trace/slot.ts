@@ -4,7 +4,10 @@ import type { MessageContent, MessageEvent, PropertyTexts, ProtocolView } from '
 import type { Chunk } from './body-chunks.js';
 
 /** An event as the store gives it out. */
-export type TracedEvent = Omit<MessageEvent, 'content' | 'missed' | 'publication' | 'queueSlot'> & {
+export type TracedEvent = Omit<
+  MessageEvent,
+  'content' | 'missed' | 'routingKey' | 'publication' | 'queueSlot'
+> & {
   /** Rises by one with each event of this store. */
   readonly sequence: number;
 };
@@ -82,6 +85,7 @@ export function newSlot(): Slot {
     publication: undefined,
     queueSlot: undefined,
     missed: undefined,
+    routingKey: undefined,
     sequence: 0,
     publishedAt: NO_EVENT,
     contentAt: NO_EVENT,
@@ -119,6 +123,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.publication = event.publication;
   slot.queueSlot = event.queueSlot;
   slot.missed = event.missed;
+  slot.routingKey = event.routingKey;
   slot.sequence = sequence;
   slot.publishedAt = slot.contentAt = NO_EVENT;
   const texts = slot.messageId.length + lengthOf(slot.parentId) + lengthOf(slot.reason);
@@ -128,7 +133,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
     texts +
     names +
     (slot.connection === undefined ? 0 : CONNECTION_BYTES) +
-    (event.missed?.retain() ?? 0);
+    (event.missed === undefined ? 0 : event.missed.retain() + lengthOf(event.routingKey));
 }
 
 /** A copy of the event, without what only the store and its readers need. */

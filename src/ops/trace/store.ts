@@ -199,7 +199,7 @@ export class TraceStore {
     // The slot may not be reused for a long time, so it must not hold on to anything large.
     slot.chunk = slot.parentId = slot.reason = slot.client = slot.consumer = slot.traceContext = undefined;
     slot.messageId = '';
-    slot.missed = undefined;
+    slot.missed = slot.routingKey = undefined;
     slot.attributes = NO_TAGS;
     slot.properties = NO_PROPERTIES;
     slot.aliased = undefined;

@@ -71,6 +71,9 @@ describe('the bindings that a publish missed', () => {
     ]);
     expect(await mq.missed('channel=amqp.default.tenant19')).toEqual([expect.stringMatching(/^tenant19: /)]);
     for (let i = 0; i < 40; i++) await mq.publish('amq.topic', `order.eu.${i}`);
+    expect((await mq.missed('channel=amqp.default.orders')).slice(-2)).toEqual(
+      [38, 39].map((i) => expect.stringContaining(`'order.eu.${i}'`)),
+    );
     expect((await mq.trace('messageId=m')).forgotten).toBeUndefined();
   });
 

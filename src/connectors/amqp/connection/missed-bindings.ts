@@ -43,8 +43,12 @@ interface Place {
   readonly topology: { readonly mapping: QueueChannelMapping };
 }
 
-/** Undefined if no binding can have been missed. Its cost does not depend on the number of bindings. */
-export function missedBindings(place: Place, routed: Routed): MissedRoutes | undefined {
+/** Undefined if no binding can have been missed. Its cost does not depend on the number of bindings. Returns `previous` if it fits this publish too. */
+export function missedBindings(
+  place: Place,
+  routed: Routed,
+  previous: MissedRoutes | undefined,
+): MissedRoutes | undefined {
   const { vhost } = place;
   const { publish, read, queues } = routed;
   const exchange = vhost.exchanges.get(publish.args.exchange);
@@ -57,6 +61,7 @@ export function missedBindings(place: Place, routed: Routed): MissedRoutes | und
       .map((one) => ({ exchange: one, list: vhost.bindingList(one.name) }));
   else if (list.bindings.length <= queues.length) return undefined;
   else if (passed?.[0]?.exchange !== exchange) ALONE.set(list, (passed = [{ exchange, list }]));
+  if (previous instanceof MissedBindings && previous.fits(passed, routed)) return previous;
   return new MissedBindings(place.topology.mapping, vhost.name, passed, routed);
 }
 
@@ -65,7 +70,6 @@ class MissedBindings implements MissedRoutes {
   readonly #mapping: QueueChannelMapping;
   readonly #vhost: string;
   readonly #passed: readonly Passed[];
-  readonly #key: string;
   readonly #queues: readonly Queue[];
   /** Kept only for a headers exchange. */
   readonly #properties: Uint8Array | undefined;
@@ -75,10 +79,19 @@ class MissedBindings implements MissedRoutes {
     this.#mapping = mapping;
     this.#vhost = vhost;
     this.#passed = passed;
-    this.#key = routed.publish.args.routingKey;
     this.#queues = routed.queues;
     if (passed.some(({ exchange }) => routingTypeOf(exchange) === 'headers'))
       this.#properties = routed.read.bytes;
+  }
+
+  /** Whether a publish went the same way, whatever its key. */
+  fits(passed: readonly Passed[], { read, queues }: Routed): boolean {
+    return (
+      passed === this.#passed &&
+      (this.#properties === undefined || this.#properties === read.bytes) &&
+      queues.length === this.#queues.length &&
+      queues.every((queue, i) => queue === this.#queues[i])
+    );
   }
 
   get size(): number {
@@ -88,8 +101,7 @@ class MissedBindings implements MissedRoutes {
   retain(): number {
     if (this.#isCounted) return 0;
     this.#isCounted = true;
-    let bytes =
-      OBJECT_BYTES + this.#key.length + (this.#properties?.length ?? 0) + this.#queues.length * ITEM_BYTES;
+    let bytes = OBJECT_BYTES + (this.#properties?.length ?? 0) + this.#queues.length * ITEM_BYTES;
     for (const { list } of this.#passed) {
       bytes += ITEM_BYTES * 4;
       if (COUNTED.has(list)) continue;
@@ -99,14 +111,14 @@ class MissedBindings implements MissedRoutes {
     return bytes;
   }
 
-  read(isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[] {
+  read(routingKey: string, isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[] {
     const reached = {
       queue: new Set(this.#queues.map(({ name }) => name)),
       exchange: new Set(this.#passed.map(({ exchange }) => exchange.name)),
     };
     const targetOf = ({ destination }: Binding): ChannelName =>
       channelOf(this.#mapping, this.#vhost, destination.name);
-    const compareKey = keyComparer(this.#key);
+    const compareKey = keyComparer(routingKey);
     const headers = this.#headers();
     const compared: { readonly binding: Binding; readonly miss: Miss }[] = [];
     let count = 0;

@@ -70,7 +70,10 @@ export class PublishEvents {
       this.#last = { name, source: channelOf(topology.mapping, vhost.name, name) };
     }
     if (this.#routed?.queues !== queues)
-      this.#routed = { queues, missed: missedBindings(this.#host, { publish, read, queues }) };
+      this.#routed = {
+        queues,
+        missed: missedBindings(this.#host, { publish, read, queues }, this.#routed?.missed),
+      };
     return {
       id,
       missed: this.#routed.missed,
@@ -89,6 +92,7 @@ export class PublishEvents {
     event.publication = observed.provenance?.publication;
     event.content = () => publishedContent(body, read.bytes, () => published.publish.args);
     event.missed = observed.missed;
+    if (observed.missed !== undefined) event.routingKey = published.publish.args.routingKey;
     events.emit(event);
     if (reached === 'queues') return;
     const shared = { at: event.at, resource, messageId: observed.id, publication: event.publication };
