@@ -60,7 +60,7 @@ describe('the completion', () => {
     for (const command of commands.filter((name) => !['help', 'connections'].includes(name))) {
       const flags = [...(await run([command, '--help'])).matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)];
       const offered = await complete(`${command} --`);
-      expect([...offered!].sort(), command).toEqual(flags.map(([, flag]) => flag).sort());
+      expect([offered].flat().sort(), command).toEqual(flags.map(([, flag]) => flag).sort());
     }
   });
 

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { RESULT_LIMITS } from '../../../src/app/cli/mcp/results.js';
@@ -60,6 +61,12 @@ describe('polymq mcp', () => {
     expect(await closed).toEqual([0, null]);
     expect(JSON.parse(output)).toEqual({ jsonrpc: '2.0', id: 1, result: {} });
     expect(await errors).toMatch(/^polymq: /);
+  });
+
+  it('also speaks the revision of the protocol that has no handshake', async () => {
+    const options = { versionNegotiation: { mode: { pin: '2026-07-28' } } };
+    const { call } = await connectClient(mcpInProcess(environmentOf(server())), options);
+    expect(await call('list_connections')).toMatchObject({ isError: false, data: { total: 0 } });
   });
 
   it('has tools that change anything only with --allow-writes, and marks them', async () => {
@@ -126,6 +133,15 @@ describe('polymq mcp', () => {
     expect(/^x*/.exec(body)![0].length).toBeLessThanOrEqual(RESULT_LIMITS.textChars);
     expect((await call('get_message', { queue: 'sqs.hostile', ref })).data).toMatchObject({
       body: `${'x'.repeat(RESULT_LIMITS.messageChars)}[cut: 10000 more characters]`,
+    });
+  });
+
+  it('finds and shows a compressed body', async () => {
+    await fill(server(), 'packed');
+    const { call } = await connect(WRITES);
+    await call('send_message', { ...queue('packed'), body: gzipSync('order Z-9').toString('base64') });
+    expect((await call('search_messages', { queue: 'sqs.packed', text: 'order Z-9' })).data).toMatchObject({
+      messages: [{ decoded: { encodings: ['gzip in base64'] } }],
     });
   });
 

@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import { Client, type Transport } from '@modelcontextprotocol/client';
+import { Client, type ClientOptions, type Transport } from '@modelcontextprotocol/client';
 import { onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
@@ -15,8 +15,11 @@ export interface ToolAnswer {
 export type CallTool = (name: string, input?: Record<string, unknown>) => Promise<ToolAnswer>;
 
 /** Connects the SDK's client for the length of the test. */
-export async function connectClient(transport: Transport): Promise<{ client: Client; call: CallTool }> {
-  const client = new Client({ name: 'test', version: '1.0.0' });
+export async function connectClient(
+  transport: Transport,
+  options: ClientOptions = {},
+): Promise<{ client: Client; call: CallTool }> {
+  const client = new Client({ name: 'test', version: '1.0.0' }, options);
   await client.connect(transport);
   onTestFinished(() => client.close());
   const call: CallTool = async (name, input = {}) => {
