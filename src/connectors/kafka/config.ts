@@ -39,6 +39,8 @@ const kafka = v.object({
     'The port that clients are told to connect to. 0: the port that the client has connected to.',
   ),
   maxConnections: wholeSetting([1], 1_000, 'Open connections on each port. Further ones are closed.'),
+  maxTopics: wholeSetting([1], 10_000, 'Number of topics.'),
+  maxPartitions: wholeSetting([1], 50_000, 'Partitions of all topics together.'),
   maxRequestBytes: wholeSetting(
     [1024, 2 ** 30],
     100 * 2 ** 20,

@@ -56,11 +56,13 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     counters: shared.counters,
     async lead() {
       groups.lead();
+      await shared.topics.applyDefaults();
     },
     async clear() {
       await groups.clear();
     },
     async stop() {
+      shared.topics.stop();
       groupService.stop();
       await groups.stop();
     },

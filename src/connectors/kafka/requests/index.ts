@@ -1,4 +1,5 @@
 import type { Handlers } from '../session/handler.js';
+import { ADMIN_HANDLERS } from './admin/index.js';
 import { apiVersions } from './api-versions.js';
 import { fetch } from './fetch.js';
 import { findCoordinator } from './find-coordinator.js';
@@ -13,6 +14,7 @@ import { produce } from './produce.js';
 export const HANDLERS: Handlers = {
   ApiVersions: apiVersions(() => HANDLERS),
   Metadata: metadata,
+  ...ADMIN_HANDLERS,
   FindCoordinator: findCoordinator,
   Produce: produce,
   Fetch: fetch,

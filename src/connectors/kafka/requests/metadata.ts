@@ -2,6 +2,8 @@ import type { ClusterView } from '../network/brokers.js';
 import { LEADER_EPOCH } from '../records/wire-batches.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
+import { distinct, mapInSlices } from '../session/lists.js';
+import { clusterOperationsOf, topicOperationsOf } from '../session/operations.js';
 import { requireRight, requireTopicById } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
 import {
@@ -16,16 +18,26 @@ import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { MetadataRequestTopic, MetadataResponseTopic } from '../wire/gen/messages.js';
 
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.LEADER_NOT_AVAILABLE };
+/** The topics that one request creates. Clients ask again for the others. */
+const CREATIONS_MAX = 100;
 
 export const metadata: Handler<'Metadata'> = {
   versions: [0, 12],
-  async handle({ topics: asked, allowAutoTopicCreation }, call) {
+  async handle(request, call) {
+    const { topics: asked, allowAutoTopicCreation } = request;
     const { client, shared, connection, version } = call;
     const view = shared.brokers.viewOf(connection);
-    const mayCreate = allowAutoTopicCreation && shared.config.autoCreateTopicsEnable;
+    const creations =
+      allowAutoTopicCreation && shared.config.autoCreateTopicsEnable ? { left: CREATIONS_MAX } : undefined;
+    const withOperations = (topic: Topic): MetadataResponseTopic => ({
+      ...describeTopic(topic, view),
+      topicAuthorizedOperations: request.includeTopicAuthorizedOperations
+        ? topicOperationsOf(client, topic.name)
+        : undefined,
+    });
     const describe = async (one: MetadataRequestTopic): Promise<MetadataResponseTopic> => {
       try {
-        return describeTopic(await topicOf(one, mayCreate, call), view);
+        return withOperations(await topicOf(one, creations, call));
       } catch (caught) {
         const name = one.name ?? (version < 12 ? '' : null);
         return { errorCode: failureOf(caught, call, CODES).errorCode, name, topicId: one.topicId };
@@ -36,33 +48,47 @@ export const metadata: Handler<'Metadata'> = {
       asked === null || (version === 0 && asked.length === 0)
         ? allTopics(client.broker.registry)
             .filter(({ name }) => client.sees('log', channelOf(name)))
-            .map((topic) => describeTopic(topic, view))
-        : await Promise.all(
-            [...new Map(asked.map((one) => [`${one.topicId} ${one.name}`, one])).values()].map(describe),
+            .map(withOperations)
+        : await mapInSlices(
+            distinct(asked, (one) => (isById(one) ? `id ${one.topicId}` : `name ${one.name}`)),
+            describe,
           );
     return {
       brokers: [...view.brokers],
       clusterId: view.clusterId,
       controllerId: view.controller.nodeId,
       topics,
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? clusterOperationsOf(client)
+        : undefined,
     };
   },
 };
 
+function isById({ name, topicId }: MetadataRequestTopic): boolean {
+  return name === null || (name === '' && topicId !== NO_TOPIC_ID);
+}
+
+/** `creations` is undefined if missing topics are not created. */
 async function topicOf(
-  { name, topicId }: MetadataRequestTopic,
-  mayCreate: boolean,
+  asked: MetadataRequestTopic,
+  creations: { left: number } | undefined,
   { client, shared }: Call,
 ): Promise<Topic> {
-  if (name === null || (name === '' && topicId !== NO_TOPIC_ID))
-    return requireTopicById(client, 'describe', topicId);
+  if (isById(asked)) return requireTopicById(client, 'describe', asked.topicId);
+  const name = asked.name ?? '';
   const { broker } = client;
   requireRight(client, 'describe', channelOf(name));
   const known = findTopic(broker.registry, name);
   if (known !== undefined) return known;
   requireTopicName(name);
-  if (!mayCreate || !client.may({ kind: 'log', access: 'write', channel: channelOf(name) }))
+  if (creations === undefined || !client.may({ kind: 'log', access: 'write', channel: channelOf(name) }))
     throw unknownTopic(name);
+  if (creations.left-- <= 0)
+    throw new KafkaError(
+      ErrorCode.LEADER_NOT_AVAILABLE,
+      `One request creates at most ${CREATIONS_MAX} topics.`,
+    );
   try {
     return await shared.topics.create(broker, { name });
   } catch (caught) {
@@ -73,7 +99,7 @@ async function topicOf(
   }
 }
 
-function describeTopic({ name, id, partitions }: Topic, view: ClusterView): MetadataResponseTopic {
+export function describeTopic({ name, id, partitions }: Topic, view: ClusterView): MetadataResponseTopic {
   return {
     name,
     topicId: id,

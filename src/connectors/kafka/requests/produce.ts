@@ -2,7 +2,7 @@ import { NO_PRODUCER, type BatchRefusal, type NewBatch } from '../../../core/bat
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
 import { requireTopic } from '../session/rights.js';
-import { topicRulesOf, type TopicRules } from '../topics/topic-config.js';
+import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
 import { partitionLog } from '../topics/topics.js';
 import { setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
 import { RecordError, validateBatch } from '../wire/batch/validate.js';
@@ -108,7 +108,11 @@ function checkedBatch(
   { version, client, connection }: Call,
 ): Omit<NewBatch, 'channel'> {
   const { batchBytesMax, isCompacted: requiresKeys, usesLogAppendTime } = rules;
-  const { header, maxTimestamp } = validateBatch(records, { batchBytesMax, requiresKeys });
+  const { header, maxTimestamp } = validateBatch(records, {
+    batchBytesMax,
+    requiresKeys,
+    ...timestampRangeOf(rules, connection.context.clock),
+  });
   if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)
     throw new KafkaError(
       ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,

@@ -4,6 +4,9 @@ import { dropsConnection } from '../../../core/ports/faults.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { OpenCall } from './handler.js';
 
+/** A message may quote the client's input, and a response cannot hold a string of any length. */
+const MESSAGE_CHARS_MAX = 1_000;
+
 export interface Failure {
   readonly errorCode: number;
   readonly errorMessage: string;
@@ -23,14 +26,15 @@ export const TOPIC_CODES: FailureCodes = {
 
 /** What a client is told of an error. Throws an injected fault that must drop the connection. */
 export function failureOf(caught: unknown, { connection }: OpenCall, codes = TOPIC_CODES): Failure {
-  if (caught instanceof KafkaError) return { errorCode: caught.code, errorMessage: caught.message };
+  if (caught instanceof KafkaError)
+    return { errorCode: caught.code, errorMessage: caught.message.slice(0, MESSAGE_CHARS_MAX) };
   if (dropsConnection(caught)) throw caught;
   const error = BrokerError.from(caught);
   if (error.kind === 'internal')
     connection.context.log.error('Internal error while serving a Kafka request', {
       error: error.cause ?? error,
     });
-  return { errorCode: codeOf(error, codes), errorMessage: error.message };
+  return { errorCode: codeOf(error, codes), errorMessage: error.message.slice(0, MESSAGE_CHARS_MAX) };
 }
 
 function codeOf(error: BrokerError, codes: FailureCodes): number {

@@ -1,14 +1,19 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { IdSource } from '../../../base/ids.js';
+import type { Log } from '../../../base/log.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { BATCH_LOGS, featuresInUse, useStoreFeature } from '../../../core/ports/store-features.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { Change, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
 import type { KafkaConfig } from '../config.js';
 import { FORMAT } from '../records/translator.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
+import { Capacity } from './capacity.js';
 import { channelOf, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
-import { topicRulesOf, type TopicConfigs } from './topic-config.js';
+import { topicRulesOf } from './topic-config.js';
+import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
 
 /** A topic's entry in the registry. */
 export interface TopicRecord {
@@ -24,6 +29,11 @@ export interface Topic extends TopicRecord {
 
 export const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const BY_ID: RegistryIndex = { kind: TOPIC_KIND, groupOf: ({ value }) => (value as TopicRecord).id };
+/** Kafka refuses two names that differ only in dots and underscores, because they would share their metrics. */
+const metricNameOf = (name: string): string => name.replaceAll('.', '_');
+const BY_METRIC_NAME: RegistryIndex = { kind: TOPIC_KIND, groupOf: ({ key }) => metricNameOf(key) };
+/** Clients repeat a refused creation many times a second, so each reason is logged once. This many are remembered. */
+const LOGGED_REFUSALS_MAX = 1_000;
 
 export function findTopic(registry: RegistryView, name: string): Topic | undefined {
   const entry = registry.get<TopicRecord>(TOPIC_KIND, name);
@@ -49,68 +59,184 @@ export function partitionLog(topic: Topic, partition: number): ChannelName {
 }
 
 export function unknownTopic(name: string): KafkaError {
-  return new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Topic '${name}' does not exist.`);
+  return new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Topic ${quoted(name)} does not exist.`);
 }
 
 export function requireTopicName(name: string): void {
   const problem = topicNameProblem(name);
   if (problem !== undefined)
-    throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, `Topic name '${name}' is invalid: ${problem}.`);
+    throw new KafkaError(
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      `Topic name ${quoted(name)} is invalid: ${problem}.`,
+    );
 }
 
-export interface NewTopic {
-  readonly name: string;
+function requirePartitionCount(name: string, partitions: number): void {
+  if (partitions < 1 || partitions > PARTITIONS_MAX)
+    throw new KafkaError(
+      ErrorCode.INVALID_PARTITIONS,
+      `Topic '${name}' cannot have ${partitions} partitions. The number must be between 1 and ${PARTITIONS_MAX}.`,
+    );
+}
+
+interface TopicChanges {
   readonly partitions?: number | undefined;
+  /** All the settings that the topic overrides. */
   readonly configs?: TopicConfigs | undefined;
 }
 
-/** Creates and deletes topics through the broker that it is given, which checks the caller's rights. */
+export interface NewTopic extends TopicChanges {
+  readonly name: string;
+}
+
+interface ChangeOptions {
+  /** Makes every check, and changes nothing. */
+  readonly validateOnly?: boolean;
+}
+
+/** Creates, changes and deletes topics through the broker that it is given, which checks the caller's rights. Methods throw KafkaError. */
 export class Topics {
   readonly #config: KafkaConfig;
   readonly #ids: IdSource;
+  readonly #log: Log;
   readonly #ownBroker: Broker;
+  readonly #capacity: Capacity;
+  readonly #loggedRefusals = new Set<string>();
   #raisingFormat: Promise<unknown> | undefined;
 
   constructor(
     config: KafkaConfig,
-    { ownBroker, ids }: { readonly ownBroker: Broker; readonly ids: IdSource },
+    { ownBroker, ids, log }: { readonly ownBroker: Broker; readonly ids: IdSource; readonly log: Log },
   ) {
     this.#config = config;
     this.#ids = ids;
+    this.#log = log;
     this.#ownBroker = ownBroker;
+    this.#capacity = new Capacity(config, ownBroker.registry);
   }
 
-  /** The caller must have checked the right to write, because the first topic changes the store's format. Throws KafkaError. */
-  async create(
-    broker: Broker,
-    { name, partitions = this.#config.numPartitions, configs = {} }: NewTopic,
-  ): Promise<Topic> {
+  stop(): void {
+    this.#capacity.stop();
+  }
+
+  /** The caller must have checked the right to write, because the first topic changes the store's format. */
+  async create(broker: Broker, wanted: NewTopic, { validateOnly }: ChangeOptions = {}): Promise<Topic> {
+    const { name, partitions = this.#config.numPartitions } = wanted;
     requireTopicName(name);
-    if (partitions < 1 || partitions > PARTITIONS_MAX)
-      throw new KafkaError(
-        ErrorCode.INVALID_PARTITIONS,
-        `Topic '${name}' cannot have ${partitions} partitions. The number must be between 1 and ${PARTITIONS_MAX}.`,
-      );
-    const exists = new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`);
-    if (findTopic(broker.registry, name) !== undefined) throw exists;
+    this.#requireNew(name);
+    const configs = checkedConfigs(Object.entries(wanted.configs ?? {}));
+    requirePartitionCount(name, partitions);
     const value: TopicRecord = { id: this.#newId(), partitions, configs };
-    const logs = this.#newLogs({ name, ...value }, 0);
-    await this.#useBatchLogs();
+    let release: (() => void) | undefined;
     try {
-      await broker.change([{ do: 'put', kind: TOPIC_KIND, key: name, value, expected: 0 }, ...logs]);
+      const [similar] = this.#ownBroker.registry.scanGroup(BY_METRIC_NAME, metricNameOf(name));
+      if (similar !== undefined)
+        throw new KafkaError(
+          ErrorCode.INVALID_TOPIC_EXCEPTION,
+          `Topic '${name}' collides with an existing topic whose name differs only in dots and underscores.`,
+        );
+      release = this.#capacity.reserve(name, 1, partitions);
+      const logs = this.#newLogs({ name, ...value }, 0);
+      if (validateOnly !== true) {
+        await this.#useBatchLogs();
+        await broker.change([{ do: 'put', kind: TOPIC_KIND, key: name, value, expected: 0 }, ...logs]);
+      }
+      return { name, ...value };
     } catch (caught) {
-      const isTaken = caught instanceof BrokerError && caught.kind === 'already-exists';
-      throw isTaken && findTopic(broker.registry, name) !== undefined ? exists : caught;
+      this.#requireNew(name);
+      this.#logRefusal(name, caught);
+      throw caught;
+    } finally {
+      release?.();
     }
-    return { name, ...value };
   }
 
-  async delete(broker: Broker, { name, partitions }: Topic): Promise<void> {
-    const logs = Array.from({ length: partitions }, (_, i): Change => ({
-      do: 'delete-log',
-      channel: channelOf(name, i),
-    }));
-    await broker.change([{ do: 'remove', kind: TOPIC_KIND, key: name }, ...logs]);
+  /** `changesOf` is called again if another request changes the topic first. Nothing is written if nothing differs. */
+  update(
+    broker: Broker,
+    name: string,
+    changesOf: (topic: Topic) => TopicChanges,
+    { validateOnly }: ChangeOptions = {},
+  ): Promise<void> {
+    return retryOnConflict(this.#ownBroker, async () => {
+      const entry = this.#ownBroker.registry.get<TopicRecord>(TOPIC_KIND, name);
+      if (entry === undefined) throw unknownTopic(name);
+      const { value: old, version: expected } = entry;
+      const { partitions = old.partitions, configs } = changesOf({ name, ...old });
+      if (partitions < old.partitions)
+        throw new KafkaError(
+          ErrorCode.INVALID_PARTITIONS,
+          `Topic '${name}' has ${old.partitions} partitions, and the number cannot be lowered to ${partitions}.`,
+        );
+      requirePartitionCount(name, partitions);
+      const value = {
+        ...old,
+        partitions,
+        configs: configs ? checkedConfigs(Object.entries(configs)) : old.configs,
+      };
+      const logs = [
+        ...this.#retentionChanges({ name, ...value, partitions: old.partitions }),
+        ...this.#newLogs({ name, ...value }, old.partitions),
+      ];
+      const release = this.#capacity.reserve(name, 0, partitions - old.partitions);
+      try {
+        if (validateOnly === true || (logs.length === 0 && isDeepStrictEqual(value, old))) return;
+        await broker.change([{ do: 'put', kind: TOPIC_KIND, key: name, value, expected }, ...logs]);
+      } finally {
+        release();
+      }
+    });
+  }
+
+  /** Deletes the topic with the partitions that it has by then, but not a later topic of the same name. */
+  delete(broker: Broker, { name, id }: Topic): Promise<void> {
+    return retryOnConflict(this.#ownBroker, async () => {
+      const entry = this.#ownBroker.registry.get<TopicRecord>(TOPIC_KIND, name);
+      if (entry?.value.id !== id) throw unknownTopic(name);
+      const logs = Array.from({ length: entry.value.partitions }, (_, i): Change => ({
+        do: 'delete-log',
+        channel: channelOf(name, i),
+      }));
+      await broker.change([{ do: 'remove', kind: TOPIC_KIND, key: name, expected: entry.version }, ...logs]);
+    });
+  }
+
+  /** Gives the topics without their own retention the broker's, which may have changed since the last start. Never rejects. */
+  async applyDefaults(): Promise<void> {
+    const own = this.#ownBroker;
+    const outdated = allTopics(own.registry).filter((topic) => this.#retentionChanges(topic).length > 0);
+    const results = await Promise.allSettled(outdated.map(({ name }) => this.update(own, name, () => ({}))));
+    const failures = results.filter((result) => result.status === 'rejected');
+    if (failures.length > 0)
+      this.#log.warn('Some Kafka topics keep their previous retention until the next start', {
+        topics: failures.length,
+        error: failures[0]?.reason,
+      });
+  }
+
+  #requireNew(name: string): void {
+    if (findTopic(this.#ownBroker.registry, name) !== undefined)
+      throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`);
+  }
+
+  /** A client that creates a topic by using it gets only an error code, so the reason must be in the log. */
+  #logRefusal(topic: string, caught: unknown): void {
+    if (!(caught instanceof KafkaError || caught instanceof BrokerError)) return;
+    const reason = caught.message;
+    const kind = reason.replaceAll(`'${topic}'`, '');
+    if (this.#loggedRefusals.has(kind)) return;
+    if (this.#loggedRefusals.size >= LOGGED_REFUSALS_MAX) this.#loggedRefusals.clear();
+    this.#loggedRefusals.add(kind);
+    this.#log.warn('Cannot create a Kafka topic', { topic, reason });
+  }
+
+  #retentionChanges({ name, partitions, configs }: Topic): Change[] {
+    const { retention } = topicRulesOf(configs, this.#config);
+    return Array.from({ length: partitions }, (_, i) => channelOf(name, i)).flatMap((channel): Change[] => {
+      const { retentionMs, retentionBytes } = this.#ownBroker.logStats(channel)?.settings ?? retention;
+      const isSame = retentionMs === retention.retentionMs && retentionBytes === retention.retentionBytes;
+      return isSame ? [] : [{ do: 'update-log', channel, settings: retention }];
+    });
   }
 
   /** The changes that create the logs of the partitions from `first` on. */
@@ -132,7 +258,7 @@ export class Topics {
     if (isNativeLog || own.resolve(channel) !== channel || own.queueStats(channel) !== undefined)
       throw new KafkaError(
         ErrorCode.INVALID_TOPIC_EXCEPTION,
-        `Cannot create topic '${topic}': a native channel or an alias has the name '${channel}'.`,
+        `Topic '${topic}' needs the channel name '${channel}', which a native channel or an alias has. Delete that, or choose another name.`,
       );
   }
 

@@ -22,3 +22,10 @@ export class MalformedRequest extends Error {
 export function errorName(code: number): string {
   return Object.entries(ErrorCode).find(([, value]) => value === code)?.[0] ?? `error ${code}`;
 }
+
+const QUOTED_CHARS_MAX = 260;
+
+/** A client's text for an error message: in quotes, and cut if it is longer than any topic name. */
+export function quoted(text: string): string {
+  return `'${text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text}'`;
+}

@@ -1,0 +1,103 @@
+import type { Call, Handler } from '../../session/handler.js';
+import { repeatedKeys } from '../../session/lists.js';
+import { requireTopic } from '../../session/rights.js';
+import {
+  defaultOf,
+  invalidConfig,
+  itemsOf,
+  settingOf,
+  type TopicConfigs,
+} from '../../topics/topic-settings.js';
+import { quoted } from '../../wire/errors.js';
+import type { AlterConfigsResponse } from '../../wire/gen/messages.js';
+import { BROKER, BY_RESOURCE, TOPIC, unsupportedType, type ConfigResource } from './config-resources.js';
+import { changeEach, invalidRequest } from './outcomes.js';
+
+const SET = 0;
+const DELETE = 1;
+const APPEND = 2;
+const SUBTRACT = 3;
+
+interface Edit {
+  readonly name: string;
+  readonly value: string | null;
+  readonly configOperation?: number;
+}
+
+interface AlteredResource extends ConfigResource {
+  readonly configs: readonly Edit[];
+}
+
+interface AlterRequest {
+  readonly resources: readonly AlteredResource[];
+  readonly validateOnly: boolean;
+}
+
+/** Replaces all of a topic's settings. */
+export const alterConfigs: Handler<'AlterConfigs'> = {
+  versions: [0, 2],
+  handle: (request, call) => alter(request, call, () => ({})),
+};
+
+/** Changes the listed settings, and keeps the others. */
+export const incrementalAlterConfigs: Handler<'IncrementalAlterConfigs'> = {
+  versions: [0, 1],
+  handle: (request, call) => alter(request, call, (current) => current),
+};
+
+async function alter(
+  { resources, validateOnly }: AlterRequest,
+  call: Call,
+  keptOf: (current: TopicConfigs) => TopicConfigs,
+): Promise<AlterConfigsResponse> {
+  const { client, shared } = call;
+  const responses = await changeEach<AlteredResource, ConfigResource>(
+    resources,
+    call,
+    BY_RESOURCE,
+    async (resource): Promise<undefined> => {
+      const { resourceType, resourceName, configs: edits } = resource;
+      if (resourceType === BROKER)
+        throw invalidRequest(
+          "Broker settings are read-only. Change connectors.kafka in Polymq's configuration instead.",
+        );
+      if (resourceType !== TOPIC) throw unsupportedType(resourceType);
+      requireTopic(client, 'write', resourceName);
+      const [repeated] = repeatedKeys(edits, ({ name }) => name);
+      if (repeated !== undefined)
+        throw invalidRequest(`The request names the setting ${quoted(repeated)} more than once.`);
+      await shared.topics.update(
+        client.broker,
+        resourceName,
+        (topic) => ({ configs: edited(keptOf(topic.configs), edits, call) }),
+        { validateOnly },
+      );
+    },
+  );
+  return { responses };
+}
+
+function edited(kept: TopicConfigs, edits: readonly Edit[], { shared }: Call): TopicConfigs {
+  const configs = new Map(Object.entries(kept));
+  for (const { name, value, configOperation = SET } of edits) {
+    if (configOperation === DELETE) {
+      configs.delete(name);
+      continue;
+    }
+    if (value === null) throw invalidRequest(`Null value not supported for ${quoted(name)}.`);
+    const { type } = settingOf(name);
+    if (configOperation === SET) configs.set(name, value);
+    else if (configOperation !== APPEND && configOperation !== SUBTRACT)
+      throw invalidRequest(`The operation ${configOperation} on ${name} is unknown.`);
+    else if (type !== 'list')
+      throw invalidConfig(`Cannot append to or subtract from ${name}, because it is not a list.`);
+    else {
+      const current = itemsOf(configs.get(name) ?? defaultOf(name, shared.config));
+      const given = new Set(itemsOf(value));
+      const items =
+        configOperation === APPEND ? [...current, ...given] : current.filter((one) => !given.has(one));
+      configs.set(name, items.join(','));
+    }
+  }
+  return Object.fromEntries(configs);
+}

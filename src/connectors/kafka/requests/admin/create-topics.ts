@@ -1,0 +1,62 @@
+import type { Handler } from '../../session/handler.js';
+import { requireRight } from '../../session/rights.js';
+import { describeTopicSettings } from '../../topics/described-settings.js';
+import { channelOf } from '../../topics/names.js';
+import { invalidConfig, type TopicConfigs } from '../../topics/topic-settings.js';
+import { NO_TOPIC_ID } from '../../topics/topics.js';
+import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
+import type { CreateTopicsRequestCreatableTopic as Creatable } from '../../wire/gen/messages.js';
+import { invalidAssignment, requireAssignments } from './assignments.js';
+import { BY_NAME, changeEach, invalidRequest } from './outcomes.js';
+
+/** As the number of partitions or replicas: the broker's default. */
+const DEFAULT = -1;
+
+export const createTopics: Handler<'CreateTopics'> = {
+  versions: [0, 7],
+  async handle({ topics, validateOnly }, call) {
+    const { client, shared } = call;
+    const create = async (one: Creatable): Promise<object> => {
+      requireRight(client, 'write', channelOf(one.name));
+      const wanted = { name: one.name, configs: configsOf(one), partitions: partitionsOf(one) };
+      const topic = await shared.topics.create(client.broker, wanted, { validateOnly });
+      return {
+        topicId: validateOnly ? NO_TOPIC_ID : topic.id,
+        numPartitions: topic.partitions,
+        // Metadata shows one replica too, however many copies the store keeps.
+        replicationFactor: 1,
+        configs: describeTopicSettings(topic.configs, shared.config),
+      };
+    };
+    return { topics: await changeEach(topics, call, BY_NAME, create) };
+  },
+};
+
+function configsOf({ configs }: Creatable): TopicConfigs {
+  return Object.fromEntries(
+    configs.map(({ name, value }) => {
+      if (value === null) throw invalidConfig(`Null value not supported for topic configs: ${quoted(name)}.`);
+      return [name, value];
+    }),
+  );
+}
+
+function partitionsOf({ numPartitions, replicationFactor, assignments }: Creatable): number | undefined {
+  if (assignments.length === 0) {
+    if (replicationFactor < 1 && replicationFactor !== DEFAULT)
+      throw new KafkaError(
+        ErrorCode.INVALID_REPLICATION_FACTOR,
+        'The replication factor must be larger than 0, or -1 for the default.',
+      );
+    return numPartitions === DEFAULT ? undefined : numPartitions;
+  }
+  if (numPartitions !== DEFAULT || replicationFactor !== DEFAULT)
+    throw invalidRequest(
+      'With a manual partition assignment, the number of partitions and the replication factor must be -1.',
+    );
+  const indexes = assignments.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
+  if (indexes.some((index, i) => index !== i))
+    throw invalidAssignment('must number the partitions from 0, without gaps');
+  requireAssignments(assignments);
+  return assignments.length;
+}

@@ -1,0 +1,27 @@
+import type { Handler } from '../../session/handler.js';
+import { requireTopic, requireTopicById } from '../../session/rights.js';
+import { NO_TOPIC_ID } from '../../topics/topics.js';
+import type { DeleteTopicsRequestDeleteTopicState as Target } from '../../wire/gen/messages.js';
+import { changeEach, invalidRequest } from './outcomes.js';
+
+const SUBJECTS = {
+  keyOf: ({ name, topicId }: Target) => `${topicId} ${name}`,
+  fieldsOf: (target: Target) => target,
+};
+
+export const deleteTopics: Handler<'DeleteTopics'> = {
+  versions: [0, 6],
+  async handle({ topics, topicNames }, call) {
+    const { client, shared } = call;
+    const remove = async ({ name, topicId }: Target): Promise<Target> => {
+      if ((name === null) === (topicId === NO_TOPIC_ID))
+        throw invalidRequest('Give either the name or the id of the topic to delete.');
+      const topic =
+        name === null ? requireTopicById(client, 'write', topicId) : requireTopic(client, 'write', name);
+      await shared.topics.delete(client.broker, topic);
+      return { name: topic.name, topicId: topic.id };
+    };
+    const targets = [...topics, ...topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID }))];
+    return { responses: await changeEach(targets, call, SUBJECTS, remove) };
+  },
+};

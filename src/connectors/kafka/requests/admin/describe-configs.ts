@@ -1,0 +1,50 @@
+import { failureOf } from '../../session/failures.js';
+import type { Call, Handler } from '../../session/handler.js';
+import { distinct, mapInSlices } from '../../session/lists.js';
+import { requireRight, requireTopic } from '../../session/rights.js';
+import {
+  describeBrokerSettings,
+  describeTopicSettings,
+  type DescribedSetting,
+} from '../../topics/described-settings.js';
+import { channelOf } from '../../topics/names.js';
+import { requireTopicName } from '../../topics/topics.js';
+import { quoted } from '../../wire/errors.js';
+import { BROKER, BY_RESOURCE, TOPIC, unsupportedType, type ConfigResource } from './config-resources.js';
+import { invalidRequest } from './outcomes.js';
+
+export const describeConfigs: Handler<'DescribeConfigs'> = {
+  versions: [0, 4],
+  async handle({ resources, includeSynonyms }, call) {
+    const results = await mapInSlices(distinct(resources, BY_RESOURCE.keyOf), (resource) => {
+      const fields = BY_RESOURCE.fieldsOf(resource);
+      try {
+        const keys = new Set(resource.configurationKeys);
+        const configs = settingsOf(resource, call)
+          .filter(({ name }) => keys.size === 0 || keys.has(name))
+          .map((one) => (includeSynonyms ? one : { ...one, synonyms: [] }));
+        return { ...fields, errorMessage: null, configs };
+      } catch (caught) {
+        return { ...fields, ...failureOf(caught, call) };
+      }
+    });
+    return { results };
+  },
+};
+
+function settingsOf(
+  { resourceType, resourceName: name }: ConfigResource,
+  { client, shared, connection }: Call,
+): DescribedSetting[] {
+  if (resourceType === TOPIC) {
+    requireRight(client, 'describe', channelOf(name));
+    requireTopicName(name);
+    return describeTopicSettings(requireTopic(client, 'describe', name).configs, shared.config);
+  }
+  if (resourceType !== BROKER) throw unsupportedType(resourceType);
+  // The empty name stands for the defaults that were changed at run time, and there are none.
+  if (name === '') return [];
+  const broker = shared.brokers.viewOf(connection).brokers.find(({ nodeId }) => String(nodeId) === name);
+  if (broker === undefined) throw invalidRequest(`No broker has the id ${quoted(name)}.`);
+  return describeBrokerSettings(broker.nodeId, shared.config);
+}

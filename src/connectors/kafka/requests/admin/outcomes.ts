@@ -1,0 +1,49 @@
+import { failureOf, TOPIC_CODES } from '../../session/failures.js';
+import type { Call } from '../../session/handler.js';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
+
+/** A change that fails with `unavailable` may still take effect, which is what a time-out means to an admin client. */
+const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.REQUEST_TIMED_OUT };
+
+interface Outcome {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
+interface Subjects<Item, Fields> {
+  /** Items with one key are about the same topic or resource. */
+  keyOf(item: Item): string;
+  /** The fields that say in the response which item is meant. */
+  fieldsOf(item: Item): Fields;
+}
+
+/** Runs one change for each item. As in Kafka, an item that is repeated is not changed and gets one error. */
+export function changeEach<Item, Fields extends object>(
+  items: readonly Item[],
+  call: Call,
+  subjects: Subjects<Item, Fields>,
+  change: (item: Item) => Promise<object | undefined>,
+): Promise<(Fields & Outcome)[]> {
+  const keyOf = (item: Item): string => subjects.keyOf(item);
+  const repeated = repeatedKeys(items, keyOf);
+  return mapInSlices(distinct(items, keyOf), async (item): Promise<Fields & Outcome> => {
+    const fields = subjects.fieldsOf(item);
+    try {
+      if (repeated.has(keyOf(item)))
+        throw invalidRequest('The request names this topic or resource more than once.');
+      return { ...fields, ...(await change(item)), errorCode: ErrorCode.NONE, errorMessage: null };
+    } catch (caught) {
+      return { ...fields, ...failureOf(caught, call, CODES) };
+    }
+  });
+}
+
+export const BY_NAME: Subjects<{ readonly name: string }, { readonly name: string }> = {
+  keyOf: ({ name }) => name,
+  fieldsOf: ({ name }) => ({ name }),
+};
+
+export function invalidRequest(message: string): KafkaError {
+  return new KafkaError(ErrorCode.INVALID_REQUEST, message);
+}

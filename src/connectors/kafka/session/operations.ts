@@ -1,0 +1,40 @@
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { channelOf, PREFIX } from '../topics/names.js';
+
+/* The "authorized operations" of a response have one bit for each operation of Kafka's ACLs. */
+const READ = 1 << 3;
+const WRITE = 1 << 4;
+const CREATE = 1 << 5;
+const DELETE = 1 << 6;
+const ALTER = 1 << 7;
+const DESCRIBE = 1 << 8;
+const CLUSTER_ACTION = 1 << 9;
+const DESCRIBE_CONFIGS = 1 << 10;
+const ALTER_CONFIGS = 1 << 11;
+const IDEMPOTENT_WRITE = 1 << 12;
+
+/** For a topic that the client may see. */
+export function topicOperationsOf(client: Client, topic: string): number {
+  const channel = channelOf(topic);
+  const reading = client.may({ kind: 'log', access: 'read', channel }) ? READ : 0;
+  const mayWrite = client.may({ kind: 'log', access: 'write', channel });
+  return (
+    DESCRIBE | DESCRIBE_CONFIGS | reading | (mayWrite ? WRITE | CREATE | DELETE | ALTER | ALTER_CONFIGS : 0)
+  );
+}
+
+/** No topic has the name that is tried here, so in practice only a rule for all of `kafka.` covers it. */
+export function clusterOperationsOf(client: Client): number {
+  const mayWriteAll = client.may({
+    kind: 'log',
+    access: 'write',
+    channel: `${PREFIX}~cluster` as ChannelName,
+  });
+  return (
+    DESCRIBE |
+    DESCRIBE_CONFIGS |
+    IDEMPOTENT_WRITE |
+    (mayWriteAll ? CREATE | ALTER | ALTER_CONFIGS | CLUSTER_ACTION : 0)
+  );
+}
