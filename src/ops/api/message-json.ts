@@ -30,7 +30,7 @@ export const MESSAGES_PER_REQUEST_MAX = 1000;
 export const bodyEncoding = v.optional(oneOf(['text', 'base64']), 'text');
 
 /** Throws `invalid-argument` for base64 that is not valid. */
-export function decodeBody(body: string, encoding: 'text' | 'base64'): Buffer {
+export function bodyBytesOf(body: string, encoding: 'text' | 'base64'): Buffer {
   if (encoding === 'text') return Buffer.from(body);
   // Node's decoder skips other characters, and ignores a single last one and all that follows the padding.
   const digits = body.replace(/\s+/g, '').replace(/==?$/, '');
@@ -59,7 +59,7 @@ export function outgoing(channel: ChannelName, clientId: string, message: NewMes
   return {
     channel,
     clientId,
-    body: decodeBody(body, message.bodyEncoding),
+    body: bodyBytesOf(body, message.bodyEncoding),
     metadata,
     tags: tags === undefined ? undefined : new Map(Object.entries(tags)),
     policy: {

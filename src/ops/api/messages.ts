@@ -15,7 +15,7 @@ import type { ApiClients } from './clients.js';
 import { MESSAGES_BYTES_MAX } from './limits.js';
 import {
   bodyEncoding,
-  decodeBody,
+  bodyBytesOf,
   MESSAGES_PER_REQUEST_MAX,
   readBody,
   wholeInQuery,
@@ -149,7 +149,7 @@ function takeRoutes(app: FastifyInstance, context: Context): void {
       const options = {
         to,
         edit: edit && {
-          body: edit.body === undefined ? undefined : decodeBody(edit.body, edit.bodyEncoding),
+          body: edit.body === undefined ? undefined : bodyBytesOf(edit.body, edit.bodyEncoding),
           attributes: edit.attributes && new Map(Object.entries(edit.attributes)),
           changes: new Map([
             ...edit.removeAttributes.map((one) => [one, undefined] as const),

@@ -16,7 +16,7 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tags } from '../../core/message.js';
-import { decodeBody } from '../api/message-json.js';
+import { bodyBytesOf } from '../api/message-json.js';
 import { Resources, withWarnings, type ResourceSource } from '../api/resources.js';
 import type { ResourceKey } from '../resources/types.js';
 import { protocolOf } from '../resources/view.js';
@@ -89,7 +89,7 @@ export async function runPublish(
     throw refusal('This kind of resource takes no delay.');
   const message = {
     ...rest,
-    body: decodeBody(body, bodyEncoding),
+    body: bodyBytesOf(body, bodyEncoding),
     tags: new Map([
       ...(saved?.attributes ?? []).map(({ name, value }) => [name, value] as const),
       ...Object.entries(attributes),

@@ -133,6 +133,7 @@ describe.skipIf(found === undefined)('reading and sending messages in the consol
     await dialog().getByText('are a guess').waitFor();
     expect(await field('The raw bytes').innerText()).toMatch(/^0000 {2}1f8b 08/);
     await openCopy('amqp.default.jobs');
+    expect(await field('Value 3').inputValue()).toBe(String.raw`a\r\nb`);
     await expectAccessible();
     await confirm('Send');
     const [original, copy] = [await get(), await get()];

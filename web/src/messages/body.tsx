@@ -4,6 +4,7 @@ import { download, fromBase64 } from '../lib/download.js';
 import { bytes, count, shorten } from '../lib/format.js';
 import { hexDump } from '../lib/hex.js';
 import { BodyBlock } from '../ui/code.js';
+import { PairsSection } from './pairs-section.js';
 
 const PREVIEW_CHARACTERS = 200;
 const HEX_BYTES_MAX = 1024;
@@ -35,6 +36,7 @@ export function Body({ message }: { readonly message: Content }) {
   return (
     <>
       {decoded && <Decoded decoded={decoded} />}
+      <PairsSection title="Attributes in the envelope" pairs={decoded?.attributes ?? {}} />
       <section>
         <h3>
           {decoded?.body === undefined ? 'Body' : 'Raw body'}{' '}

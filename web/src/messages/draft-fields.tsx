@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { KindPresentation, Pairs } from '../api/types.js';
 import { toBase64 } from '../lib/download.js';
+import { ESCAPES_HELP } from '../lib/editable-text.js';
 import { bytes } from '../lib/format.js';
 import { NameField } from '../resources/form-fields.js';
 import { Icon } from '../ui/icon.js';
@@ -72,6 +73,7 @@ export function BodyField({
 export function AttributesField(props: {
   readonly of: KindPresentation | undefined;
   readonly rows: readonly AttributeRow[];
+  readonly hasEscapes: boolean;
   readonly set: (rows: readonly AttributeRow[]) => void;
 }) {
   const { of: kind, rows, set } = props;
@@ -111,7 +113,9 @@ export function AttributesField(props: {
       <button type="button" class="small" onClick={() => set([...rows, { name: '', value: '' }])}>
         <Icon name="plus" /> Add
       </button>
-      <small>{rows.length > 0 && types?.help}</small>
+      <small>
+        {rows.length > 0 && types?.help} {props.hasEscapes && ESCAPES_HELP}
+      </small>
     </fieldset>
   );
 }

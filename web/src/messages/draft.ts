@@ -1,5 +1,5 @@
 import type { KindPresentation, Message, Pairs, Resource, SendOption } from '../api/types.js';
-import { editableLines, type EditableText } from '../lib/editable-text.js';
+import { editableLines, escaped, hasUnsafe, unescaped, type EditableText } from '../lib/editable-text.js';
 import { presentationOf } from '../lib/protocols.js';
 
 /** A text area with more than this makes the page unresponsive. It is the size of the largest SQS message. */
@@ -24,6 +24,8 @@ export interface Draft {
   readonly editable?: EditableText;
   readonly attachment?: Attachment | undefined;
   readonly attributes: readonly AttributeRow[];
+  /** The attributes have control characters, which a text field would drop, so they are shown with escapes. */
+  readonly hasEscapes?: boolean;
   /** By the `field` of a send option. */
   readonly options: Pairs;
   readonly properties: Pairs;
@@ -60,11 +62,14 @@ export function copyOf(original: Message, target: Resource): Draft {
   const editable = bodyEncoding === 'text' && bytes <= EDITED_BYTES_MAX ? editableLines(body) : undefined;
   const own: Readonly<Record<string, string | undefined>> = { groupId, routingKey };
   const types = new Map(Object.entries(attributeTypes));
+  const rows = Object.entries(attributes).map(([name, value]) => ({ name, value, type: types.get(name) }));
+  const hasEscapes = rows.some(({ name, value }) => hasUnsafe(name + value));
   return {
     ...(editable === undefined
       ? { text: '', attachment: { name: 'The original body', body, bodyEncoding, bytes } }
       : { text: editable.shown, editable }),
-    attributes: Object.entries(attributes).map(([name, value]) => ({ name, value, type: types.get(name) })),
+    attributes: hasEscapes ? converted(rows, escaped) : rows,
+    hasEscapes,
     options: Object.fromEntries(optionsOf(target).map(({ field }) => [field, own[field] ?? ''])),
     properties: Object.fromEntries(propertiesOf(target).map(({ name }) => [name, properties[name] ?? ''])),
     original,
@@ -100,7 +105,15 @@ function filled(pairs: Pairs): Pairs {
   return Object.fromEntries(Object.entries(pairs).filter(([, value]) => value !== ''));
 }
 
-function checkedRows({ attributes, original }: Draft): readonly AttributeRow[] {
+function converted(
+  rows: readonly AttributeRow[],
+  convert: (text: string) => string,
+): readonly AttributeRow[] {
+  return rows.map(({ name, value, type }) => ({ name: convert(name), value: convert(value), type }));
+}
+
+function checkedRows({ attributes: shown, hasEscapes, original }: Draft): readonly AttributeRow[] {
+  const attributes = hasEscapes === true ? converted(shown, unescaped) : shown;
   const isOriginal = ({ name, value }: AttributeRow): boolean => original?.attributes[name] === value;
   const rows = attributes.filter((row) => row.name + row.value !== '' || isOriginal(row));
   const names = new Set<string>();

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { LogEvent, Pairs } from '../api/types.js';
+import type { LogEvent } from '../api/types.js';
 import { moment } from '../lib/format.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
@@ -10,35 +10,9 @@ import { Card, Facts } from '../ui/layout.js';
 import { Await, Empty } from '../ui/states.js';
 import { Table, type Column } from '../ui/table.js';
 import { Body, BodyButton } from './body.js';
+import { PairsSection } from './pairs-section.js';
 
 const NEWEST = 100;
-
-export function PairsSection({
-  title,
-  pairs,
-  types = {},
-}: {
-  readonly title: string;
-  readonly pairs: Pairs;
-  readonly types?: Pairs | undefined;
-}) {
-  const entries = Object.entries(pairs);
-  if (entries.length === 0) return null;
-  return (
-    <section>
-      <h3>{title}</h3>
-      <Facts
-        entries={entries.map(([name, value]) => [
-          name,
-          <>
-            <ShortValue text={value} />{' '}
-            {Object.hasOwn(types, name) && <span class="badge">{types[name]}</span>}
-          </>,
-        ])}
-      />
-    </section>
-  );
-}
 
 /** Stored or live events. */
 export function EventTable({ events }: { readonly events: readonly LogEvent[] }) {
@@ -75,7 +49,6 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
               ]}
             />
             <PairsSection title="Attributes" pairs={opened.tags} />
-            <PairsSection title="Attributes in the envelope" pairs={opened.decoded?.attributes ?? {}} />
           </div>
         </Dialog>
       )}

@@ -11,7 +11,7 @@ import { Facts } from '../ui/layout.js';
 import { Await } from '../ui/states.js';
 import { Body } from './body.js';
 import { EditAndRedrive } from './edit-dialog.js';
-import { PairsSection } from './events.js';
+import { PairsSection } from './pairs-section.js';
 import { messagePath } from './selection.js';
 import { SendDialog } from './send-dialog.js';
 import { useCopyTarget } from './use-copy-target.js';
@@ -78,7 +78,6 @@ function Content({ message }: { readonly message: Message }) {
       )}
       <Body message={message} />
       <PairsSection title="Attributes" pairs={message.attributes} types={message.attributeTypes} />
-      <PairsSection title="Attributes in the envelope" pairs={message.decoded?.attributes ?? {}} />
       <section>
         <h3>Delivery</h3>
         <Facts

@@ -48,6 +48,7 @@ export function SendDialog(props: {
       <AttributesField
         of={presentationOf(resource.kind)}
         rows={draft.attributes}
+        hasEscapes={draft.hasEscapes === true}
         set={(attributes) => change({ attributes })}
       />
       {optionsOf(resource).map(({ field: key, label }) => (
