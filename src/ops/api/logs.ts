@@ -70,6 +70,15 @@ export function logRoutes(
       .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'log')));
   });
 
+  readRoute(app, clients, clock, source);
+}
+
+function readRoute(
+  app: FastifyInstance,
+  clients: ApiClients,
+  clock: Clock,
+  source: ResourceSource | undefined,
+): void {
   app.get<OfChannel>('/api/v1/logs/:channel/events', async (request): Promise<Json<'LogEvents'>> => {
     const broker = clients.brokerOf(request);
     const channel = channelName(request.params.channel);
