@@ -1,7 +1,7 @@
 import type { MessageRef } from './browse-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { StoredMessage } from './message.js';
-import type { ConsumerConnection } from './ports/observer.js';
+import type { ConsumerConnection } from './waiting-types.js';
 
 export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */

@@ -1,7 +1,7 @@
 import type { ChannelName } from './channel-name.js';
 import type { BrokerError } from './errors.js';
 import type { OutgoingMessage, Provenance, StoredMessage } from './message.js';
-import type { ConsumerConnection } from './ports/observer.js';
+import type { ConsumerConnection } from './waiting-types.js';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';

@@ -1,5 +1,21 @@
 import type { ChannelName } from './channel-name.js';
-import type { ConsumerConnection, ProtocolTerms } from './ports/observer.js';
+
+/** The connection of a consumer, by which a person can find its process. It is built once for each connection. */
+export interface ConsumerConnection {
+  /** As in the admin API's list of connections. */
+  readonly id: string;
+  readonly address: string;
+  /** What the client calls the connection. */
+  readonly name?: string | undefined;
+  readonly library?: string | undefined;
+}
+
+/** A protocol's names for a lease, an ordered message group and a consumer's limit on unacknowledged messages, as they stand in reasons. */
+export interface ProtocolTerms {
+  readonly leaseTerm: string;
+  readonly groupTerm: string;
+  readonly prefetchTerm: string;
+}
 
 /** What can keep a message in its queue. */
 export const WAIT_CODES = [

@@ -1,5 +1,6 @@
 import { isInternal, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
+import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
 
 export const MESSAGE_EVENT_KINDS = [
   'published',
@@ -20,15 +21,7 @@ export const MESSAGE_EVENT_KINDS = [
 
 export type MessageEventKind = (typeof MESSAGE_EVENT_KINDS)[number];
 
-/** The connection of a consumer, by which a person can find its process. It is built once for each connection. */
-export interface ConsumerConnection {
-  /** As in the admin API's list of connections. */
-  readonly id: string;
-  readonly address: string;
-  /** What the client calls the connection. */
-  readonly name?: string | undefined;
-  readonly library?: string | undefined;
-}
+export type { ConsumerConnection };
 
 /** Something that happened to a message. Events are diagnostics: they are not stored, and losing one never affects a message. */
 export interface MessageEvent {
@@ -170,7 +163,7 @@ export function newEvent(
 }
 
 /** How the queues and logs of one protocol appear in events. */
-export interface ProtocolView {
+export interface ProtocolView extends ProtocolTerms {
   /** The resource that a queue or log belongs to. Undefined for one that holds the connector's own state, which has no events. */
   resourceOf(channel: ChannelName): ChannelName | undefined;
   /** A channel's name with its resource spelled as clients spell it. Absent: channel names have that spelling. */
@@ -181,15 +174,9 @@ export interface ProtocolView {
   readonly unsearchedProperties?: readonly string[];
   /** Its logs are topics, whose messages reach consumers only through fan-out. */
   readonly hasTopics: boolean;
-  /** The protocol's names for a lease and for the limit on deliveries, as they stand in reasons. */
-  readonly leaseTerm: string;
+  /** The protocol's name for the limit on deliveries, as it stands in reasons. */
   readonly deliveryLimitTerm: string;
-  /** Likewise for an ordered message group, and for a consumer's limit on unacknowledged messages. */
-  readonly groupTerm: string;
-  readonly prefetchTerm: string;
 }
-
-export type ProtocolTerms = Pick<ProtocolView, 'leaseTerm' | 'groupTerm' | 'prefetchTerm'>;
 
 /** The view of channels that no connector describes. */
 export const PLAIN_VIEW: ProtocolView = {
