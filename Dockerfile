@@ -21,7 +21,7 @@ RUN chmod 644 package.json LICENSE deploy/healthcheck.js \
 # This stage has no RUN instruction, so building it for another architecture needs no emulator.
 FROM node:${NODE_VERSION}-slim AS server
 LABEL org.opencontainers.image.title="Polymq" \
-  org.opencontainers.image.description="A durable message broker for SQS, SNS, Google Pub/Sub, AMQP 0-9-1 and KubeMQ clients" \
+  org.opencontainers.image.description="A durable message broker for SQS, SNS, Google Pub/Sub, AMQP 0-9-1, Kafka and KubeMQ clients" \
   org.opencontainers.image.licenses="Apache-2.0"
 WORKDIR /opt/polymq
 COPY --from=build /build/node_modules node_modules
@@ -38,8 +38,8 @@ ENV NODE_ENV=production STORE_PATH=/data POLYMQ_DEV_HOST=0.0.0.0 \
 VOLUME /data
 # The base image's `node` user, by number so that Kubernetes can verify runAsNonRoot.
 USER 1000:1000
-# Admin API and console, SQS and SNS, Pub/Sub, AMQP, AMQP over TLS, native gRPC, native REST.
-EXPOSE 8080 4566 8085 5672 5671 50000 9090
+# Admin API and console, SQS and SNS, Pub/Sub, AMQP, AMQP over TLS, Kafka, Kafka over TLS, native gRPC, native REST.
+EXPOSE 8080 4566 8085 5672 5671 9092 9093 50000 9090
 # The check reads the broker's flags from the command line of process 1.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=2m --retries=3 \
   CMD ["node", "/opt/polymq/deploy/healthcheck.js", "/proc/1/cmdline"]

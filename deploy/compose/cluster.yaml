@@ -22,8 +22,8 @@ x-polymq: &polymq
   restart: unless-stopped
   # A node hands over its partitions and then drains its clients. Each step may take SHUTDOWN_GRACE_MS.
   stop_grace_period: 60s
-  # Add any setting from docs/settings.md here. All nodes need the same settings.
-  environment:
+  # Add any setting from docs/settings.md here. All nodes need the same settings, except for Kafka's addresses.
+  environment: &settings
     STORE_ENGINE: nats
     NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
     NATS_MONITOR_URL: http://nats-1:8222,http://nats-2:8222,http://nats-3:8222
@@ -64,31 +64,51 @@ services:
 
   polymq-1:
     <<: *polymq
+    environment:
+      <<: *settings
+      # Kafka clients on this machine use the published port, and other containers use polymq:19092.
+      # For other machines, put this machine's name in place of localhost.
+      CONNECTORS_KAFKA_LISTENERS: >-
+        [{ "name": "host", "port": 9092, "advertisedHost": "localhost", "advertisedPort": 9092 },
+        { "name": "network", "port": 19092, "advertisedHost": "polymq-1" }]
     ports:
       - '${BIND_ADDRESS:-127.0.0.1}:8080:8080' # Console, admin API, probes and metrics
       - '${BIND_ADDRESS:-127.0.0.1}:4566:4566' # SQS and SNS
       - '${BIND_ADDRESS:-127.0.0.1}:8085:8085' # Pub/Sub
       - '${BIND_ADDRESS:-127.0.0.1}:5672:5672' # AMQP
+      - '${BIND_ADDRESS:-127.0.0.1}:9092:9092' # Kafka
       - '${BIND_ADDRESS:-127.0.0.1}:50000:50000' # Native gRPC
       - '${BIND_ADDRESS:-127.0.0.1}:9090:9090' # Native REST
 
   polymq-2:
     <<: *polymq
+    environment:
+      <<: *settings
+      CONNECTORS_KAFKA_LISTENERS: >-
+        [{ "name": "host", "port": 9092, "advertisedHost": "localhost", "advertisedPort": 9192 },
+        { "name": "network", "port": 19092, "advertisedHost": "polymq-2" }]
     ports:
       - '${BIND_ADDRESS:-127.0.0.1}:8180:8080'
       - '${BIND_ADDRESS:-127.0.0.1}:4666:4566'
       - '${BIND_ADDRESS:-127.0.0.1}:8185:8085'
       - '${BIND_ADDRESS:-127.0.0.1}:5772:5672'
+      - '${BIND_ADDRESS:-127.0.0.1}:9192:9092'
       - '${BIND_ADDRESS:-127.0.0.1}:50100:50000'
       - '${BIND_ADDRESS:-127.0.0.1}:9190:9090'
 
   polymq-3:
     <<: *polymq
+    environment:
+      <<: *settings
+      CONNECTORS_KAFKA_LISTENERS: >-
+        [{ "name": "host", "port": 9092, "advertisedHost": "localhost", "advertisedPort": 9292 },
+        { "name": "network", "port": 19092, "advertisedHost": "polymq-3" }]
     ports:
       - '${BIND_ADDRESS:-127.0.0.1}:8280:8080'
       - '${BIND_ADDRESS:-127.0.0.1}:4766:4566'
       - '${BIND_ADDRESS:-127.0.0.1}:8285:8085'
       - '${BIND_ADDRESS:-127.0.0.1}:5872:5672'
+      - '${BIND_ADDRESS:-127.0.0.1}:9292:9092'
       - '${BIND_ADDRESS:-127.0.0.1}:50200:50000'
       - '${BIND_ADDRESS:-127.0.0.1}:9290:9090'
 

@@ -15,11 +15,14 @@ services:
     # Add any setting from docs/settings.md here.
     environment:
       LOG_LEVEL: info
+      # Kafka clients outside the Compose network are told this host. For other machines, put this machine's name here.
+      CONNECTORS_KAFKA_PUBLISHED_HOST: localhost
     ports:
       - '${BIND_ADDRESS:-127.0.0.1}:8080:8080' # Console, admin API, probes and metrics
       - '${BIND_ADDRESS:-127.0.0.1}:4566:4566' # SQS and SNS
       - '${BIND_ADDRESS:-127.0.0.1}:8085:8085' # Pub/Sub
       - '${BIND_ADDRESS:-127.0.0.1}:5672:5672' # AMQP
+      - '${BIND_ADDRESS:-127.0.0.1}:9092:9092' # Kafka
       - '${BIND_ADDRESS:-127.0.0.1}:50000:50000' # Native gRPC
       - '${BIND_ADDRESS:-127.0.0.1}:9090:9090' # Native REST
     volumes:

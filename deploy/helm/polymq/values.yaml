@@ -42,6 +42,8 @@ listeners:
   amqp: { enabled: true, port: 5672, tlsPort: 5671 }
   amqpManagement: { enabled: false, port: 15672 }
   amqpWebSocket: { enabled: false, port: 15678 }
+  # Kafka clients are told to connect to advertisedHost. Default: the Service's name, which works inside the Kubernetes cluster.
+  kafka: { enabled: true, port: 9092, tlsPort: 9093, advertisedHost: '' }
   grpc: { enabled: true, port: 50000 }
   rest: { enabled: true, port: 9090 }
 

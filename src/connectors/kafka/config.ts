@@ -3,11 +3,11 @@ import {
   declarationsSetting,
   inDev,
   optionalPortSetting,
+  setting,
   switchSetting,
-  textSetting,
   wholeSetting,
 } from '../kit/schemas/settings.js';
-import { filledText, structure, tableOf, whole } from '../kit/schemas/shapes.js';
+import { filledText, oneOf, structure, tableOf, textLike, whole } from '../kit/schemas/shapes.js';
 import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;
@@ -22,6 +22,24 @@ export const topicDefinition = structure({
 });
 export type TopicDefinition = v.InferOutput<typeof topicDefinition>;
 
+export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'] as const;
+export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
+
+const host = textLike(
+  /^([\w.-]{0,255}|[\da-f.]*(:[\da-f.]*){2,7})$/i,
+  'a host name or an IP address, without a scheme or a port',
+);
+
+const listenerDefinition = structure({
+  name: textLike(/^[\w-]{1,64}$/, 'up to 64 letters, digits, underscores and hyphens'),
+  port: whole(0, 65_535),
+  protocol: v.optional(oneOf(SECURITY_PROTOCOLS), 'PLAINTEXT'),
+  advertisedHost: v.optional(host),
+  advertisedPort: v.optional(whole(0, 65_535)),
+  optional: v.optional(v.boolean()),
+});
+export type ListenerDefinition = v.InferOutput<typeof listenerDefinition>;
+
 const kafka = v.object({
   enable: inDev(switchSetting('Serve the Kafka protocol.'), true),
   port: optionalPortSetting(DEFAULT_PORT, 'Port of Kafka without TLS.'),
@@ -29,14 +47,36 @@ const kafka = v.object({
     DEFAULT_TLS_PORT,
     'Port of Kafka over TLS, which is open only with a certificate.',
   ),
-  advertisedHost: textSetting(
+  advertisedHost: setting(
+    host,
     '',
     'The host that clients are told to connect to. Empty: the address that the client has connected to.',
   ),
   advertisedPort: wholeSetting(
     [0, 65_535],
     0,
-    'The port that clients are told to connect to. 0: the port that the client has connected to.',
+    'The port that clients without TLS are told to connect to. 0: the port that the client has connected to.',
+  ),
+  advertisedTlsPort: wholeSetting(
+    [0, 65_535],
+    0,
+    'The port that clients with TLS are told to connect to. 0: the port that the client has connected to.',
+  ),
+  publishedHost: setting(
+    host,
+    '',
+    'In a container without an advertised host: the host that clients are told if they come through a published port.',
+  ),
+  listeners: declarationsSetting(
+    listenerDefinition,
+    'Ports to open in place of the two default ones, each with its own security protocol and advertised address. An `optional` one stays closed if its port is taken. If `port` or `tlsPort` is set, it moves the first listener without or with TLS.',
+  ),
+  nodeId: wholeSetting([0, 2 ** 31 - 1], 1, 'The broker id that a single node reports.'),
+  // The default is the Base64 of `polymq-kafka-id!`, because Kafka's tools expect 16 bytes.
+  clusterId: setting(
+    textLike(/^\S{1,255}$/, 'up to 255 characters without spaces'),
+    'cG9seW1xLWthZmthLWlkIQ',
+    'The cluster id that clients are told.',
   ),
   maxConnections: wholeSetting([1], 1_000, 'Open connections on each port. Further ones are closed.'),
   maxTopics: wholeSetting([1], 10_000, 'Number of topics.'),

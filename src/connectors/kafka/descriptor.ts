@@ -1,5 +1,6 @@
-import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
-import { DEFAULT_PORT, DEFAULT_TLS_PORT, settings } from './config.js';
+import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { settings } from './config.js';
+import { listenerProblems, listenersOf } from './network/listeners.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
@@ -19,26 +20,22 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   settings,
   switches: ['connectors.kafka.enable'],
-  listeners: ({ connectors: { kafka } }) => [
-    {
+  check: ({ connectors, security: { certFilename, certData, allowPlain } }) =>
+    listenerProblems(connectors.kafka, { hasCertificate: certFilename + certData !== '', allowPlain }),
+  listeners: ({ connectors }) =>
+    listenersOf(connectors.kafka).map(({ name, title, port, yieldsPort = false, variable, hasTls }) => ({
       ...LISTENER,
-      name: 'kafka',
-      title: 'Kafka',
-      ...portOrDefault(kafka.port, DEFAULT_PORT),
-      variable: 'CONNECTORS_KAFKA_PORT',
-      tls: 'never',
-    },
-    {
-      ...LISTENER,
-      name: 'kafka-tls',
-      title: 'Kafka over TLS',
-      ...portOrDefault(kafka.tlsPort, DEFAULT_TLS_PORT),
-      variable: 'CONNECTORS_KAFKA_TLS_PORT',
-      tls: 'only',
-    },
-  ],
-  clientSetup: (_, urlOf) => ({
-    endpoints: { Kafka: urlOf('kafka', ''), 'Kafka over TLS': urlOf('kafka-tls', '') },
+      name,
+      title,
+      port,
+      yieldsPort,
+      variable,
+      tls: hasTls ? 'only' : 'never',
+    })),
+  clientSetup: ({ connectors }, urlOf) => ({
+    endpoints: Object.fromEntries(
+      listenersOf(connectors.kafka).map(({ name, title }) => [title, urlOf(name, '')]),
+    ),
     variables: { KAFKA_BROKERS: urlOf('kafka', '') ?? urlOf('kafka-tls', '') },
   }),
   clientExample: {

@@ -35,6 +35,11 @@ export interface ConnectorDescriptor<
     settings: Settings & {
       readonly authentication: { readonly enable: boolean };
       readonly store: { readonly engine: string };
+      readonly security: {
+        readonly certFilename: string;
+        readonly certData: string;
+        readonly allowPlain: boolean;
+      };
     },
   ): readonly string[];
   /** How clients on this machine reach it. `urlOf` gives undefined for a listener that is not open. Its default scheme is that of HTTP. */

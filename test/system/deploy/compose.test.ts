@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
+import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.js';
 import { ascending, deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsServer, oldNatsServer, program } from '../../support/harness/foreign.js';
@@ -46,8 +47,23 @@ describe.each([
   it('has valid settings, publishes every open port and leaves time to drain', async () => {
     for (const { environment = {}, ports = [], stop_grace_period: grace = '' } of brokers) {
       const config = await deployedConfig(environment, { all: true });
-      expect(ascending(ports.map((port) => Number(port.split(':').at(-1))))).toEqual(openPorts(config));
+      const inner = config.connectors.kafka.listeners.find(({ name }) => name === 'network')?.port;
+      expect(ascending(ports.map((port) => Number(port.split(':').at(-1))))).toEqual(
+        openPorts(config).filter((port) => port !== inner),
+      );
       expect(Number(/^(\d+)s$/.exec(grace)?.[1]) * 1000).toBeGreaterThan(2 * config.shutdown.graceMs);
+    }
+  });
+
+  it('tells Kafka clients on this machine the published address', async () => {
+    for (const { environment = {}, ports = [] } of brokers) {
+      const { kafka } = (await deployedConfig(environment, { all: true })).connectors;
+      const { host, port } = configuredEndpoints(kafka).get('kafka') ?? {
+        host: kafka.publishedHost,
+        port: 9092,
+      };
+      expect(host).toBe('localhost');
+      expect(ports).toContainEqual(expect.stringMatching(`:${port}:9092$`));
     }
   });
 

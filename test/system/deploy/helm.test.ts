@@ -152,6 +152,15 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     expect((await config()).store).toMatchObject({ engine: 'disk', path: '/data' });
   });
 
+  it("tells Kafka clients the Service's name, unless another is given", async () => {
+    const hostOf = async (values: object): Promise<string> =>
+      (await render(values).config()).connectors.kafka.advertisedHost;
+    expect(await hostOf(CLUSTER)).toBe('shop-polymq.default.svc');
+    expect(await hostOf({ listeners: { kafka: { advertisedHost: 'mq.example.com' } } })).toBe(
+      'mq.example.com',
+    );
+  });
+
   it('runs a cluster as a Deployment on the given NATS servers', async () => {
     const { kinds, workload, pod, config } = render(CLUSTER);
     expect(kinds).toEqual(['Deployment', 'Service']);

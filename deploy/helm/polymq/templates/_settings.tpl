@@ -21,6 +21,14 @@ amqp-management: {{ .amqpManagement.port }}
 {{- if and .amqp.enabled .amqpWebSocket.enabled }}
 amqp-websocket: {{ .amqpWebSocket.port }}
 {{- end }}
+{{- with .kafka }}
+{{- if and .enabled (or (not $tls.existingSecret) $tls.allowPlain) }}
+kafka: {{ .port }}
+{{- end }}
+{{- if and .enabled $tls.existingSecret }}
+kafka-tls: {{ .tlsPort }}
+{{- end }}
+{{- end }}
 {{- if .grpc.enabled }}
 grpc: {{ .grpc.port }}
 {{- end }}
@@ -63,6 +71,16 @@ CONNECTORS_AMQP_MANAGEMENT_ENABLE: { key: connectors.amqp.managementEnable, from
 CONNECTORS_AMQP_MANAGEMENT_PORT: { key: connectors.amqp.managementPort, from: listeners.amqpManagement.port, value: {{ .amqpManagement.port }} }
 CONNECTORS_AMQP_WEB_SOCKET_ENABLE: { key: connectors.amqp.webSocketEnable, from: listeners.amqpWebSocket.enabled, value: {{ .amqpWebSocket.enabled }} }
 CONNECTORS_AMQP_WEB_SOCKET_PORT: { key: connectors.amqp.webSocketPort, from: listeners.amqpWebSocket.port, value: {{ .amqpWebSocket.port }} }
+{{- /* `helm upgrade --reuse-values` from a chart without Kafka leaves these values out. */}}
+{{- with .kafka }}
+CONNECTORS_KAFKA_ENABLE: { key: connectors.kafka.enable, from: listeners.kafka.enabled, value: {{ .enabled }} }
+CONNECTORS_KAFKA_PORT: { key: connectors.kafka.port, from: listeners.kafka.port, value: {{ .port }} }
+CONNECTORS_KAFKA_TLS_PORT: { key: connectors.kafka.tlsPort, from: listeners.kafka.tlsPort, value: {{ .tlsPort }} }
+CONNECTORS_KAFKA_ADVERTISED_HOST:
+  key: connectors.kafka.advertisedHost
+  from: listeners.kafka.advertisedHost
+  value: {{ .advertisedHost | default (printf "%s.%s.svc" (include "polymq.fullname" $) $.Release.Namespace) | quote }}
+{{- end }}
 GRPC_ENABLE: { key: grpc.enable, from: listeners.grpc.enabled, value: {{ .grpc.enabled }} }
 GRPC_PORT: { key: grpc.port, from: listeners.grpc.port, value: {{ .grpc.port }} }
 REST_ENABLE: { key: rest.enable, from: listeners.rest.enabled, value: {{ .rest.enabled }} }

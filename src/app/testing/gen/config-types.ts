@@ -777,12 +777,33 @@ export interface TestBrokerConfig {
               readonly tlsPort?: number | undefined;
               readonly advertisedHost?: string | undefined;
               readonly advertisedPort?: number | undefined;
+              readonly advertisedTlsPort?: number | undefined;
+              readonly publishedHost?: string | undefined;
+              readonly listeners?:
+                | readonly {
+                    readonly name?: string | undefined;
+                    readonly port?: number | undefined;
+                    readonly protocol?: 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL' | undefined;
+                    readonly advertisedHost?: string | undefined;
+                    readonly advertisedPort?: number | undefined;
+                    readonly optional?: boolean | undefined;
+                  }[]
+                | undefined;
+              readonly nodeId?: number | undefined;
+              readonly clusterId?: string | undefined;
               readonly maxConnections?: number | undefined;
+              readonly maxTopics?: number | undefined;
+              readonly maxPartitions?: number | undefined;
               readonly maxRequestBytes?: number | undefined;
               readonly maxMessageBytes?: number | undefined;
               readonly autoCreateTopicsEnable?: boolean | undefined;
               readonly numPartitions?: number | undefined;
               readonly retentionMs?: number | undefined;
+              readonly maxGroups?: number | undefined;
+              readonly groupInitialRebalanceDelayMs?: number | undefined;
+              readonly groupMinSessionTimeoutMs?: number | undefined;
+              readonly groupMaxSessionTimeoutMs?: number | undefined;
+              readonly offsetsRetentionMs?: number | undefined;
               readonly topics?:
                 | readonly {
                     readonly name?: string | undefined;

@@ -17,9 +17,6 @@ export interface ClusterView {
   leaderOf(log: ChannelName): number;
 }
 
-/** Base64 of `polymq-kafka-id!`, because Kafka's tools expect 16 bytes. */
-const CLUSTER_ID = 'cG9seW1xLWthZmthLWlkIQ';
-
 export class Brokers {
   readonly #config: KafkaConfig;
 
@@ -28,7 +25,8 @@ export class Brokers {
   }
 
   viewOf(connection: { readonly listener: string; readonly socket: Socket }): ClusterView {
-    const self = { nodeId: 1, ...advertisedEndpoint(this.#config, connection) };
-    return { clusterId: CLUSTER_ID, brokers: [self], controller: self, leaderOf: () => self.nodeId };
+    const { nodeId, clusterId } = this.#config;
+    const self = { nodeId, ...advertisedEndpoint(this.#config, connection) };
+    return { clusterId, brokers: [self], controller: self, leaderOf: () => self.nodeId };
   }
 }

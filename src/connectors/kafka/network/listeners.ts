@@ -1,0 +1,106 @@
+import { portOrDefault } from '../../kit/descriptor.js';
+import {
+  DEFAULT_PORT,
+  DEFAULT_TLS_PORT,
+  type KafkaConfig,
+  type ListenerDefinition,
+  type SecurityProtocol,
+} from '../config.js';
+
+/** A port of the connector, from `listeners` or from the settings for a single address. */
+export interface KafkaListener {
+  /** `kafka` for the first without TLS, `kafka-tls` for the first with TLS, and `kafka-{name}` for the others. */
+  readonly name: string;
+  readonly title: string;
+  readonly port: number;
+  readonly yieldsPort?: boolean;
+  /** The environment variable that sets the port. */
+  readonly variable: string;
+  readonly hasTls: boolean;
+  /** Undefined without `listeners`: the port then takes clients with and without SASL. */
+  readonly protocol: SecurityProtocol | undefined;
+  /** '' and 0 stand for the address that the client has connected to. */
+  readonly advertisedHost: string;
+  readonly advertisedPort: number;
+}
+
+const LIST_VARIABLE = 'CONNECTORS_KAFKA_LISTENERS';
+
+export function usesTls(protocol: SecurityProtocol): boolean {
+  return protocol.endsWith('SSL');
+}
+
+export function listenersOf(config: KafkaConfig): readonly KafkaListener[] {
+  if (config.listeners.length === 0) return [mainListener(config, false), mainListener(config, true)];
+  return config.listeners.map((definition) => {
+    const hasTls = usesTls(definition.protocol);
+    const own = listedListener(definition, config);
+    if (definition !== config.listeners.find(({ protocol }) => usesTls(protocol) === hasTls)) return own;
+    const { name, title, port, yieldsPort, variable, advertisedPort } = mainListener(config, hasTls);
+    const setPort = yieldsPort === true ? {} : { port, variable, yieldsPort: false };
+    return { ...own, name, title, ...setPort, advertisedPort: own.advertisedPort || advertisedPort };
+  });
+}
+
+function mainListener(config: KafkaConfig, hasTls: boolean): KafkaListener {
+  const common = { hasTls, protocol: undefined, advertisedHost: config.advertisedHost };
+  return hasTls
+    ? {
+        ...common,
+        name: 'kafka-tls',
+        title: 'Kafka over TLS',
+        ...portOrDefault(config.tlsPort, DEFAULT_TLS_PORT),
+        variable: 'CONNECTORS_KAFKA_TLS_PORT',
+        advertisedPort: config.advertisedTlsPort,
+      }
+    : {
+        ...common,
+        name: 'kafka',
+        title: 'Kafka',
+        ...portOrDefault(config.port, DEFAULT_PORT),
+        variable: 'CONNECTORS_KAFKA_PORT',
+        advertisedPort: config.advertisedPort,
+      };
+}
+
+function listedListener(definition: ListenerDefinition, config: KafkaConfig): KafkaListener {
+  const { name, port, protocol, optional = false, advertisedHost, advertisedPort = 0 } = definition;
+  return {
+    name: `kafka-${name.toLowerCase()}`,
+    title: `Kafka (${name})`,
+    port,
+    yieldsPort: optional && port !== 0,
+    variable: LIST_VARIABLE,
+    hasTls: usesTls(protocol),
+    protocol,
+    advertisedHost: advertisedHost ?? config.advertisedHost,
+    advertisedPort,
+  };
+}
+
+/** The broker's TLS settings, as far as they decide which ports may be open. */
+export interface PortSecurity {
+  readonly hasCertificate: boolean;
+  readonly allowPlain: boolean;
+}
+
+/** Completes the sentence "The listener …". Undefined if the listener can be opened. */
+export function whyClosed(protocol: SecurityProtocol, security: PortSecurity): string | undefined {
+  if (usesTls(protocol))
+    return security.hasCertificate
+      ? undefined
+      : `uses ${protocol}, which needs a certificate. Set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME to PEM files`;
+  return security.hasCertificate && !security.allowPlain
+    ? `uses ${protocol}, but a broker with a certificate accepts only TLS. Set SECURITY_ALLOW_PLAIN=true`
+    : undefined;
+}
+
+export function listenerProblems(config: KafkaConfig, security: PortSecurity): readonly string[] {
+  const names = config.listeners.map(({ name }) => name.toLowerCase());
+  const addresses = listenersOf(config).map(({ name }) => name);
+  return config.listeners.flatMap(({ name, protocol }, index) => {
+    const isRepeated = [names, addresses].some((list) => list.indexOf(list[index] ?? '') !== index);
+    const problem = isRepeated ? 'has the name of an earlier one. Rename it' : whyClosed(protocol, security);
+    return problem === undefined ? [] : [`${LIST_VARIABLE}: the listener ${name} ${problem}`];
+  });
+}
