@@ -121,6 +121,19 @@ const kafka = v.object({
     1_800_000,
     'The highest `session.timeout.ms` of a member of a classic group.',
   ),
+  groupConsumerHeartbeatIntervalMs: inDev(
+    wholeSetting(
+      [1, 60_000],
+      5_000,
+      'How often a member with `group.protocol=consumer` sends a heartbeat, by which it learns of its partitions.',
+    ),
+    200,
+  ),
+  groupConsumerSessionTimeoutMs: wholeSetting(
+    [1, 2 ** 31 - 1],
+    45_000,
+    'How long a member with `group.protocol=consumer` stays without a heartbeat.',
+  ),
   offsetsRetentionMs: wholeSetting(
     [1],
     7 * 24 * 3_600_000,

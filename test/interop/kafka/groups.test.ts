@@ -180,3 +180,56 @@ describe('classic consumer groups', () => {
     expect([await offsetsOf(wire, 'a/b%'), await offsetsOf(wire, 'a')]).toEqual([['kept-1@5'], []]);
   });
 });
+
+describe('the consumer protocol', () => {
+  const joining = { memberId: 'm', rebalanceTimeoutMs: 60_000, topicPartitions: [] };
+
+  it('follows the topics that match a regular expression, and describes the group', async () => {
+    const wire = await wireOf(server());
+    const [first] = [await autoCreate(wire, 're.1'), await autoCreate(wire, 'more.1')];
+    const joined = await wire.call('ConsumerGroupHeartbeat', 1, {
+      groupId: 're',
+      ...joining,
+      subscribedTopicRegex: 're\\.\\d|m',
+    });
+    expect(joined).toMatchObject({
+      errorCode: 0,
+      memberEpoch: 1,
+      assignment: { topicPartitions: [{ topicId: first.topicId, partitions: [0, 1] }] },
+    });
+    const heartbeat = () =>
+      wire.call('ConsumerGroupHeartbeat', 1, { groupId: 're', memberId: 'm', memberEpoch: 1 });
+    expect(await heartbeat()).toMatchObject({ memberEpoch: 1, heartbeatIntervalMs: 5_000, assignment: null });
+    await autoCreate(wire, 're.2');
+    expect(await heartbeat()).toMatchObject({ memberEpoch: 2, assignment: { topicPartitions: [{}, {}] } });
+    expect((await wire.call('ConsumerGroupDescribe', 1, { groupIds: ['re', 'none'] })).groups).toMatchObject([
+      {
+        groupState: 'Stable',
+        groupEpoch: 2,
+        members: [{ memberId: 'm', targetAssignment: { topicPartitions: [{}, {}] } }],
+      },
+      { errorCode: ErrorCode.GROUP_ID_NOT_FOUND },
+    ]);
+    const groups = [1, 2].map((memberEpoch) => ({ groupId: 're', memberId: 'm', memberEpoch, topics: null }));
+    expect((await wire.call('OffsetFetch', 9, { groups })).groups).toMatchObject([
+      { errorCode: ErrorCode.STALE_MEMBER_EPOCH },
+      { errorCode: 0 },
+    ]);
+  });
+
+  it.each([
+    [{ subscribedTopicRegex: 'a)(' }, ErrorCode.INVALID_REGULAR_EXPRESSION],
+    [{ subscribedTopicNames: ['t'], serverAssignor: 'other' }, ErrorCode.UNSUPPORTED_ASSIGNOR],
+    [{ subscribedTopicNames: ['t'], memberId: '' }, ErrorCode.INVALID_REQUEST],
+    [{}, ErrorCode.INVALID_REQUEST],
+    [{ memberEpoch: 4 }, ErrorCode.UNKNOWN_MEMBER_ID],
+  ])('refuses the heartbeat %j', async (fields, errorCode) => {
+    const wire = await wireOf(server());
+    const response = await wire.call('ConsumerGroupHeartbeat', 1, {
+      groupId: 'refused',
+      ...joining,
+      ...fields,
+    });
+    expect(response).toMatchObject({ errorCode, errorMessage: expect.any(String) });
+  });
+});

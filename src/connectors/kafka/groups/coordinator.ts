@@ -8,6 +8,7 @@ import { TOPIC_KIND } from '../topics/names.js';
 import { findTopic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { ClassicGroup } from './classic/classic-group.js';
+import { ConsumerGroup } from './consumer/consumer-group.js';
 import { notCoordinator, topicsOf, type Group, type GroupContext, type Membership } from './group.js';
 import { requireGroupId } from './limits.js';
 import {
@@ -23,6 +24,7 @@ import {
 import {
   NEW_GROUP,
   putGroup,
+  putMember,
   removeGroup,
   storedGroup,
   storedGroupIds,
@@ -60,14 +62,21 @@ export class GroupCoordinator {
   #unwatch: (() => void) | undefined;
   #expiry: Timer | undefined;
   #hasWarnedOfLimit = false;
+  #topicsVersion = 0;
 
   constructor(config: KafkaConfig, { ownBroker, clock, ids, log }: CoordinatorContext) {
     this.#registry = ownBroker.registry;
     this.#log = log;
     this.#writer = new RegistryWriter(ownBroker, (changes) => this.#reportCommits(changes));
-    const save: GroupContext['save'] = (groupId, group) =>
-      this.#supervised((batch) => putGroup(batch, groupId, group));
-    this.context = { config, clock, ids, registry: this.#registry, save };
+    this.context = {
+      config,
+      clock,
+      ids,
+      registry: this.#registry,
+      save: (groupId, group) => this.#supervised((batch) => putGroup(batch, groupId, group)),
+      saveMember: (groupId, member) => this.#supervised((batch) => putMember(batch, groupId, member)),
+      topicsVersion: () => this.#topicsVersion,
+    };
   }
 
   /** Takes over the stored groups. Their members have one session time-out in which to send a heartbeat. */
@@ -77,6 +86,7 @@ export class GroupCoordinator {
     this.#state = 'leading';
     for (const id of storedGroupIds(registry)) this.#install(id, storedGroup(registry, id));
     this.#unwatch = registry.watch(TOPIC_KIND, (topic) => {
+      this.#topicsVersion++;
       void this.#supervised((batch) => batch.remove(OFFSETS_KIND, staleOffsetKeys(registry, topic)));
     });
     void this.#supervised((batch) => {
@@ -195,7 +205,11 @@ export class GroupCoordinator {
 
   #install(groupId: string, stored: StoredGroup): Group {
     this.#groups.get(groupId)?.close();
-    const group = new ClassicGroup(groupId, this.context, stored);
+    const group = new (stored.record.type === 'classic' ? ClassicGroup : ConsumerGroup)(
+      groupId,
+      this.context,
+      stored,
+    );
     this.#groups.set(groupId, group);
     this.#scheduleExpiry();
     return group;

@@ -5,9 +5,8 @@ import type { KafkaConfig } from '../config.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
 
-/** Kafka's names. `Assigning` and `Reconciling` are the rebalances of a group of the type `consumer`. */
-export type GroupState =
-  'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Assigning' | 'Reconciling' | 'Stable';
+/** Kafka's names. `Reconciling` is the rebalance of a group of the type `consumer`. */
+export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Reconciling' | 'Stable';
 
 export interface TopicPartitions {
   readonly topic: string;
@@ -63,6 +62,9 @@ export interface GroupContext {
   readonly registry: RegistryView;
   /** Resolves when the group, and every commit before it, is durable. The caller need not handle a failure. */
   save(groupId: string, group: StoredGroup): Promise<void>;
+  saveMember(groupId: string, member: { readonly id: string }): Promise<void>;
+  /** Changes whenever a topic is created, changed or deleted. */
+  topicsVersion(): number;
 }
 
 /** What the coordinator needs of a group of either type. */

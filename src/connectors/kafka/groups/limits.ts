@@ -10,6 +10,10 @@ export const GROUP_LIMITS = {
   memberBytesMax: 320 * 1024,
   /** The metadata of all members of a group, and also their assignments. */
   groupBytesMax: 16 * 2 ** 20,
+  /** What a group of the type `consumer` subscribes to. A member with all of it must fit into one registry entry. */
+  subscribedTopicsMax: 1_000,
+  subscribedPartitionsMax: 30_000,
+  regexCharsMax: 10_000,
   /** As Kafka's `offset.metadata.max.bytes`. */
   offsetMetadataCharsMax: 4_096,
   /** The offsets of one commit, with their keys and metadata. */

@@ -1,25 +1,18 @@
 import { findTopic, partitionLog, unknownTopic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { ClassicGroup, type Leaver } from './classic/classic-group.js';
-import {
-  CONSUMER,
-  type JoinRequest,
-  type JoinResult,
-  type SyncRequest,
-  type SyncResult,
-} from './classic/member.js';
+import { CONSUMER } from './classic/member.js';
+import { ConsumerGroup } from './consumer/consumer-group.js';
 import type { GroupCoordinator } from './coordinator.js';
 import {
   groupNotFound,
-  notCoordinator,
   topicsOf,
-  unknownMember,
   type Group,
   type GroupDescription,
   type GroupSummary,
   type Membership,
 } from './group.js';
 import { GROUP_LIMITS, requireGroupId } from './limits.js';
+import { memberOperations, type MemberOperations } from './member-operations.js';
 import {
   committedOffset,
   offsetKeyOf,
@@ -29,7 +22,6 @@ import {
   type NewOffset,
   type TopicPartition,
 } from './offsets.js';
-import { NEW_GROUP } from './stored-groups.js';
 
 /** What an offset's entry holds besides the texts that clients choose. */
 const OFFSET_ENTRY_CHARS = 256;
@@ -61,12 +53,7 @@ export interface ActiveGroup extends GroupSummary {
 }
 
 /** What any node can ask of the coordinator. Nothing here checks access rules. Refusals are KafkaErrors. */
-export interface GroupOperations {
-  readonly join: (request: JoinRequest, signal?: AbortSignal) => Promise<JoinResult>;
-  readonly sync: (request: SyncRequest, signal?: AbortSignal) => Promise<SyncResult>;
-  readonly heartbeat: (request: Membership, signal?: AbortSignal) => Promise<void>;
-  /** Returns an error code for each member. */
-  readonly leave: (request: OfGroup & { readonly members: readonly Leaver[] }) => Promise<number[]>;
+export interface GroupOperations extends MemberOperations {
   readonly commitOffsets: (request: Membership & GroupCommit & { readonly version: number }) => Promise<void>;
   /** A partition without an offset has -1. */
   readonly fetchOffsets: (request: FetchOffsetsRequest) => Promise<FetchedOffset[]>;
@@ -99,50 +86,6 @@ export function groupOperations(coordinator: GroupCoordinator): GroupOperations 
   };
 }
 
-function memberOperations(
-  coordinator: GroupCoordinator,
-): Pick<GroupOperations, 'join' | 'sync' | 'heartbeat' | 'leave'> {
-  const classic = (request: OfGroup): ClassicGroup => {
-    requireGroupId(request.groupId);
-    const group = coordinator.find(request.groupId);
-    if (group instanceof ClassicGroup) return group;
-    throw unknownMember(request);
-  };
-  return {
-    async join(request, signal) {
-      const { groupId, memberId, sessionTimeoutMs } = request;
-      const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = coordinator.context.config;
-      requireGroupId(groupId);
-      if (sessionTimeoutMs < min || sessionTimeoutMs > max)
-        throw new KafkaError(
-          ErrorCode.INVALID_SESSION_TIMEOUT,
-          `The session time-out must be between ${min} and ${max} ms.`,
-        );
-      const group = coordinator.find(groupId);
-      if (group?.record.type === 'consumer' && !group.isUnused)
-        throw new KafkaError(
-          ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
-          `Group '${groupId}' has members with group.protocol=consumer. Stop them before classic members join.`,
-        );
-      if (!(group instanceof ClassicGroup) && memberId === '')
-        coordinator.create(groupId, {
-          record: { ...(group ?? NEW_GROUP).record, type: 'classic' },
-          members: [],
-        });
-      return untilAborted(classic(request).join(request, signal), signal);
-    },
-    sync: async (request, signal) => untilAborted(classic(request).sync(request, signal), signal),
-    heartbeat: async (request, signal) => classic(request).heartbeat(request, signal),
-    async leave({ groupId, members }) {
-      requireGroupId(groupId);
-      const group = coordinator.find(groupId);
-      return group instanceof ClassicGroup
-        ? group.leave(members)
-        : members.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
-    },
-  };
-}
-
 function offsetOperations(
   coordinator: GroupCoordinator,
 ): Pick<GroupOperations, 'commitOffsets' | 'fetchOffsets' | 'setOffsets' | 'deleteOffsets'> {
@@ -157,8 +100,10 @@ function offsetOperations(
   };
   return {
     commitOffsets,
-    async fetchOffsets({ groupId, partitions, requireStable }) {
-      coordinator.find(groupId);
+    async fetchOffsets({ groupId, memberId, memberEpoch, partitions, requireStable }) {
+      const group = coordinator.find(groupId);
+      if (group instanceof ConsumerGroup && (memberEpoch >= 0 || (memberId ?? '') !== ''))
+        group.requireEpoch(memberId ?? '', memberEpoch);
       const pending = requireStable ? coordinator.pendingOffsets(groupId) : [];
       const unstable = new Set(pending.map(({ topicId, partition }) => `${topicId}/${partition}`));
       return (partitions ?? offsetsOfGroup(registry, groupId)).map(({ topic, partition }) => {
@@ -260,15 +205,4 @@ function requireCommitSize({ groupId, clientId, offsets }: GroupCommit): void {
       ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
       'The commit is too large. Commit fewer partitions at once.',
     );
-}
-
-/** Ends the wait of a caller that has left. The member still counts as having joined or synced, as in Kafka. */
-function untilAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return result;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(notCoordinator());
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort);
-    result.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
-  });
 }

@@ -53,9 +53,13 @@ export function putGroup(batch: Batch, groupId: string, { record, members }: Sto
   batch.add({ do: 'put', kind: GROUP_KIND, key: groupId, value: record });
   for (const value of members) {
     gone.delete(prefix + value.id);
-    batch.add({ do: 'put', kind: MEMBER_KIND, key: prefix + value.id, value });
+    putMember(batch, groupId, value);
   }
   batch.remove(MEMBER_KIND, gone);
+}
+
+export function putMember(batch: Batch, groupId: string, value: { readonly id: string }): void {
+  batch.add({ do: 'put', kind: MEMBER_KIND, key: keyPrefixOf(groupId) + value.id, value });
 }
 
 /** With its members and offsets. */

@@ -1,4 +1,6 @@
 import type { Handlers } from '../../session/handler.js';
+import { consumerGroupDescribe } from './consumer-group-describe.js';
+import { consumerGroupHeartbeat } from './consumer-group-heartbeat.js';
 import { deleteGroups } from './delete-groups.js';
 import { describeGroups } from './describe-groups.js';
 import { heartbeat } from './heartbeat.js';
@@ -15,6 +17,8 @@ export const GROUP_HANDLERS: Handlers = {
   SyncGroup: syncGroup,
   Heartbeat: heartbeat,
   LeaveGroup: leaveGroup,
+  ConsumerGroupHeartbeat: consumerGroupHeartbeat,
+  ConsumerGroupDescribe: consumerGroupDescribe,
   OffsetCommit: offsetCommit,
   OffsetFetch: offsetFetch,
   OffsetDelete: offsetDelete,

@@ -1,0 +1,101 @@
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ClassicGroup, type Leaver } from './classic/classic-group.js';
+import {
+  CONSUMER,
+  type JoinRequest,
+  type JoinResult,
+  type SyncRequest,
+  type SyncResult,
+} from './classic/member.js';
+import { ConsumerGroup } from './consumer/consumer-group.js';
+import {
+  JOINING,
+  type HeartbeatRequest,
+  type HeartbeatResult,
+  type MatchRequest,
+} from './consumer/member.js';
+import type { GroupCoordinator } from './coordinator.js';
+import { notCoordinator, unknownMember, type Membership } from './group.js';
+import { requireGroupId } from './limits.js';
+import { NEW_GROUP, type GroupType } from './stored-groups.js';
+
+/** The requests of a group's members. `signal` fires when the member's connection closes. */
+export interface MemberOperations {
+  readonly join: (request: JoinRequest, signal?: AbortSignal) => Promise<JoinResult>;
+  readonly sync: (request: SyncRequest, signal?: AbortSignal) => Promise<SyncResult>;
+  readonly heartbeat: (request: Membership, signal?: AbortSignal) => Promise<void>;
+  /** Returns an error code for each member. */
+  readonly leave: (request: {
+    readonly groupId: string;
+    readonly members: readonly Leaver[];
+  }) => Promise<number[]>;
+  readonly consumerHeartbeat: (
+    request: HeartbeatRequest,
+    signal?: AbortSignal,
+  ) => Promise<HeartbeatResult | MatchRequest>;
+}
+
+export function memberOperations(coordinator: GroupCoordinator): MemberOperations {
+  const classic = (request: { readonly groupId: string }): ClassicGroup => {
+    requireGroupId(request.groupId);
+    const group = coordinator.find(request.groupId);
+    if (group instanceof ClassicGroup) return group;
+    throw unknownMember(request);
+  };
+  return {
+    async join(request, signal) {
+      const { groupId, memberId, sessionTimeoutMs } = request;
+      const { groupMinSessionTimeoutMs: min, groupMaxSessionTimeoutMs: max } = coordinator.context.config;
+      if (sessionTimeoutMs < min || sessionTimeoutMs > max)
+        throw new KafkaError(
+          ErrorCode.INVALID_SESSION_TIMEOUT,
+          `The session time-out must be between ${min} and ${max} ms.`,
+        );
+      if (memberId === '') prepareGroup(coordinator, groupId, 'classic');
+      return untilAborted(classic(request).join(request, signal), signal);
+    },
+    sync: async (request, signal) => untilAborted(classic(request).sync(request, signal), signal),
+    heartbeat: async (request, signal) => classic(request).heartbeat(request, signal),
+    async leave({ groupId, members }) {
+      requireGroupId(groupId);
+      const group = coordinator.find(groupId);
+      return group instanceof ClassicGroup
+        ? group.leave(members)
+        : members.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
+    },
+    async consumerHeartbeat(request, signal) {
+      if (request.memberEpoch === JOINING) prepareGroup(coordinator, request.groupId, 'consumer');
+      const group = coordinator.find(request.groupId);
+      // Kafka answers GROUP_ID_NOT_FOUND, which stops a consumer. This way it joins again after a broker has lost its store.
+      if (!(group instanceof ConsumerGroup)) throw unknownMember(request);
+      return group.heartbeat(request, signal);
+    },
+  };
+}
+
+/** Creates the group that a new member joins, or changes its type if nobody uses it. Its offsets stay. */
+function prepareGroup(coordinator: GroupCoordinator, groupId: string, type: GroupType): void {
+  requireGroupId(groupId);
+  const group = coordinator.find(groupId);
+  if (group?.record.type === type) return;
+  // These are Kafka's codes when online migration is turned off.
+  if (group?.isUnused === false)
+    throw new KafkaError(
+      type === 'classic' ? ErrorCode.INCONSISTENT_GROUP_PROTOCOL : ErrorCode.GROUP_ID_NOT_FOUND,
+      `Group '${groupId}' has members with group.protocol=${group.record.type}. Stop them before members with group.protocol=${type} join.`,
+    );
+  const { record } = group ?? NEW_GROUP;
+  const protocolType = type === 'consumer' ? CONSUMER : record.protocolType;
+  coordinator.create(groupId, { record: { ...record, type, protocolType, protocol: '' }, members: [] });
+}
+
+/** Ends the wait of a caller that has left. The member still counts as having joined or synced, as in Kafka. */
+function untilAborted<T>(result: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return result;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(notCoordinator());
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort);
+    result.finally(() => signal.removeEventListener('abort', abort)).then(resolve, reject);
+  });
+}

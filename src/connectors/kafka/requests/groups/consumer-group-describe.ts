@@ -1,0 +1,72 @@
+import { groupNotFound, topicsOf, type GroupDescription, type TopicPartitions } from '../../groups/group.js';
+import type { Call, Handler } from '../../session/handler.js';
+import { channelOf } from '../../topics/names.js';
+import { findTopic } from '../../topics/topics.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import type {
+  ConsumerGroupDescribeResponseAssignment,
+  ConsumerGroupDescribeResponseDescribedGroup,
+} from '../../wire/gen/messages.js';
+import { groupOperationsOf, withGroup } from './group-call.js';
+
+/** The member type of a client with `group.protocol=consumer`. */
+const CONSUMER_MEMBER = 1;
+
+export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = {
+  versions: [0, 1],
+  async handle({ groupIds, includeAuthorizedOperations }, call) {
+    const groups = [];
+    for (const groupId of new Set(groupIds)) {
+      const result = await withGroup(call, 'describe', groupId, async () => {
+        const group = await call.shared.groups.describe({ groupId });
+        if (group === undefined) throw groupNotFound(groupId);
+        // After this error, clients ask again with DescribeGroups.
+        if (group.type !== 'consumer')
+          throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`);
+        if (![...topicsOf(group)].every((topic) => call.client.sees('log', channelOf(topic))))
+          throw new KafkaError(
+            ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+            'The group uses a topic to which the client has no access.',
+          );
+        const authorizedOperations = includeAuthorizedOperations
+          ? groupOperationsOf(call, groupId)
+          : undefined;
+        return { ...described(group, call), authorizedOperations };
+      });
+      groups.push({ groupId, ...result });
+    }
+    return { groups };
+  },
+};
+
+function described(
+  { state, generation, protocol, members }: GroupDescription,
+  { client }: Call,
+): ConsumerGroupDescribeResponseDescribedGroup {
+  const withIds = (topics: readonly TopicPartitions[] = []): ConsumerGroupDescribeResponseAssignment => ({
+    topicPartitions: topics.map(({ topic, partitions }) => ({
+      topicId: findTopic(client.broker.registry, topic)?.id,
+      topicName: topic,
+      partitions: [...partitions],
+    })),
+  });
+  return {
+    groupState: state,
+    groupEpoch: generation,
+    assignmentEpoch: generation,
+    assignorName: protocol,
+    members: members.map(({ memberId, instanceId, clientId, host, assignment, consumer }) => ({
+      memberId,
+      instanceId,
+      rackId: consumer?.rackId,
+      memberEpoch: consumer?.epoch,
+      clientId,
+      clientHost: host,
+      subscribedTopicNames: consumer?.topicNames.slice(),
+      subscribedTopicRegex: consumer?.regex,
+      assignment: withIds(assignment),
+      targetAssignment: withIds(consumer?.target),
+      memberType: CONSUMER_MEMBER,
+    })),
+  };
+}

@@ -1,0 +1,104 @@
+import { BoundedRegex, listBudget, requireRegex } from '../../../../base/regex/bounded-regex.js';
+import { StepLimitError } from '../../../../base/step-budget.js';
+import { ASSIGNORS } from '../../groups/consumer/assignors.js';
+import { AWAY, JOINING, type HeartbeatRequest } from '../../groups/consumer/member.js';
+import { GROUP_LIMITS } from '../../groups/limits.js';
+import type { Call, Handler } from '../../session/handler.js';
+import { channelOf, TOPIC_KIND } from '../../topics/names.js';
+import { requireTopicName } from '../../topics/topics.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { hostOf, withGroup } from './group-call.js';
+
+export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
+  versions: [0, 1],
+  handle: (
+    { subscribedTopicNames, subscribedTopicRegex, serverAssignor, topicPartitions, ...fields },
+    call,
+  ) =>
+    withGroup(call, 'read', fields.groupId, async () => {
+      const { shared, connection } = call;
+      const request: HeartbeatRequest = {
+        ...fields,
+        rackId: fields.rackId?.slice(0, GROUP_LIMITS.labelCharsMax) ?? null,
+        clientId: call.clientId.slice(0, GROUP_LIMITS.labelCharsMax),
+        host: hostOf(call),
+        topicNames: subscribedTopicNames,
+        regex: subscribedTopicRegex,
+        assignor: serverAssignor,
+        owned: topicPartitions,
+      };
+      requireValid(request, call);
+      let result = await shared.groups.consumerHeartbeat(request, connection.signal);
+      while ('regex' in result) {
+        await shared.current();
+        const matched = { ...result, topics: matchingTopics(result.regex, call) };
+        result = await shared.groups.consumerHeartbeat({ ...request, matched }, connection.signal);
+      }
+      const { memberId, memberEpoch, assignment } = result;
+      return {
+        memberId,
+        memberEpoch,
+        heartbeatIntervalMs: memberEpoch < JOINING ? 0 : shared.config.groupConsumerHeartbeatIntervalMs,
+        assignment: assignment && { topicPartitions: assignment },
+      };
+    }),
+};
+
+function requireValid(request: HeartbeatRequest, { version, client }: Call): void {
+  const problem = problemOf(request, version);
+  if (problem !== undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, problem);
+  if (request.assignor !== null && !ASSIGNORS.has(request.assignor))
+    throw new KafkaError(
+      ErrorCode.UNSUPPORTED_ASSIGNOR,
+      `group.remote.assignor must be ${[...ASSIGNORS.keys()].join(' or ')}, not '${request.assignor}'.`,
+    );
+  for (const topic of request.topicNames ?? []) {
+    requireTopicName(topic);
+    if (!client.sees('log', channelOf(topic)))
+      throw new KafkaError(
+        ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+        `The client has no access to topic '${topic}'.`,
+      );
+  }
+}
+
+function problemOf(request: HeartbeatRequest, version: number): string | undefined {
+  const { groupId, memberId, memberEpoch, instanceId, rackId } = request;
+  const { nameCharsMax, regexCharsMax } = GROUP_LIMITS;
+  if ([groupId, instanceId, rackId].includes(''))
+    return 'The group id, the instance id and the rack must not be empty.';
+  // From version 1, the client chooses its member id.
+  if (memberId === '' && (version > 0 || memberEpoch !== JOINING)) return 'The member id is missing.';
+  if (Math.max(memberId.length, instanceId?.length ?? 0) > nameCharsMax)
+    return `An id may have ${nameCharsMax} characters.`;
+  if ((request.regex?.length ?? 0) > regexCharsMax)
+    return `A regular expression may have ${regexCharsMax} characters.`;
+  if (memberEpoch < AWAY || (memberEpoch === AWAY && instanceId === null))
+    return `The member epoch ${memberEpoch} is not valid for this member.`;
+  const isComplete =
+    request.rebalanceTimeoutMs >= 0 &&
+    (request.topicNames ?? request.regex) !== null &&
+    request.owned?.length === 0;
+  return memberEpoch !== JOINING || isComplete
+    ? undefined
+    : 'A member that joins must send its rebalance time-out, its subscription and an empty list of partitions.';
+}
+
+/** The topics that the client may see and whose whole name matches. */
+function matchingTopics(source: string, { client }: Call): string[] {
+  const names = client.broker.registry
+    .list(TOPIC_KIND)
+    .map(({ key }) => key)
+    .filter((name) => client.sees('log', channelOf(name)));
+  try {
+    requireRegex(source);
+    const [regex, budget] = [new BoundedRegex(`^(?:${source})$`, '', 'pcre'), listBudget(names.length)];
+    return names.filter((name) => regex.testWithin(name, budget));
+  } catch (caught) {
+    if (!(caught instanceof SyntaxError || caught instanceof StepLimitError)) throw caught;
+    throw new KafkaError(
+      ErrorCode.INVALID_REGULAR_EXPRESSION,
+      `Cannot use the subscription's regular expression: ${caught.message}`,
+    );
+  }
+}
