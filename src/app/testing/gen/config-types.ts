@@ -803,6 +803,8 @@ export interface TestBrokerConfig {
               readonly groupInitialRebalanceDelayMs?: number | undefined;
               readonly groupMinSessionTimeoutMs?: number | undefined;
               readonly groupMaxSessionTimeoutMs?: number | undefined;
+              readonly groupConsumerHeartbeatIntervalMs?: number | undefined;
+              readonly groupConsumerSessionTimeoutMs?: number | undefined;
               readonly offsetsRetentionMs?: number | undefined;
               readonly topics?:
                 | readonly {
