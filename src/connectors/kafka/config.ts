@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import {
   declarationsSetting,
   inDev,
+  listSetting,
   optionalPortSetting,
   setting,
   switchSetting,
@@ -138,6 +139,15 @@ const kafka = v.object({
     [1],
     7 * 24 * 3_600_000,
     'How long a group without members keeps its offsets.',
+  ),
+  users: listSetting(
+    structure({
+      name: textLike(/^[^\s,=]{1,255}$/, '1 to 255 characters, without white space, commas or equals signs'),
+      password: filledText,
+    }),
+    'Users for SASL PLAIN and SCRAM, each with `name` and `password`. As text: `name=password,…`. If there is one, every Kafka ' +
+      'client must log in. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
+    { secret: true },
   ),
   topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
 });

@@ -11,6 +11,7 @@ import { onController } from './network/on-controller.js';
 import { FORMAT, translator } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
 import { runningResources } from './resources/operations.js';
+import { Users } from './sasl/users.js';
 import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
 import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
@@ -43,6 +44,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
   const shared: Shared = {
     config,
     counters: newCounters(),
+    users: new Users(config.users),
     brokers: new Brokers(config),
     topics: new Topics(config, context),
     groups: groupService.operations,

@@ -1,6 +1,7 @@
 import type { KafkaConfig } from './config.js';
 import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
+import type { Users } from './sasl/users.js';
 import type { Topics } from './topics/topics.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
@@ -9,6 +10,7 @@ export interface Shared {
   readonly counters: Counters;
   readonly brokers: Brokers;
   readonly topics: Topics;
+  readonly users: Users;
   readonly groups: GroupOperations;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;

@@ -806,6 +806,12 @@ export interface TestBrokerConfig {
               readonly groupConsumerHeartbeatIntervalMs?: number | undefined;
               readonly groupConsumerSessionTimeoutMs?: number | undefined;
               readonly offsetsRetentionMs?: number | undefined;
+              readonly users?:
+                | readonly {
+                    readonly name?: string | undefined;
+                    readonly password?: string | undefined;
+                  }[]
+                | undefined;
               readonly topics?:
                 | readonly {
                     readonly name?: string | undefined;

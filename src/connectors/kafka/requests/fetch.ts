@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { realTime } from '../../../base/clock.js';
 import type { BatchPage, BatchPosition } from '../../../core/batch-types.js';
 import { wireBatchesOf } from '../records/wire-batches.js';
@@ -13,6 +14,8 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 export const READ_COMMITTED = 1;
 /** As Kafka's `fetch.max.bytes`. */
 const RESPONSE_BYTES_MAX = 55 * 2 ** 20;
+/** Other connections are served after this many partitions. */
+const READS_PER_TURN = 1_000;
 const WAIT_MS_MAX = 5 * 60_000;
 
 /** One partition of a Fetch, with what has been read for it so far. */
@@ -85,7 +88,10 @@ async function readUntilEnough(
     committedOnly,
   };
   for (let isLastRound = false; ;) {
-    for (const reading of readings) await readMore(reading, budget, call);
+    for (const [i, reading] of readings.entries()) {
+      if (i > 0 && i % READS_PER_TURN === 0) await nextTurn();
+      await readMore(reading, budget, call);
+    }
     const positions = readings.flatMap(({ position }) => position ?? []);
     const waitMs = deadline - clock.now();
     const isEnough = budget.used >= request.minBytes || budget.isCut || positions.length < readings.length;

@@ -9,10 +9,12 @@ import { listOffsets } from './list-offsets.js';
 import { metadata } from './metadata.js';
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
 import { produce } from './produce.js';
+import { SASL_HANDLERS } from './sasl/index.js';
 
 /** Every request that is served. ApiVersions offers exactly these. */
 export const HANDLERS: Handlers = {
   ApiVersions: apiVersions(() => HANDLERS),
+  ...SASL_HANDLERS,
   Metadata: metadata,
   ...ADMIN_HANDLERS,
   FindCoordinator: findCoordinator,

@@ -4,6 +4,7 @@ import { offsetsOf, recordAtTime } from '../records/offsets.js';
 import { LEADER_EPOCH } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
 import type { Handler } from '../session/handler.js';
+import { mapPartitions, oneAtATime } from '../session/lists.js';
 import { requireTopic } from '../session/rights.js';
 import { partitionLog } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
@@ -20,6 +21,8 @@ export const listOffsets: Handler<'ListOffsets'> = {
   versions: [1, 8],
   async handle({ topics, isolationLevel }, call) {
     const { client } = call;
+    // Each search by time may decompress a large batch.
+    const inTurn = oneAtATime(call.connection.signal);
     const find = async (name: string, partitionIndex: number, timestamp: number): Promise<Found> => {
       try {
         // A search by time reads records.
@@ -28,24 +31,17 @@ export const listOffsets: Handler<'ListOffsets'> = {
             ? 'describe'
             : 'read';
         const log = partitionLog(requireTopic(client, right, name), partitionIndex);
-        return {
-          partitionIndex,
-          ...(await offsetAt(client.broker.batches, log, timestamp, isolationLevel === READ_COMMITTED)),
-        };
+        const search = (): Promise<Found> =>
+          offsetAt(client.broker.batches, log, timestamp, isolationLevel === READ_COMMITTED);
+        return { partitionIndex, ...(await (right === 'read' ? inTurn(search) : search())) };
       } catch (caught) {
         return { partitionIndex, errorCode: failureOf(caught, call).errorCode };
       }
     };
-    return {
-      topics: await Promise.all(
-        topics.map(async ({ name, partitions }) => ({
-          name,
-          partitions: await Promise.all(
-            partitions.map((one) => find(name, one.partitionIndex, one.timestamp)),
-          ),
-        })),
-      ),
-    };
+    const found = await mapPartitions(topics, ({ name }, one) =>
+      find(name, one.partitionIndex, one.timestamp),
+    );
+    return { topics: topics.map(({ name }, i) => ({ name, partitions: found[i] })) };
   },
 };
 

@@ -2,6 +2,7 @@ import { offsetsOf } from '../records/offsets.js';
 import { LEADER_EPOCH } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
 import type { Handler } from '../session/handler.js';
+import { mapPartitions } from '../session/lists.js';
 import { requireTopic } from '../session/rights.js';
 import { partitionLog } from '../topics/topics.js';
 import type { OffsetForLeaderEpochResponseEpochEndOffset as EndOffset } from '../wire/gen/messages.js';
@@ -23,13 +24,7 @@ export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = {
         return { partition, errorCode: failureOf(caught, call).errorCode };
       }
     };
-    return {
-      topics: await Promise.all(
-        topics.map(async ({ topic, partitions }) => ({
-          topic,
-          partitions: await Promise.all(partitions.map(({ partition }) => endOf(topic, partition))),
-        })),
-      ),
-    };
+    const ends = await mapPartitions(topics, ({ topic }, { partition }) => endOf(topic, partition));
+    return { topics: topics.map(({ topic }, i) => ({ topic, partitions: ends[i] })) };
   },
 };

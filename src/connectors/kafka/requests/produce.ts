@@ -1,6 +1,7 @@
 import { NO_PRODUCER, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
-import type { Call, Handler } from '../session/handler.js';
+import type { Handler } from '../session/handler.js';
+import { budgetOf, type ProduceCall } from '../session/produce-budget.js';
 import { requireTopic } from '../session/rights.js';
 import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
 import { partitionLog } from '../topics/topics.js';
@@ -40,7 +41,8 @@ const REFUSALS: Readonly<Record<BatchRefusal, readonly [code: number, message: s
 export const produce: Handler<'Produce'> = {
   versions: [0, 11],
   isPipelined: true,
-  async handle(request, call) {
+  async handle(request, anyCall) {
+    const call = { ...anyCall, budget: budgetOf(request, anyCall.connection) };
     const responses = await Promise.all(
       request.topicData.map(async ({ name, partitionData }) => ({
         name,
@@ -65,7 +67,7 @@ async function produceTo(
   name: string,
   { index, records }: PartitionData,
   request: ProduceRequest,
-  call: Call,
+  call: ProduceCall,
 ): Promise<ProduceResponsePartition> {
   const { client, shared, connection } = call;
   try {
@@ -105,12 +107,13 @@ function requireSupported({ acks }: ProduceRequest, version: number): void {
 function checkedBatch(
   records: Uint8Array | null,
   rules: TopicRules,
-  { version, client, connection }: Call,
+  { version, client, connection, budget }: ProduceCall,
 ): Omit<NewBatch, 'channel'> {
   const { batchBytesMax, isCompacted: requiresKeys, usesLogAppendTime } = rules;
   const { header, maxTimestamp } = validateBatch(records, {
     batchBytesMax,
     requiresKeys,
+    budget,
     ...timestampRangeOf(rules, connection.context.clock),
   });
   if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
-import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
+import type { Users } from '../sasl/users.js';
+import { Login } from './login.js';
 
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
   readonly context: SessionContext;
   readonly listener: string;
   readonly socket: Socket;
-  /** Set by the first request that needs it, unless SASL has done so. */
-  client: ProtocolClient | undefined;
+  readonly login: Login;
   /** From the header of its latest request. */
   clientId = '';
   /** From ApiVersions, such as `apache-kafka-java 4.4.0`. */
@@ -17,9 +17,12 @@ export class Connection {
   consumes: readonly string[] = [];
   /** Further requests are not read, and the socket closes once the running ones are answered. */
   isClosing = false;
+  /** The bytes that its requests have decompressed since the other connections last had their turn. */
+  workBytes = 0;
   readonly #over = new AbortController();
 
-  constructor(context: SessionContext) {
+  constructor(context: SessionContext, users: Users) {
+    this.login = new Login(context, users);
     this.context = context;
     this.listener = context.listener;
     this.socket = context.socket;

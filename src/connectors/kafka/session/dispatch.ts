@@ -1,19 +1,22 @@
-import { ANONYMOUS } from '../../kit/access/identity.js';
 import type { Shared } from '../shared.js';
 import {
   APIS,
   decodeRequest,
   encodeResponse,
   readRequestHeader,
+  SIZE_PREFIX_BYTES,
   type Api,
   type ApiName,
-  type RequestHeader,
+  type Requests,
 } from '../wire/codec.js';
-import { ErrorCode, MalformedRequest } from '../wire/errors.js';
+import { ErrorCode, KafkaError, MalformedRequest } from '../wire/errors.js';
 import type { Connection } from './connection.js';
 import type { Handler, Handlers, OpenHandler } from './handler.js';
 
-/** A request whose header has been read. */
+/** The size of any request but Produce. Some of them wait for minutes, outside the budget for incoming requests. */
+const OTHER_REQUEST_BYTES_MAX = 16 * 2 ** 20;
+
+/** A request that has been read. */
 export interface Incoming {
   readonly bytes: number;
   readonly isPipelined: boolean;
@@ -21,25 +24,32 @@ export interface Incoming {
   run(): Promise<Uint8Array[] | undefined>;
 }
 
-/** Finds the handler of a request. Throws MalformedRequest for a key or a version that was not offered. */
+/** Finds the handler of a request. Throws MalformedRequest if it cannot be read, or has a key or a version that was not offered. */
 export function incomingOf(
   frame: Buffer,
   connection: Connection,
   shared: Shared,
   handlers: Handlers,
 ): Incoming {
-  const header = readRequestHeader(frame);
-  const { api, apiKey, apiVersion: version } = header;
+  if (connection.login.expectsBareMessage)
+    return { bytes: frame.length, isPipelined: false, run: answerBare.bind(undefined, frame, connection) };
+  const { api, apiKey, apiVersion: version, correlationId, clientId, body } = readRequestHeader(frame);
   const handler = api && (handlers[api.name] as Handler<ApiName> | OpenHandler<ApiName> | undefined);
   if (api === undefined || handler === undefined)
     throw new MalformedRequest(`Requests with the key ${apiKey} are not supported`);
   const [minVersion, maxVersion] = handler.versions;
   const bytes = frame.length;
+  if (bytes > OTHER_REQUEST_BYTES_MAX && api.name !== 'Produce')
+    throw new MalformedRequest(
+      `A ${api.name} request has ${bytes} bytes, and the limit is ${OTHER_REQUEST_BYTES_MAX}`,
+    );
   if (version >= minVersion && version <= maxVersion) {
     // A login would take several ticks, during which a later request could overtake this one.
     const isPipelined =
-      'handle' in handler && handler.isPipelined === true && connection.client !== undefined;
-    return { bytes, isPipelined, run: () => run({ ...header, api }, handler, connection, shared) };
+      'handle' in handler && handler.isPipelined === true && connection.login.client !== undefined;
+    const request = decodeRequest(api, version, body);
+    const decoded = { api, version, correlationId, clientId: clientId ?? '', request };
+    return { bytes, isPipelined, run: () => run(decoded, handler, connection, shared) };
   }
   if (api.name !== 'ApiVersions')
     throw new MalformedRequest(`Version ${version} of ${api.name} is not supported`);
@@ -48,33 +58,53 @@ export function incomingOf(
   return {
     bytes,
     isPipelined: false,
-    run: async () => encodeResponse(APIS.ApiVersions, 0, header.correlationId, refusal),
+    run: async () => encodeResponse(APIS.ApiVersions, 0, correlationId, refusal),
   };
 }
 
+/** Such an exchange has no way to report an error, so a failed login only closes the connection. */
+async function answerBare(message: Buffer, connection: Connection): Promise<Uint8Array[] | undefined> {
+  try {
+    const { authBytes } = await connection.login.answer(message);
+    const size = Buffer.alloc(SIZE_PREFIX_BYTES);
+    size.writeInt32BE(authBytes.length);
+    return [size, authBytes];
+  } catch (caught) {
+    if (!(caught instanceof KafkaError)) throw caught;
+    connection.isClosing = true;
+    return undefined;
+  }
+}
+
+interface Decoded {
+  readonly api: Api;
+  readonly version: number;
+  readonly correlationId: number;
+  readonly clientId: string;
+  readonly request: Requests[ApiName];
+}
+
 async function run(
-  { api, apiVersion: version, correlationId, body, ...header }: RequestHeader & { readonly api: Api },
+  { api, version, correlationId, clientId, request }: Decoded,
   handler: Handler<ApiName> | OpenHandler<ApiName>,
   connection: Connection,
   shared: Shared,
 ): Promise<Uint8Array[] | undefined> {
-  const clientId = (connection.clientId = header.clientId ?? '');
+  connection.clientId = clientId;
   shared.counters.requests_total++;
   let response;
   if ('handleOpen' in handler) {
-    response = await handler.handleOpen(decodeRequest(api, version, body), {
+    response = await handler.handleOpen(request, {
       version,
       clientId,
       connection,
       shared,
     });
   } else {
-    const client = (connection.client ??= await connection.context.logIn({
-      claimedId: clientId || ANONYMOUS,
-    }));
+    const client = connection.login.client ?? (await connection.login.withoutSasl(clientId));
     // A pipelined request must not wait here, so its handler copes with a registry that lags.
     if (handler.isPipelined !== true) await shared.current();
-    response = await handler.handle(decodeRequest(api, version, body), {
+    response = await handler.handle(request, {
       version,
       clientId,
       connection,

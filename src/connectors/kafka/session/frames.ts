@@ -2,6 +2,9 @@ import type { BodyClaim } from '../../../base/body-budget.js';
 import { SIZE_PREFIX_BYTES } from '../wire/codec.js';
 import { MalformedRequest } from '../wire/errors.js';
 
+/** Smaller chunks are joined, because each one costs far more memory than the budget counts for a few bytes. */
+const CHUNK_BYTES_MIN = 4096;
+
 /** Cuts the bytes of a connection into requests. Memory is taken as bytes arrive, whatever size a request announces. */
 export class FrameReader {
   readonly #claim: BodyClaim;
@@ -12,6 +15,10 @@ export class FrameReader {
     this.#claim = claim;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Whether `next` would return a request or throw. */
   hasFrame(bytesMax: number): boolean {
     if (this.#bytes < SIZE_PREFIX_BYTES) return false;
@@ -20,7 +27,10 @@ export class FrameReader {
   }
 
   push(chunk: Buffer): void {
-    this.#chunks.push(chunk);
+    const last = this.#chunks.at(-1);
+    if (last === undefined || last.length >= CHUNK_BYTES_MIN) this.#chunks.push(chunk);
+    else if (chunk.length >= CHUNK_BYTES_MIN && last.length >= SIZE_PREFIX_BYTES) this.#chunks.push(chunk);
+    else this.#chunks[this.#chunks.length - 1] = Buffer.concat([last, chunk]);
     this.#bytes += chunk.length;
   }
 
@@ -50,7 +60,9 @@ export class FrameReader {
   #announcedSize(): number {
     const first = this.#chunks[0] as Buffer;
     return (
-      first.length >= SIZE_PREFIX_BYTES ? first : Buffer.concat(this.#chunks, SIZE_PREFIX_BYTES)
+      first.length >= SIZE_PREFIX_BYTES
+        ? first
+        : Buffer.concat(this.#chunks.slice(0, SIZE_PREFIX_BYTES), SIZE_PREFIX_BYTES)
     ).readInt32BE();
   }
 

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { BrokerError } from '../../../core/errors.js';
 
 /** The items of a request that are worked on at once. */
 const SLICE = 100;
@@ -27,6 +28,19 @@ export async function mapPartitions<Topic extends { readonly partitions: readonl
   const results = await mapInSlices(all, ({ topic, partition }) => resultOf(topic, partition));
   let end = 0;
   return topics.map(({ partitions }) => results.slice(end, (end += partitions.length)));
+}
+
+/** Runs costly steps of one request one after another, and serves other connections between them. None begins after `signal` has fired. */
+export function oneAtATime(signal: AbortSignal): <Result>(step: () => Promise<Result>) => Promise<Result> {
+  let last: Promise<unknown> = Promise.resolve();
+  return (step) => {
+    const result = last.then(() => {
+      if (signal.aborted) throw new BrokerError('unavailable', 'The connection is closing');
+      return step();
+    });
+    last = result.catch(() => undefined).then(() => nextTurn());
+    return result;
+  };
 }
 
 /** One item for each key, so that repeating an item cannot multiply the size of the response. */

@@ -1,15 +1,20 @@
 import { AccessDenied, type Access } from '../../../core/access/resource.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
+import { cut } from '../../kit/refusals/excerpt.js';
 import { channelOf, PREFIX } from '../topics/names.js';
 import { findTopic, findTopicById, unknownTopic, type Topic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
+
+const NAME_CHARS_MAX = 4096;
 
 /** `describe` is allowed with any right. */
 export type Right = Access | 'describe';
 
 /** Throws AccessDenied. To the access rules, topics, groups and transactional ids are all logs. */
-export function requireRight(client: Client, right: Right, channel: ChannelName): void {
+export function requireRight(client: Client, right: Right, name: ChannelName): void {
+  // No resource has so long a name, and the rules keep the names that they have been asked about.
+  const channel = name.length > NAME_CHARS_MAX ? (cut(name, NAME_CHARS_MAX) as ChannelName) : name;
   if (right !== 'describe') client.require('log', right, channel);
   else if (!client.sees('log', channel)) client.require('log', 'read', channel);
 }

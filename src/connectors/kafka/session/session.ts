@@ -2,6 +2,7 @@ import { realTime, type Timer } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { peerAddress } from '../../kit/net/client-connection.js';
+import { cut } from '../../kit/refusals/excerpt.js';
 import type { Shared } from '../shared.js';
 import { MalformedRequest } from '../wire/errors.js';
 import { Connection } from './connection.js';
@@ -9,13 +10,19 @@ import { incomingOf, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
 
-/** With authentication, the size of a request before the login. It holds the longest token. */
+/** The size of a SASL message, and of any request before a required login. It holds the longest token. */
 const ANONYMOUS_REQUEST_BYTES_MAX = 32 * 1024;
 /** The pipelined requests of one connection that may wait for the disk together, and their size. */
 const RUNNING_MAX = 64;
 const RUNNING_BYTES_MAX = 16 * 2 ** 20;
 /** As Kafka's `connections.max.idle.ms`. A connection is closed after one to two such periods without a request. */
 const IDLE_MS = 10 * 60_000;
+/** How long a closing connection may take to read its last responses. */
+const LINGER_MS = 30_000;
+/** What is read ahead while no request can start. More would hold the budget for as long as the client likes. */
+const READ_AHEAD_BYTES_MAX = 256 * 1024;
+/** After this much decompression, or one request that runs alone, other connections get their turn. */
+const TURN_WORK_BYTES = 4 * 2 ** 20;
 
 interface Running {
   readonly request: Incoming;
@@ -35,11 +42,12 @@ export class KafkaSession implements Session {
   #next: Incoming | undefined;
   #isGone = false;
   #wasActive = false;
+  #isAwaitingTurn = false;
   #idleTimer: Timer;
 
   constructor(context: SessionContext, shared: Shared, handlers: Handlers) {
     const { socket } = context;
-    this.#connection = new Connection(context);
+    this.#connection = new Connection(context, shared.users);
     this.#shared = shared;
     this.#handlers = handlers;
     this.#frames = new FrameReader(
@@ -47,13 +55,17 @@ export class KafkaSession implements Session {
         get isPaused() {
           return socket.isPaused();
         },
-        evict: () => this.#fail(new MalformedRequest('A request arrived too slowly')),
+        evict: () => {
+          this.#fail(new MalformedRequest('A request arrived too slowly'));
+          this.#advance();
+        },
         resume: () => void socket.resume(),
       }),
     );
     this.#idleTimer = this.#watchIdle();
     socket.on('data', (chunk: Buffer) => {
       if (!this.#connection.isClosing) this.#frames.push(chunk);
+      if (!this.#isAwaitingTurn) this.#connection.workBytes = 0;
       this.#advance();
     });
     socket.on('drain', () => this.#advance());
@@ -62,7 +74,7 @@ export class KafkaSession implements Session {
 
   describe(): ReturnType<Session['describe']> {
     const { clientId, library, consumes } = this.#connection;
-    return { name: clientId || undefined, library, consumes };
+    return { name: cut(clientId) || undefined, library, consumes };
   }
 
   drain(): void {
@@ -75,6 +87,7 @@ export class KafkaSession implements Session {
   destroy(): void {
     this.#isGone = true;
     this.#idleTimer.cancel();
+    this.#connection.login.stop();
     this.#connection.endWaits();
     this.#advance();
   }
@@ -88,8 +101,7 @@ export class KafkaSession implements Session {
   }
 
   get #requestBytesMax(): number {
-    const { client, context } = this.#connection;
-    return context.isLoginRequired && client === undefined
+    return this.#connection.login.isPending
       ? ANONYMOUS_REQUEST_BYTES_MAX
       : this.#shared.config.maxRequestBytes;
   }
@@ -103,14 +115,37 @@ export class KafkaSession implements Session {
       this.#fail(caught);
     }
     if (this.#connection.isClosing || this.#isGone) {
-      if (this.#running.length > 0) return;
-      this.#frames.clear();
-      if (!socket.destroyed) socket.end(() => socket.destroy());
+      if (this.#running.length === 0 && !this.#isAwaitingTurn) this.#close();
       return;
     }
     const hasRoom = this.#frames.hold();
-    if (hasRoom && this.#next === undefined && !this.#frames.hasFrame(this.#requestBytesMax)) socket.resume();
+    const isHeldUp = socket.writableNeedDrain || this.#running[0]?.request.isPipelined === false;
+    const hasEnough =
+      this.#next !== undefined ||
+      this.#frames.hasFrame(this.#requestBytesMax) ||
+      (isHeldUp && this.#frames.bytes >= READ_AHEAD_BYTES_MAX);
+    if (hasRoom && !hasEnough) socket.resume();
     else socket.pause();
+  }
+
+  #close(): void {
+    const { socket, context } = this.#connection;
+    this.#frames.clear();
+    this.#next = undefined;
+    if (this.#isGone || socket.destroyed || socket.writableEnded) return;
+    this.#idleTimer.cancel();
+    this.#idleTimer = realTime(context.clock).after(LINGER_MS, () => socket.destroy());
+    socket.end(() => socket.destroy());
+  }
+
+  #awaitTurn(): void {
+    if (this.#isAwaitingTurn) return;
+    this.#isAwaitingTurn = true;
+    setImmediate(() => {
+      this.#isAwaitingTurn = false;
+      this.#connection.workBytes = 0;
+      this.#advance();
+    });
   }
 
   #startRequests(): void {
@@ -118,6 +153,10 @@ export class KafkaSession implements Session {
     while (!connection.isClosing && !(connection.socket.writableNeedDrain && !this.#isGone)) {
       // A request that runs alone may be a login, which changes how the next one is read.
       if (this.#running[0]?.request.isPipelined === false) return;
+      if (connection.workBytes >= TURN_WORK_BYTES) {
+        if (this.#next !== undefined || this.#frames.hasFrame(this.#requestBytesMax)) this.#awaitTurn();
+        return;
+      }
       if (this.#next === undefined) {
         const frame = this.#frames.next(this.#requestBytesMax);
         if (frame === undefined) return;
@@ -136,6 +175,7 @@ export class KafkaSession implements Session {
     this.#running.push(running);
     this.#runningBytes += request.bytes;
     this.#wasActive = true;
+    if (!request.isPipelined) this.#connection.workBytes += TURN_WORK_BYTES;
     const finish = (response?: Uint8Array[]): void => {
       running.isDone = true;
       running.response = response;
@@ -173,8 +213,5 @@ export class KafkaSession implements Session {
       context.log.debug('Closed a Kafka connection', { peer, reason: caught.message });
     } else if (BrokerError.from(caught).kind === 'internal')
       context.log.error('Internal error while serving a Kafka request', { peer, error: caught });
-    if (this.#running.length > 0) return;
-    this.#frames.clear();
-    socket.destroy();
   }
 }

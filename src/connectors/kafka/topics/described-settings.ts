@@ -86,6 +86,9 @@ export function describeBrokerSettings(nodeId: number, config: KafkaConfig): Des
     ['default.replication.factor', 'int', '1'],
     ['delete.topic.enable', 'boolean', 'true'],
     ['fetch.max.bytes', 'int', '57671680'],
+    ['group.initial.rebalance.delay.ms', 'int', '3000', config.groupInitialRebalanceDelayMs],
+    ['group.max.session.timeout.ms', 'int', '1800000', config.groupMaxSessionTimeoutMs],
+    ['group.min.session.timeout.ms', 'int', '6000', config.groupMinSessionTimeoutMs],
     ['log.cleaner.enable', 'boolean', 'true'],
     [
       'log.retention.hours',
@@ -96,6 +99,7 @@ export function describeBrokerSettings(nodeId: number, config: KafkaConfig): Des
     ['max.connections', 'int', '2147483647', config.maxConnections],
     ['node.id', 'int', '-1', nodeId],
     ['num.partitions', 'int', '1', config.numPartitions],
+    ['offsets.retention.minutes', 'int', '10080', Math.ceil(config.offsetsRetentionMs / 60_000)],
     ['offsets.topic.replication.factor', 'int', '3', 1],
     ['socket.request.max.bytes', 'int', '104857600', config.maxRequestBytes],
     ['transaction.state.log.min.isr', 'int', '2', 1],

@@ -8,7 +8,11 @@ export class KafkaError extends Error {
   readonly code: number;
 
   constructor(code: number, message: string) {
+    // One request can cause 200,000 of these, and collecting a stack would be most of their cost.
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = 0;
     super(message);
+    Error.stackTraceLimit = stackTraceLimit;
     this.code = code;
   }
 }

@@ -84,7 +84,12 @@ export class MessageReader {
       case 'string': {
         const length = this.#length(name, 2, mayBeNull);
         if (length > STRING_BYTES_MAX) this.#fail(name, `is longer than ${STRING_BYTES_MAX} bytes`);
-        return length < 0 ? null : bytes.toString('utf8', this.#take(length, name), this.#at);
+        if (length < 0) return null;
+        const text = bytes.toString('utf8', this.#take(length, name), this.#at);
+        // Each byte of invalid UTF-8 becomes three, and a response must be able to repeat the text.
+        if (length * 3 > STRING_BYTES_MAX && Buffer.byteLength(text) > STRING_BYTES_MAX)
+          this.#fail(name, 'is not valid UTF-8');
+        return text;
       }
       case 'bytes':
       case 'records': {

@@ -1,12 +1,13 @@
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { ClientConnection } from '../net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
 import { ANONYMOUS, clientIdOf, watchShown } from '../access/identity.js';
 import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf } from '../net/tls-gate.js';
-import type { Session, SessionContext } from './protocol.js';
+import type { Credentials, Session, SessionContext } from './protocol.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { withMethods } from '../access/with-methods.js';
 import { connectionOf, takingFrom, type ClientTexts } from '../net/consumer-connection.js';
@@ -86,10 +87,14 @@ export class HostedConnection implements PeerConnection {
     this.#socket.destroy();
   }
 
-  async #logIn({ token, claimedId = '' }: Parameters<SessionContext['logIn']>[0]): Promise<ProtocolClient> {
+  async #logIn({ token, claimedId = '', verifiedUser, needsProof }: Credentials): Promise<ProtocolClient> {
     const { identity, clients, tls } = this.#context;
-    const shown = { authorization: token, peerName: peerNameOf(this.#socket, tls) };
-    this.#user = (await clientIdOf(identity, shown)) ?? (claimedId === '' ? ANONYMOUS : claimedId);
+    const authorization = verifiedUser === undefined ? token : undefined;
+    const shown = { authorization, peerName: peerNameOf(this.#socket, tls) };
+    const proven = verifiedUser ?? (await clientIdOf(identity, shown));
+    if (proven === undefined && needsProof === true)
+      throw new BrokerError('unauthenticated', 'A login is required');
+    this.#user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
     this.#loginTimer?.cancel();
     this.#unwatchToken?.();
     if (!this.#socket.destroyed) this.#unwatchToken = watchShown(identity, shown, () => this.destroy());

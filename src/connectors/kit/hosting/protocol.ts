@@ -47,6 +47,20 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   stop(): Promise<void>;
 }
 
+/** What a session knows of its client. */
+export interface Credentials {
+  readonly token?: string | undefined;
+  /** A name that nobody has checked. */
+  readonly claimedId?: string | undefined;
+  /**
+   * A user of the connector's own settings whose password it has checked. This is believed even with authentication, and wins over a
+   * token and a certificate, so it must never be a name that the client has merely sent.
+   */
+  readonly verifiedUser?: string | undefined;
+  /** `claimedId` is not believed even without authentication. It is for a connector that has users of its own. */
+  readonly needsProof?: boolean;
+}
+
 export interface SessionContext {
   /** The name of the listener that accepted the connection. */
   readonly listener: string;
@@ -58,10 +72,7 @@ export interface SessionContext {
    * The only way to a broker. With authentication, the client is known by its token or its certificate, and the call rejects with
    * `unauthenticated`; otherwise `claimedId` is believed. The session is closed when its token expires.
    */
-  readonly logIn: (credentials: {
-    readonly token?: string | undefined;
-    readonly claimedId?: string | undefined;
-  }) => Promise<ProtocolClient>;
+  readonly logIn: (credentials: Credentials) => Promise<ProtocolClient>;
   /** Where the session reports what the core cannot see, such as a message that is routed nowhere. */
   readonly events: MessageEvents;
   /** Memory for messages that are being received. */

@@ -16,6 +16,8 @@ export interface BatchRules {
   /** The topic's `max.message.bytes`. */
   readonly batchBytesMax?: number;
   readonly decompressedBytesMax?: number;
+  /** The decompression that is left for a whole request. A batch that cannot be decompressed uses up all that it was allowed. */
+  readonly budget?: { bytesLeft: number };
   /** True for a compacted topic. */
   readonly requiresKeys?: boolean;
   /** The range that the topic accepts for producers' timestamps. A record without a timestamp always passes. */
@@ -85,12 +87,12 @@ export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}):
   const header = readBatchHeader(batch);
   checkHeader(batch, header, rules.batchBytesMax ?? Infinity);
   const payload = asBuffer(batch).subarray(BATCH_HEADER_BYTES);
-  const bytes = decompress(
-    header.compression,
-    payload,
-    rules.decompressedBytesMax ?? DECOMPRESSED_BYTES_MAX,
-    'borrow',
-  );
+  const { budget = { bytesLeft: Infinity }, decompressedBytesMax = DECOMPRESSED_BYTES_MAX } = rules;
+  const isCompressed = header.compression !== 'none';
+  const allowed = isCompressed ? Math.min(decompressedBytesMax, budget.bytesLeft) : 0;
+  budget.bytesLeft -= allowed;
+  const bytes = decompress(header.compression, payload, allowed, 'borrow');
+  if (isCompressed) budget.bytesLeft += allowed - bytes.length;
   const cursor = new RecordCursor(bytes, header.recordCount);
   let maxTimestamp = NO_TIMESTAMP;
   let maxTimestampOffsetDelta = 0;

@@ -1,0 +1,34 @@
+import type { Credentials } from '../../kit/hosting/protocol.js';
+import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { Users } from './users.js';
+
+/** The answer to one message of the client. The last one also says who the client is. */
+export interface Step {
+  readonly reply: string;
+  readonly credentials?: Credentials;
+  /** The identity that the client asks to act as. It must be its own. */
+  readonly actsAs?: string | undefined;
+}
+
+/** One login. It is called with each message of the client, and throws SASL_AUTHENTICATION_FAILED. */
+export type Exchange = (message: string) => Step | Promise<Step>;
+
+export interface Checks {
+  readonly users: Users;
+  /** Whether the broker's authentication is on. */
+  readonly verifiesTokens: boolean;
+}
+
+export function loginFailed(reason: string): KafkaError {
+  return new KafkaError(ErrorCode.SASL_AUTHENTICATION_FAILED, `Authentication failed: ${reason}.`);
+}
+
+/** The same for an unknown user, a wrong password and a bad token. */
+export function wrongCredentials(): KafkaError {
+  return loginFailed('invalid user name, password or token');
+}
+
+/** In SCRAM and OAUTHBEARER, a name has its commas and equals signs escaped. */
+export function unescapedName(name: string): string {
+  return name.replace(/=2C|=3D/g, (escape) => (escape === '=2C' ? ',' : '='));
+}

@@ -1,0 +1,153 @@
+import { realTime, type Timer } from '../../../base/clock.js';
+import { logRefusal } from '../../../base/refusal-log.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { ProtocolClient } from '../../kit/access/clients.js';
+import { LOGIN_MS_MAX } from '../../kit/hosting/hosted-connection.js';
+import type { SessionContext } from '../../kit/hosting/protocol.js';
+import { cut } from '../../kit/refusals/excerpt.js';
+import { loginFailed, wrongCredentials, type Checks, type Exchange } from '../sasl/mechanism.js';
+import { claimsOf, oauthBearer } from '../sasl/oauth-bearer.js';
+import { plain } from '../sasl/plain.js';
+import { scram } from '../sasl/scram.js';
+import type { Users } from '../sasl/users.js';
+import { ErrorCode, KafkaError, MalformedRequest, quoted } from '../wire/errors.js';
+
+export const MECHANISMS = new Map<string, (checks: Checks) => Exchange>([
+  ['PLAIN', plain],
+  ['SCRAM-SHA-256', (checks) => scram('sha256', checks)],
+  ['SCRAM-SHA-512', (checks) => scram('sha512', checks)],
+  ['OAUTHBEARER', oauthBearer],
+]);
+
+/** The range of the lifetime that a client with a token is told. */
+const LIFETIME_MS_MIN = 1_000;
+const LIFETIME_MS_MAX = 24 * 3_600_000;
+
+interface Answer {
+  readonly authBytes: Buffer;
+  /** When the client must log in again to keep its connection. 0: never. */
+  readonly sessionLifetimeMs: number;
+}
+
+/** Who is behind one connection. After any error from its methods, the connection must be closed. */
+export class Login {
+  /** Configured users close the port to all others, whether the broker's authentication is on or not. */
+  readonly isRequired: boolean;
+  readonly #context: SessionContext;
+  readonly #users: Users;
+  #client: ProtocolClient | undefined;
+  #mechanism: string | undefined;
+  #exchange: Exchange | undefined;
+  #isUnframed = false;
+  #deadline: Timer | undefined;
+
+  constructor(context: SessionContext, users: Users) {
+    this.#context = context;
+    this.#users = users;
+    this.isRequired = context.isLoginRequired || !users.isEmpty;
+    if (this.isRequired) this.#setDeadline();
+  }
+
+  /** Undefined before the login, and during a SASL exchange. */
+  get client(): ProtocolClient | undefined {
+    return this.#exchange === undefined ? this.#client : undefined;
+  }
+
+  /** Whether the next request is read before anything is known of its sender, or is a SASL message. */
+  get isPending(): boolean {
+    return this.#exchange !== undefined || (this.isRequired && this.#client === undefined);
+  }
+
+  /** After version 0 of the handshake, SASL messages come without a request header. */
+  get expectsBareMessage(): boolean {
+    return this.#exchange !== undefined && this.#isUnframed;
+  }
+
+  /** Logs in a client that sends requests without SASL: by its certificate or, if no login is required, by its `client.id`. */
+  async withoutSasl(clientId: string): Promise<ProtocolClient> {
+    if (this.#exchange !== undefined) throw new MalformedRequest('A request arrived during a SASL exchange');
+    try {
+      return this.#accept(
+        await this.#context.logIn({ claimedId: cut(clientId), needsProof: this.isRequired }),
+      );
+    } catch (caught) {
+      if (isRefusal(caught)) this.#logRefusal('a Kafka client sent a request without a SASL login');
+      throw caught;
+    }
+  }
+
+  /** Begins a login or, as in KIP-368, a renewal of one. Throws KafkaError. */
+  begin(mechanism: string, isUnframed: boolean): void {
+    const exchangeOf = MECHANISMS.get(mechanism);
+    if (exchangeOf === undefined)
+      throw new KafkaError(
+        ErrorCode.UNSUPPORTED_SASL_MECHANISM,
+        `The mechanism ${quoted(mechanism)} is not supported.`,
+      );
+    if (this.#exchange !== undefined || (this.#client !== undefined && mechanism !== this.#mechanism))
+      throw new KafkaError(ErrorCode.ILLEGAL_SASL_STATE, 'The connection has already begun another login.');
+    this.#mechanism = mechanism;
+    this.#isUnframed = isUnframed;
+    this.#exchange = exchangeOf({ users: this.#users, verifiesTokens: this.#context.isLoginRequired });
+    this.#setDeadline();
+  }
+
+  /** Takes the client's next SASL message. Throws KafkaError. */
+  async answer(message: Uint8Array): Promise<Answer> {
+    if (this.#exchange === undefined)
+      throw new KafkaError(ErrorCode.ILLEGAL_SASL_STATE, 'SaslAuthenticate must follow SaslHandshake.');
+    try {
+      const { reply, credentials, actsAs } = await this.#exchange(Buffer.from(message).toString());
+      const authBytes = Buffer.from(reply);
+      if (credentials === undefined) return { authBytes, sessionLifetimeMs: 0 };
+      const claimedId = cut(credentials.claimedId ?? '');
+      const client = await this.#context.logIn({ ...credentials, claimedId, needsProof: this.isRequired });
+      if (this.isRequired && actsAs !== undefined && actsAs !== client.clientId)
+        throw loginFailed('the authorization id differs from the authenticated one');
+      if (this.#client !== undefined && this.#client.clientId !== client.clientId)
+        throw loginFailed('a connection cannot change its identity');
+      this.#accept(client);
+      return { authBytes, sessionLifetimeMs: this.#lifetimeOf(credentials.token) };
+    } catch (caught) {
+      const error = isRefusal(caught) ? wrongCredentials() : caught;
+      if (error instanceof KafkaError)
+        this.#logRefusal(`${this.#mechanism ?? ''} login of a Kafka client: ${error.message}`);
+      throw error;
+    }
+  }
+
+  stop(): void {
+    this.#deadline?.cancel();
+    this.#deadline = undefined;
+  }
+
+  #accept(client: ProtocolClient): ProtocolClient {
+    this.stop();
+    this.#exchange = undefined;
+    return (this.#client = client);
+  }
+
+  #setDeadline(): void {
+    const { clock, socket } = this.#context;
+    this.#deadline ??= realTime(clock).after(LOGIN_MS_MAX, () => socket.destroy());
+  }
+
+  /** The kit closes the connection when its token expires. */
+  #lifetimeOf(token: string | undefined): number {
+    const { exp } = claimsOf(token ?? '');
+    if (typeof exp !== 'number') return 0;
+    const leftMs = Math.floor(exp * 1000 - realTime(this.#context.clock).now());
+    return Math.min(Math.max(leftMs, LIFETIME_MS_MIN), LIFETIME_MS_MAX);
+  }
+
+  #logRefusal(reason: string): void {
+    const { log, clock, isLoginRequired } = this.#context;
+    const setting =
+      isLoginRequired && this.#users.isEmpty ? 'AUTHENTICATION_ENABLE' : 'CONNECTORS_KAFKA_USERS';
+    logRefusal({ log, clock: realTime(clock) }, setting, reason);
+  }
+}
+
+function isRefusal(caught: unknown): boolean {
+  return caught instanceof BrokerError && caught.kind === 'unauthenticated';
+}
