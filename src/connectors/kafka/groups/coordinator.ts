@@ -106,16 +106,16 @@ export class GroupCoordinator {
 
   /**
    * For the test API's reset: removes all offsets, and all members that are no longer connected. The others carry on undisturbed, because
-   * a consumer that joined again without offsets would skip or repeat the next test's records. They rebalance if a topic has gone.
+   * a consumer that joined again without offsets would skip or repeat the next test's records. A group whose topic has gone is
+   * removed, so that its members join again and cannot commit their old positions to a new topic of that name.
    */
   async clear(): Promise<void> {
     if (this.#state !== 'leading') return;
     const registry = this.#registry;
     for (const [id, group] of this.#groups) {
       group.dropDisconnected();
-      if (group.summary.memberCount === 0) void this.#remove(id);
-      else if ([...topicsOf(group.describe())].some((topic) => findTopic(registry, topic) === undefined))
-        group.rebalance();
+      const hasLostTopic = [...topicsOf(group.describe())].some((topic) => !findTopic(registry, topic));
+      if (group.summary.memberCount === 0 || hasLostTopic) void this.#remove(id);
     }
     await this.write((batch) => {
       for (const id of storedGroupIds(registry)) if (!this.#groups.has(id)) removeGroup(batch, id);

@@ -301,4 +301,15 @@ describe('a classic group', () => {
     await world.coordinator.clear();
     expect(world.storedKinds()).toEqual([]);
   });
+
+  it('cannot commit its old positions to a topic that is created again after a reset', async () => {
+    const { world, a } = await pair();
+    world.setTopic('t', 0);
+    await world.coordinator.clear();
+    world.setTopic('t', 2);
+    expect([await world.commit(5, a.claim), await a.heartbeat()]).toEqual([
+      'ILLEGAL_GENERATION',
+      'UNKNOWN_MEMBER_ID',
+    ]);
+  });
 });

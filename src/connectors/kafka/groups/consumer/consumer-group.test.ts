@@ -205,7 +205,8 @@ describe('a group of the consumer protocol', () => {
         world.failsWrites = random.below(15) === 0;
         if (roll < 55) await client.heartbeat({}, { losesResponse: roll < 8 });
         else if (roll < 75) client.release();
-        else if (roll < 82) client.fields.topicNames = names.filter(() => random.below(3) > 0);
+        else if (roll < 82)
+          client.fields = { ...client.fields, topicNames: names.filter(() => random.below(3) > 0) };
         else if (roll < 90) world.setTopic(names[random.below(3)]!, random.below(7));
         else if (roll < 93) await world.restart();
         else if (roll < 95) await world.groups.forceRebalance({});
