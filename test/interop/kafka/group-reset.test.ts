@@ -20,7 +20,7 @@ it('a running consumer reads on after a reset has deleted its topic and its grou
   await until(async () =>
     expect(await admin.fetchOffsets({ groupId: 'g' })).toMatchObject([{ partitions: [{ offset: '1' }] }]),
   );
-  expect((await fetch(`${urlOf(server(), 'api')}/test/reset`, { method: 'POST' })).ok).toBe(true);
+  expect((await fetch(`${urlOf(server(), 'api')}/api/v1/test/reset`, { method: 'POST' })).ok).toBe(true);
   await until(async () =>
     expect((await admin.describeGroups(['g'])).groups).toMatchObject([{ state: 'Stable' }]),
   );

@@ -107,6 +107,21 @@ describe('a group of the consumer protocol', () => {
     expect([await settle(a), a.epoch, await a.commit(1)]).toEqual([[6], 2, 'ok']);
   });
 
+  it('tells a member nothing that it could not store', async () => {
+    const { world, a } = await alone();
+    world.setTopic('t', 6);
+    world.failsWrites = true;
+    expect([await a.heartbeat(), await a.heartbeat(), a.told.size]).toEqual([
+      'unavailable',
+      'unavailable',
+      4,
+    ]);
+    world.failsWrites = false;
+    await a.heartbeat();
+    await world.restart();
+    expect([await a.heartbeat(), a.epoch, a.told.size]).toEqual(['ok', 2, 6]);
+  });
+
   it('writes nothing for heartbeats and commits that change nothing', async () => {
     const { world, a } = await alone();
     await a.commit();
