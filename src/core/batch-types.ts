@@ -19,7 +19,7 @@ export interface BatchLogs {
   wait(request: BatchWaitRequest): Promise<void>;
   /** The last offset of the first batch that matches, or undefined if none does. */
   findTime(request: BatchTimeRequest): Promise<number | undefined>;
-  describe(request: { readonly channel: ChannelName }): Promise<BatchLogDescription>;
+  describe(request: BatchDescribeRequest): Promise<BatchLogDescription>;
   /** Durably deletes the records before an offset, but none that is not yet durable. */
   trim(request: { readonly channel: ChannelName; readonly before: number }): Promise<LogOffsets>;
   /** Atomically replaces and removes stable batches, which frees their space. Rejects with `precondition` if the log is another one by now. */
@@ -49,7 +49,7 @@ export interface BatchHeader {
 export interface NewBatch extends BatchHeader {
   readonly channel: ChannelName;
   readonly body: Uint8Array;
-  /** Of a marker: it is refused with `no-transaction` unless the producer's open transaction starts at this offset. */
+  /** Of a marker: it is refused with `no-transaction` unless the producer's open transaction starts at this offset, or with -1 unless it has none. */
   readonly transactionStart?: number | undefined;
 }
 
@@ -151,6 +151,12 @@ export interface ProducerDescription {
   readonly lastAt: number;
   /** The first offset of its open transaction, or -1. */
   readonly transactionStart: number;
+}
+
+export interface BatchDescribeRequest {
+  readonly channel: ChannelName;
+  /** List only this producer. */
+  readonly producerId?: number | undefined;
 }
 
 export interface BatchLogDescription {

@@ -149,6 +149,16 @@ const kafka = v.object({
       'client must log in. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
     { secret: true },
   ),
+  transactionMaxTimeoutMs: wholeSetting(
+    [1, 2 ** 31 - 1],
+    900_000,
+    'The highest `transaction.timeout.ms` of a producer.',
+  ),
+  transactionalIdExpirationMs: wholeSetting(
+    [1],
+    7 * 24 * 3_600_000,
+    'How long an unused transactional id is remembered.',
+  ),
   topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
 });
 

@@ -16,6 +16,9 @@ import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
 import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { Topics } from './topics/topics.js';
+import { TransactionCoordinator } from './transactions/coordinator.js';
+import { transactionOperations } from './transactions/operations.js';
+import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { loadCodecs } from './wire/batch/compression/decompress.js';
 
 const HOOKS: CoreHooks = {
@@ -41,6 +44,12 @@ export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<
 function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
   const groups = new GroupCoordinator(config, context);
   const groupService = onController(context.placement, 'kafka.groups', groupOperations(groups));
+  const transactions = new TransactionCoordinator(config, context, groups);
+  const transactionService = onController(
+    context.placement,
+    'kafka.transactions',
+    transactionOperations(transactions),
+  );
   const shared: Shared = {
     config,
     counters: newCounters(),
@@ -48,6 +57,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     brokers: new Brokers(config),
     topics: new Topics(config, context),
     groups: groupService.operations,
+    transactions: transactionService.operations,
     current: () => context.placement?.current(),
   };
   return {
@@ -58,14 +68,19 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     counters: shared.counters,
     async lead() {
       groups.lead();
+      transactions.lead();
       await shared.topics.applyDefaults();
     },
+    keptOnReset: [TRANSACTION_KIND],
     async clear() {
+      await transactions.clear();
       await groups.clear();
     },
     async stop() {
       shared.topics.stop();
       groupService.stop();
+      transactionService.stop();
+      await transactions.stop();
       await groups.stop();
     },
   };

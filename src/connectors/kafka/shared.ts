@@ -3,6 +3,7 @@ import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
 import type { Users } from './sasl/users.js';
 import type { Topics } from './topics/topics.js';
+import type { TransactionOperations } from './transactions/operations.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -12,6 +13,7 @@ export interface Shared {
   readonly topics: Topics;
   readonly users: Users;
   readonly groups: GroupOperations;
+  readonly transactions: TransactionOperations;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
 }

@@ -4,12 +4,12 @@ import { apiVersions } from './api-versions.js';
 import { fetch } from './fetch.js';
 import { findCoordinator } from './find-coordinator.js';
 import { GROUP_HANDLERS } from './groups/index.js';
-import { initProducerId } from './init-producer-id.js';
 import { listOffsets } from './list-offsets.js';
 import { metadata } from './metadata.js';
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
 import { produce } from './produce.js';
 import { SASL_HANDLERS } from './sasl/index.js';
+import { TRANSACTION_HANDLERS } from './transactions/index.js';
 
 /** Every request that is served. ApiVersions offers exactly these. */
 export const HANDLERS: Handlers = {
@@ -22,6 +22,6 @@ export const HANDLERS: Handlers = {
   Fetch: fetch,
   ListOffsets: listOffsets,
   OffsetForLeaderEpoch: offsetForLeaderEpoch,
-  InitProducerId: initProducerId,
+  ...TRANSACTION_HANDLERS,
   ...GROUP_HANDLERS,
 };

@@ -13,6 +13,7 @@ import type {
   ProduceRequestPartitionProduceData as PartitionData,
   ProduceResponsePartition,
 } from '../wire/gen/messages.js';
+import { appendInTransaction } from './transactions/transactional-batch.js';
 
 /** Earlier versions carry older record formats. They are offered all the same, because librdkafka looks for them to enable compression. */
 const FIRST_VERSION = 3;
@@ -76,7 +77,13 @@ async function produceTo(
     const channel = partitionLog(topic, index);
     const rules = topicRulesOf(topic.configs, shared.config);
     const batch = { channel, ...checkedBatch(records, rules, call) };
-    const result = await client.broker.batches.append(batch);
+    const result = await (batch.kind === 'transactional'
+      ? appendInTransaction(
+          batch,
+          { transactionalId: request.transactionalId, topic: name, partition: index },
+          call,
+        )
+      : client.broker.batches.append(batch));
     if (!('offset' in result)) throw new KafkaError(...REFUSALS[result.outcome]);
     if (result.outcome === 'stored') {
       shared.counters.produced_records_total += batch.count;

@@ -192,7 +192,9 @@ export class HostedConnector implements Connector {
   }
 
   saveResources(): SavedResources {
-    return { revise: (kind, _key, { saved, current }) => (kind === USED_KIND ? current : saved) };
+    const isKept = (kind: string): boolean =>
+      kind === USED_KIND || this.#server?.keptOnReset?.includes(kind) === true;
+    return { revise: (kind, _key, { saved, current }) => (isKept(kind) ? current : saved) };
   }
 
   async clear(): Promise<void> {

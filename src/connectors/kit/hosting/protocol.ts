@@ -41,6 +41,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   readonly shared: Shared;
   /** Running totals for the metrics, named in snake_case with the unit last. */
   readonly counters: Readonly<Record<string, number>>;
+  /** The registry kinds that the test API's reset leaves alone, because connected clients depend on their entries. */
+  readonly keptOnReset?: readonly string[];
   /** For the test API's reset: forgets what it keeps in memory about messages. */
   clear(): void | Promise<void>;
   /** Ends its background work. The sessions have been closed. It is also called if `restore` fails. */

@@ -19,7 +19,7 @@ export function appendBatch(
 ): Promise<BatchOutcome> {
   const { producers } = log.batches;
   const { producerId, transactionStart } = batch;
-  if (transactionStart !== undefined && producers.open.get(producerId) !== transactionStart)
+  if (transactionStart !== undefined && (producers.open.get(producerId) ?? -1) !== transactionStart)
     return Promise.resolve({ outcome: 'no-transaction' });
   const verdict = producerId === NO_PRODUCER ? undefined : producers.check(batch);
   if (verdict === undefined) return write(core, host, log, batch);

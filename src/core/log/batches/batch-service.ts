@@ -1,5 +1,6 @@
 import { realTime } from '../../../base/clock.js';
 import type {
+  BatchDescribeRequest,
   BatchLogDescription,
   BatchLogs,
   BatchOutcome,
@@ -97,9 +98,9 @@ export class BatchService implements BatchLogs {
     return findTime(this.#require(request.channel), request);
   }
 
-  async describe({ channel }: { readonly channel: ChannelName }): Promise<BatchLogDescription> {
+  async describe({ channel, producerId }: BatchDescribeRequest): Promise<BatchLogDescription> {
     const { batches, bytes } = this.#require(channel);
-    return { offsets: batches.offsets, bytes, producers: batches.producers.describe() };
+    return { offsets: batches.offsets, bytes, producers: batches.producers.describe(producerId) };
   }
 
   async trim({ channel, before }: Parameters<BatchLogs['trim']>[0]): Promise<LogOffsets> {

@@ -87,8 +87,14 @@ export class Producers {
     }
   }
 
-  describe(): ProducerDescription[] {
-    return [...this.states].map(([id, state]) => ({
+  describe(only?: number): ProducerDescription[] {
+    if (only === undefined) return this.#describe([...this.states]);
+    const state = this.states.get(only);
+    return this.#describe(state === undefined ? [] : [[only, state]]);
+  }
+
+  #describe(states: readonly (readonly [number, ProducerState])[]): ProducerDescription[] {
+    return states.map(([id, state]) => ({
       id,
       epoch: state.epoch,
       lastSequence: state.recent.length === 0 ? -1 : (nextSequenceOf(state) + SEQUENCES - 1) % SEQUENCES,

@@ -1,0 +1,38 @@
+import { failureOf } from '../../session/failures.js';
+import type { Call, Handler } from '../../session/handler.js';
+import { requireRight, transactionChannelOf } from '../../session/rights.js';
+import { channelOf } from '../../topics/names.js';
+import { findTransaction, requireTransactionalId } from '../../transactions/transaction.js';
+import { ErrorCode } from '../../wire/errors.js';
+import type { DescribeTransactionsResponseTransactionState as State } from '../../wire/gen/messages.js';
+import { TRANSACTION_CODES } from './transaction-call.js';
+
+export const describeTransactions: Handler<'DescribeTransactions'> = {
+  versions: [0, 0],
+  handle: ({ transactionalIds }, call) => ({
+    transactionStates: Array.from(new Set(transactionalIds), (id) => ({
+      transactionalId: id,
+      ...stateOf(id, call),
+    })),
+  }),
+};
+
+function stateOf(id: string, call: Call): State {
+  const { client } = call;
+  try {
+    requireRight(client, 'describe', transactionChannelOf(id));
+    requireTransactionalId(id);
+  } catch (caught) {
+    return { errorCode: failureOf(caught, call, TRANSACTION_CODES).errorCode };
+  }
+  const transaction = findTransaction(client.broker.registry, id);
+  if (transaction === undefined) return { errorCode: ErrorCode.TRANSACTIONAL_ID_NOT_FOUND };
+  return {
+    transactionState: transaction.state,
+    transactionTimeoutMs: transaction.timeoutMs,
+    transactionStartTimeMs: transaction.startedAt,
+    producerId: transaction.producerId,
+    producerEpoch: transaction.producerEpoch,
+    topics: transaction.topics.filter(({ topic }) => client.sees('log', channelOf(topic))),
+  };
+}

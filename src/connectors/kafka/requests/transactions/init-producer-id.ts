@@ -1,0 +1,25 @@
+import { NO_PRODUCER } from '../../../../core/batch-types.js';
+import type { Handler } from '../../session/handler.js';
+import { newProducerId, type Producer } from '../../transactions/transaction.js';
+import { ErrorCode } from '../../wire/errors.js';
+import { withTransactionalId } from './transaction-call.js';
+
+const FENCED_FROM = 4;
+const NOBODY: Producer = { producerId: NO_PRODUCER, producerEpoch: -1 };
+
+export const initProducerId: Handler<'InitProducerId'> = {
+  versions: [0, 4],
+  async handle({ transactionalId, transactionTimeoutMs: timeoutMs, producerId, producerEpoch }, call) {
+    if ((producerId === NO_PRODUCER) !== (producerEpoch === -1))
+      return { ...NOBODY, errorCode: ErrorCode.INVALID_REQUEST };
+    if (transactionalId === null)
+      return { producerId: newProducerId(call.connection.context.ids), producerEpoch: 0 };
+    const current = producerId === NO_PRODUCER ? null : { producerId, producerEpoch };
+    let producer = NOBODY;
+    const init = async (): Promise<void> => {
+      producer = await call.shared.transactions.init({ transactionalId, timeoutMs, current });
+    };
+    const errorCode = await withTransactionalId(call, transactionalId, init, FENCED_FROM);
+    return { ...producer, errorCode };
+  },
+};

@@ -1,0 +1,37 @@
+import { GROUP_LIMITS } from '../../groups/limits.js';
+import type { NewOffset } from '../../groups/offsets.js';
+import type { Handler } from '../../session/handler.js';
+import { ErrorCode } from '../../wire/errors.js';
+import { commitTopics, topicResults } from '../groups/commit-topics.js';
+import { groupRefusal, withTransactionalId } from './transaction-call.js';
+
+/** No version has PRODUCER_FENCED. */
+const FENCED_FROM = Infinity;
+
+export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = {
+  versions: [0, 3],
+  async handle(request, call) {
+    const { transactionalId, producerId, producerEpoch, groupId, memberId, topics } = request;
+    const refusal = await withTransactionalId(call, transactionalId, async () => groupRefusal(call, groupId));
+    if (refusal !== ErrorCode.NONE) return { topics: topicResults(topics, () => refusal) };
+    const add = (offsets: NewOffset[]): Promise<void> =>
+      call.shared.transactions.addOffsets({
+        transactionalId,
+        producerId,
+        producerEpoch,
+        groupId,
+        memberId,
+        instanceId: request.groupInstanceId,
+        generation: request.generationIdOrMemberEpoch,
+        clientId: call.clientId.slice(0, GROUP_LIMITS.labelCharsMax),
+        offsets,
+      });
+    const commit = async (offsets: NewOffset[]): Promise<number> => {
+      const code = await withTransactionalId(call, transactionalId, () => add(offsets), FENCED_FROM);
+      // Producers do not expect these two codes from this request, and would give up.
+      if (code === ErrorCode.CONCURRENT_TRANSACTIONS) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+      return code === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : code;
+    };
+    return { topics: await commitTopics(topics, call, commit) };
+  },
+};

@@ -1,0 +1,92 @@
+// The Kafka connector's background parts on a broker in memory, without sockets.
+import * as v from 'valibot';
+import { ManualClock } from '../../../src/base/clock.js';
+import { SeededIds } from '../../../src/base/ids.js';
+import { nextTurn } from '../../../src/base/turn.js';
+import { settings } from '../../../src/connectors/kafka/config.js';
+import { FORMAT, translator } from '../../../src/connectors/kafka/records/translator.js';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
+import { Topics } from '../../../src/connectors/kafka/topics/topics.js';
+import { buildBatch, type NewRecord } from '../../../src/connectors/kafka/wire/batch/build.js';
+import { NO_PRODUCER, type NewBatch } from '../../../src/core/batch-types.js';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
+import { BrokerError } from '../../../src/core/errors.js';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
+import { RecordingLog } from '../core/disk-store.js';
+
+export class CoreRig {
+  readonly config = v.parse(settings, { connectors: { kafka: {} } }).connectors.kafka;
+  readonly clock = new ManualClock();
+  readonly ids = new SeededIds(1);
+  readonly log = new RecordingLog();
+  journal!: MemoryJournal;
+  broker!: OpenBroker;
+  /** How many more writes `ownBroker` makes before it refuses all. */
+  writesLeft = Infinity;
+  /** A refused write still takes effect, as when its answer is lost. */
+  losesAnswers = false;
+  refusedWrites = 0;
+  readBytes = 0;
+
+  async open(image?: MemoryImage): Promise<this> {
+    this.journal = new MemoryJournal({ extentBytes: 64 * 1024, ...(image && { image }) });
+    this.broker = await openBroker({ clock: this.clock, log: this.log, journal: this.journal });
+    this.broker.registerTranslator(FORMAT, translator);
+    this.writesLeft = Infinity;
+    return this;
+  }
+
+  /** What the connector's parts are given. */
+  get context() {
+    const { clock, ids, log, broker } = this;
+    const { batches } = broker;
+    const ownBroker: Pick<OpenBroker, 'registry' | 'change' | 'logStats' | 'batches'> = {
+      registry: broker.registry,
+      logStats: (channel) => broker.logStats(channel),
+      change: (changes) => this.#write(() => broker.change(changes)),
+      batches: Object.assign(Object.create(null), {
+        describe: batches.describe.bind(batches),
+        append: (batch: NewBatch) => this.#write(() => batches.append(batch)),
+      }),
+    };
+    return { clock, ids, log, ownBroker };
+  }
+
+  async #write<T>(write: () => Promise<T>): Promise<T> {
+    if (this.writesLeft-- > 0) return write();
+    this.refusedWrites++;
+    if (this.losesAnswers) await write();
+    throw new BrokerError('unavailable', 'The write was refused');
+  }
+
+  get topics(): Topics {
+    return new Topics(this.config, { ...this.context, ownBroker: this.broker });
+  }
+
+  append(topic: string, records: readonly NewRecord[], more: Partial<NewBatch> = {}) {
+    return this.broker.batches.append({
+      channel: channelOf(topic),
+      kind: 'records',
+      body: buildBatch(records, { isTransactional: more.kind === 'transactional' }),
+      count: Math.max(records.length, 1),
+      maxTime: 0,
+      producerId: NO_PRODUCER,
+      producerEpoch: 0,
+      firstSequence: 0,
+      clientId: '',
+      ...more,
+    });
+  }
+
+  /** The committed records of partition 0, as `offset:value`. */
+  async committed(topic: string): Promise<string[]> {
+    const events = await this.broker.readLog({ channel: channelOf(topic), fromSequence: 1, max: 1e6 });
+    return events.map(({ sequence, message }) => `${sequence - 1}:${Buffer.from(message.body).toString()}`);
+  }
+
+  /** Moves the clock, and lets the work that fell due run. None of it waits for I/O. */
+  async advance(ms: number): Promise<void> {
+    this.clock.advance(ms);
+    for (let turn = 0; turn < 20; turn++) await nextTurn();
+  }
+}
