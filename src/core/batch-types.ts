@@ -19,6 +19,8 @@ export interface BatchLogs {
   wait(request: BatchWaitRequest): Promise<void>;
   /** The last offset of the first batch that matches, or undefined if none does. */
   findTime(request: BatchTimeRequest): Promise<number | undefined>;
+  /** Measures a run of durable batches from the index, without reading them. */
+  measure(request: BatchMeasureRequest): Promise<BatchSpan>;
   describe(request: BatchDescribeRequest): Promise<BatchLogDescription>;
   /** Durably deletes the records before an offset, but none that is not yet durable. */
   trim(request: { readonly channel: ChannelName; readonly before: number }): Promise<LogOffsets>;
@@ -140,6 +142,26 @@ export interface BatchWaitRequest {
 export interface BatchTimeRequest extends BatchPosition {
   /** Matches a batch whose `maxTime` is at least this. `latest` matches the highest `maxTime`. */
   readonly time: number | 'latest';
+}
+
+/** Selects the longest run within all given bounds that begins with the batch that holds `offset`, or with the next one. */
+export interface BatchMeasureRequest extends BatchPosition {
+  /** Stop at the stable offset. */
+  readonly committedOnly: boolean;
+  /** The latest `storedAt`. */
+  readonly storedBy?: number | undefined;
+  readonly maxBytes?: number | undefined;
+}
+
+export interface BatchSpan {
+  /** As in `BatchPage`. */
+  readonly logId: number;
+  /** One past the last offset of the run. The requested offset if it is empty. */
+  readonly end: number;
+  readonly bytes: number;
+  /** Both are 0 if it is empty. */
+  readonly firstStoredAt: number;
+  readonly lastStoredAt: number;
 }
 
 export interface ProducerDescription {

@@ -19,6 +19,7 @@ export function routedBatches(
     append: routed('append'),
     read: routed('read'),
     findTime: routed('findTime'),
+    measure: routed('measure'),
     describe: routed('describe'),
     trim: routed('trim'),
     rewrite: routed('rewrite'),

@@ -3,6 +3,7 @@ import { PLAIN_VIEW } from '../../core/ports/observer.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { declarationsIn } from '../kit/resources/declarations.js';
+import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { GroupCoordinator } from './groups/coordinator.js';
 import { groupOperations } from './groups/operations.js';
@@ -50,6 +51,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     'kafka.transactions',
     transactionOperations(transactions),
   );
+  const compactor = new Compactor(config, context);
   const shared: Shared = {
     config,
     counters: newCounters(),
@@ -80,7 +82,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       shared.topics.stop();
       groupService.stop();
       transactionService.stop();
-      await transactions.stop();
+      await Promise.all([compactor.stop(), transactions.stop()]);
       await groups.stop();
     },
   };

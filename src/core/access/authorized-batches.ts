@@ -18,6 +18,7 @@ export function authorizedBatches(batches: BatchLogs, client: Pick<Client, 'requ
     append: checked('write', (batch) => batches.append(batch)),
     read: checked('read', (request) => batches.read(request)),
     findTime: checked('read', (request) => batches.findTime(request)),
+    measure: checked('read', (request) => batches.measure(request)),
     trim: checked('write', (request) => batches.trim(request)),
     rewrite: checked('write', (request) => batches.rewrite(request)),
     async describe(request) {

@@ -8,7 +8,12 @@ import { FORMAT, translator } from '../../../src/connectors/kafka/records/transl
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
 import { Topics } from '../../../src/connectors/kafka/topics/topics.js';
 import { buildBatch, type NewRecord } from '../../../src/connectors/kafka/wire/batch/build.js';
-import { NO_PRODUCER, type NewBatch } from '../../../src/core/batch-types.js';
+import {
+  NO_PRODUCER,
+  type BatchReadRequest,
+  type BatchRewriteRequest,
+  type NewBatch,
+} from '../../../src/core/batch-types.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
@@ -16,7 +21,10 @@ import { RecordingLog } from '../core/disk-store.js';
 
 export class CoreRig {
   readonly config = v.parse(settings, { connectors: { kafka: {} } }).connectors.kafka;
-  readonly clock = new ManualClock();
+  readonly #tracked: Promise<unknown>[] = [];
+  readonly clock = Object.assign(new ManualClock(), {
+    track: (work: Promise<unknown>) => void this.#tracked.push(work),
+  });
   readonly ids = new SeededIds(1);
   readonly log = new RecordingLog();
   journal!: MemoryJournal;
@@ -26,7 +34,7 @@ export class CoreRig {
   /** A refused write still takes effect, as when its answer is lost. */
   losesAnswers = false;
   refusedWrites = 0;
-  readBytes = 0;
+  reads = 0;
 
   async open(image?: MemoryImage): Promise<this> {
     this.journal = new MemoryJournal({ extentBytes: 64 * 1024, ...(image && { image }) });
@@ -46,6 +54,12 @@ export class CoreRig {
       change: (changes) => this.#write(() => broker.change(changes)),
       batches: Object.assign(Object.create(null), {
         describe: batches.describe.bind(batches),
+        measure: batches.measure.bind(batches),
+        read: (request: BatchReadRequest) => {
+          this.reads++;
+          return batches.read(request);
+        },
+        rewrite: (request: BatchRewriteRequest) => this.#write(() => batches.rewrite(request)),
         append: (batch: NewBatch) => this.#write(() => batches.append(batch)),
       }),
     };
@@ -84,9 +98,10 @@ export class CoreRig {
     return events.map(({ sequence, message }) => `${sequence - 1}:${Buffer.from(message.body).toString()}`);
   }
 
-  /** Moves the clock, and lets the work that fell due run. None of it waits for I/O. */
+  /** Moves the clock, and lets the work that fell due run. Work that waits for I/O must be tracked. */
   async advance(ms: number): Promise<void> {
     this.clock.advance(ms);
+    await Promise.all(this.#tracked.splice(0));
     for (let turn = 0; turn < 20; turn++) await nextTurn();
   }
 }

@@ -20,6 +20,9 @@ export interface TopicRules {
   readonly minCompactionLagMs: number;
   readonly maxCompactionLagMs: number;
   readonly minCleanableDirtyRatio: number;
+  /** A log has no segments, so these only say which records are too new to be compacted. */
+  readonly segmentMs: number;
+  readonly segmentBytes: number;
   /** For each partition's log. */
   readonly retention: Pick<LogSettings, 'retentionMs' | 'retentionBytes'>;
 }
@@ -55,6 +58,8 @@ function readRules(valueOf: (name: string) => string): TopicRules {
     minCompactionLagMs: numberOf('min.compaction.lag.ms'),
     maxCompactionLagMs: numberOf('max.compaction.lag.ms'),
     minCleanableDirtyRatio: numberOf('min.cleanable.dirty.ratio'),
+    segmentMs: numberOf('segment.ms'),
+    segmentBytes: numberOf('segment.bytes'),
     retention: { retentionMs: limitOf('retention.ms'), retentionBytes: limitOf('retention.bytes') },
   };
 }

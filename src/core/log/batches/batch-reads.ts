@@ -1,4 +1,11 @@
-import type { BatchPage, BatchReadRequest, BatchTimeRequest, StoredBatch } from '../../batch-types.js';
+import type {
+  BatchMeasureRequest,
+  BatchPage,
+  BatchReadRequest,
+  BatchSpan,
+  BatchTimeRequest,
+  StoredBatch,
+} from '../../batch-types.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { DamagedBytes } from '../../ports/journal.js';
@@ -95,4 +102,25 @@ export function findTime(
     if (time !== 'latest' && maxTime >= time) return found;
   }
   return time === 'latest' ? found : undefined;
+}
+
+/** See `BatchLogs.measure`. */
+export function measure(
+  { index, committed, batches, mintId }: BatchLog,
+  request: BatchMeasureRequest,
+): BatchSpan {
+  const { offset, committedOnly, storedBy = Infinity, maxBytes = Infinity } = request;
+  const limit = committedOnly ? batches.stable : batches.end;
+  const span = { logId: mintId, end: offset, bytes: 0, firstStoredAt: 0, lastStoredAt: 0 };
+  for (let sequence = index.atOffset(offset); sequence <= committed; sequence++) {
+    const length = index.length(sequence);
+    if (length === 0) continue;
+    const storedAt = index.storedAt(sequence);
+    if (index.endOffset(sequence) > limit || storedAt > storedBy || span.bytes + length > maxBytes) break;
+    if (span.bytes === 0) span.firstStoredAt = storedAt;
+    span.lastStoredAt = storedAt;
+    span.bytes += length;
+    span.end = index.endOffset(sequence);
+  }
+  return span;
 }

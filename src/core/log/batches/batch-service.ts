@@ -3,10 +3,12 @@ import type {
   BatchDescribeRequest,
   BatchLogDescription,
   BatchLogs,
+  BatchMeasureRequest,
   BatchOutcome,
   BatchPage,
   BatchReadRequest,
   BatchRewriteRequest,
+  BatchSpan,
   BatchTimeRequest,
   BatchWaitRequest,
   LogOffsets,
@@ -19,7 +21,7 @@ import { notLeader } from '../../ports/leadership.js';
 import type { Admission } from '../../queue/enqueue/admission.js';
 import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
 import { appendBatch } from './batch-appends.js';
-import { findTime, readPage } from './batch-reads.js';
+import { findTime, measure, readPage } from './batch-reads.js';
 import { writeRewrite } from './batch-rewrites.js';
 import { isMarker } from './producers.js';
 
@@ -96,6 +98,10 @@ export class BatchService implements BatchLogs {
 
   async findTime(request: BatchTimeRequest): Promise<number | undefined> {
     return findTime(this.#require(request.channel), request);
+  }
+
+  async measure(request: BatchMeasureRequest): Promise<BatchSpan> {
+    return measure(this.#require(request.channel), request);
   }
 
   async describe({ channel, producerId }: BatchDescribeRequest): Promise<BatchLogDescription> {

@@ -57,6 +57,15 @@ export class RecordCursor {
     return true;
   }
 
+  /** Where the current record ends. */
+  get end(): number {
+    return this.#at;
+  }
+
+  get isTombstone(): boolean {
+    return this.#valueLength < 0;
+  }
+
   key(): Buffer | null {
     return this.#view(this.keyLength, this.#keyEnd);
   }
