@@ -124,6 +124,28 @@ export function batchesContract(f: Fixture): void {
       ]).toEqual([1, 5, 7, 5, undefined]);
     });
 
+    it('measures a run of batches within its bounds', async () => {
+      await append('a,b');
+      const storedBy = f.harness.clock.now();
+      f.harness.clock.advance(10);
+      await append('c');
+      await append('d', { kind: 'transactional', producerId: 1 });
+      const measure = (more: object) =>
+        f.broker.batches.measure({ channel, offset: 0, committedOnly: false, ...more });
+      const { bytes } = await f.broker.batches.describe({ channel });
+      expect(await measure({})).toMatchObject({
+        end: 4,
+        bytes,
+        firstStoredAt: storedBy,
+        lastStoredAt: storedBy + 10,
+      });
+      expect(await measure({ offset: 4 })).toMatchObject({ end: 4, bytes: 0 });
+      const bounded = await Promise.all(
+        [{ committedOnly: true }, { storedBy }, { maxBytes: bytes - 1 }].map(measure),
+      );
+      expect(bounded.map(({ end }) => end)).toEqual([3, 2, 3]);
+    });
+
     it('keeps offsets through a trim, a rewrite and a crash', async () => {
       for (const records of ['a,b', 'c', 'd,e', 'f']) await append(records);
       expect(await f.broker.batches.trim({ channel, before: 1 })).toEqual({ start: 1, stable: 6, end: 6 });

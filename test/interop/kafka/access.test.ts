@@ -3,7 +3,7 @@ import { HANDLERS } from '../../../src/connectors/kafka/requests/index.js';
 import type { ApiName } from '../../../src/connectors/kafka/wire/codec.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { useServer } from '../../support/broker/server.js';
-import { wireOf } from './kafka-server.js';
+import { batchOf, wireOf } from './kafka-server.js';
 import { ROWS } from './request-rows.js';
 
 /** No pattern matches the channel of a further partition, such as `kafka.Fetch~3`. */
@@ -88,11 +88,28 @@ describe.each(served.filter((name) => name in ROWS))('%s', (name) => {
       const isRefused =
         need === 'lists'
           ? !response.includes(`"${name}"`)
-          : response.includes(`"errorCode":${KINDS[kind].denied}`);
+          : response.includes(`rrorCode":${KINDS[kind].denied}`);
       const isAllowed = right === need || (right !== 'none' && need !== 'read' && need !== 'write');
       expect({ right, isRefused }, response).toEqual({ right, isRefused: !isAllowed });
     }
   });
+});
+
+it('needs Write on the transactional id for each transactional batch', async () => {
+  await prepare('Batch');
+  const records = batchOf(['a'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true });
+  const request = {
+    transactionalId: 'Batch',
+    acks: -1,
+    topicData: [{ name: 'Batch', partitionData: [{ index: 0, records }] }],
+  };
+  const codeOf = async (user: string) =>
+    (await (await loggedIn(user)).call('Produce', 11, request)).responses[0]!.partitionResponses[0]!
+      .errorCode;
+  expect([await codeOf('transaction-read'), await codeOf('transaction-write')]).toEqual([
+    KINDS.transaction.denied,
+    ErrorCode.INVALID_PRODUCER_ID_MAPPING,
+  ]);
 });
 
 it('lists only the topics that a client may see, with its operations on them', async () => {

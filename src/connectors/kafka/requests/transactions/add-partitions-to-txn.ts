@@ -1,5 +1,6 @@
 import { failureOf } from '../../session/failures.js';
 import type { Call, Handler } from '../../session/handler.js';
+import { mapPartitions } from '../../session/lists.js';
 import { requireTopic } from '../../session/rights.js';
 import { partitionLog } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
@@ -12,7 +13,7 @@ export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = {
     const { v3AndBelowTransactionalId: transactionalId, v3AndBelowTopics: topics } = request;
     let refusals: number[][] = [];
     const errorCode = await withTransactionalId(call, transactionalId, async () => {
-      refusals = topics.map(({ name, partitions }) => partitions.map((one) => refusalOf(call, name, one)));
+      refusals = await mapPartitions(topics, ({ name }, partition) => refusalOf(call, name, partition));
       if (refusals.flat().some((code) => code !== ErrorCode.NONE)) return ErrorCode.OPERATION_NOT_ATTEMPTED;
       await call.shared.transactions.addPartitions({
         transactionalId,

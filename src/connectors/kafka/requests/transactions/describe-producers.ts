@@ -1,25 +1,24 @@
 import { failureOf } from '../../session/failures.js';
 import type { Call, Handler } from '../../session/handler.js';
+import { mapPartitions } from '../../session/lists.js';
 import { requireTopic } from '../../session/rights.js';
 import { partitionLog } from '../../topics/topics.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import type { DescribeProducersResponsePartitionResponse as PartitionResponse } from '../../wire/gen/messages.js';
 
-/** A response takes no further partition once it lists this many producers. */
+/** The producers in one response. Further partitions get an error. */
 const RESPONSE_PRODUCERS_MAX = 200_000;
 
 export const describeProducers: Handler<'DescribeProducers'> = {
   versions: [0, 0],
   async handle(request, call) {
     const budget = { producers: RESPONSE_PRODUCERS_MAX };
-    const topics = [];
-    for (const { name, partitionIndexes } of request.topics) {
-      const partitions = [];
-      for (const index of new Set(partitionIndexes))
-        partitions.push(await describe(name, index, call, budget));
-      topics.push({ name, partitions });
-    }
-    return { topics };
+    const wanted = request.topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: [...new Set(partitionIndexes)],
+    }));
+    const results = await mapPartitions(wanted, ({ name }, index) => describe(name, index, call, budget));
+    return { topics: wanted.map(({ name }, i) => ({ name, partitions: results[i] })) };
   },
 };
 
@@ -31,10 +30,9 @@ async function describe(
 ): Promise<PartitionResponse> {
   try {
     const channel = partitionLog(requireTopic(call.client, 'read', topic), partitionIndex);
-    if (budget.producers <= 0)
-      throw new KafkaError(ErrorCode.INVALID_REQUEST, 'The response is too large. Ask for fewer partitions.');
+    spend(budget, 0);
     const { producers } = await call.client.broker.batches.describe({ channel });
-    budget.producers -= producers.length;
+    spend(budget, producers.length);
     const activeProducers = producers.map(({ id, epoch, lastSequence, lastAt, transactionStart }) => ({
       producerId: id,
       producerEpoch: epoch,
@@ -46,4 +44,10 @@ async function describe(
   } catch (caught) {
     return { partitionIndex, ...failureOf(caught, call) };
   }
+}
+
+function spend(budget: { producers: number }, count: number): void {
+  budget.producers -= count;
+  if (budget.producers < 0)
+    throw new KafkaError(ErrorCode.INVALID_REQUEST, 'The response is too large. Ask for fewer partitions.');
 }

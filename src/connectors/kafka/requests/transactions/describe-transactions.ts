@@ -1,5 +1,6 @@
 import { failureOf } from '../../session/failures.js';
 import type { Call, Handler } from '../../session/handler.js';
+import { mapInSlices } from '../../session/lists.js';
 import { requireRight, transactionChannelOf } from '../../session/rights.js';
 import { channelOf } from '../../topics/names.js';
 import { findTransaction, requireTransactionalId } from '../../transactions/transaction.js';
@@ -9,8 +10,8 @@ import { TRANSACTION_CODES } from './transaction-call.js';
 
 export const describeTransactions: Handler<'DescribeTransactions'> = {
   versions: [0, 0],
-  handle: ({ transactionalIds }, call) => ({
-    transactionStates: Array.from(new Set(transactionalIds), (id) => ({
+  handle: async ({ transactionalIds }, call) => ({
+    transactionStates: await mapInSlices([...new Set(transactionalIds)], (id) => ({
       transactionalId: id,
       ...stateOf(id, call),
     })),

@@ -28,9 +28,8 @@ export const txnOffsetCommit: Handler<'TxnOffsetCommit'> = {
       });
     const commit = async (offsets: NewOffset[]): Promise<number> => {
       const code = await withTransactionalId(call, transactionalId, () => add(offsets), FENCED_FROM);
-      // Producers do not expect these two codes from this request, and would give up.
-      if (code === ErrorCode.CONCURRENT_TRANSACTIONS) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-      return code === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : code;
+      // Producers do not expect CONCURRENT_TRANSACTIONS from this request, and would give up.
+      return code === ErrorCode.CONCURRENT_TRANSACTIONS ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : code;
     };
     return { topics: await commitTopics(topics, call, commit) };
   },
