@@ -56,8 +56,10 @@ export class Rebalancer {
       const isFirst = this.state === 'Empty';
       this.#endSyncs(rebalanceInProgress());
       this.state = 'PreparingRebalance';
-      if (isFirst)
-        return this.#delay(this.#context.config.groupInitialRebalanceDelayMs, this.roster.rebalanceTimeoutMs);
+      if (isFirst) {
+        this.#delay(this.#context.config.groupInitialRebalanceDelayMs, this.roster.rebalanceTimeoutMs);
+        return;
+      }
       this.#setDeadline(this.roster.rebalanceTimeoutMs, () => this.#completeJoin());
     }
     const { all, hasPromises } = this.roster;
@@ -112,7 +114,8 @@ export class Rebalancer {
     if (sizes.some((size) => size > memberBytesMax) || sizes.reduce((a, b) => a + b, 0) > groupBytesMax) {
       const reason = `An assignment may have ${memberBytesMax} bytes for a member and ${groupBytesMax} in all.`;
       this.#endSyncs(new KafkaError(ErrorCode.MESSAGE_TOO_LARGE, reason));
-      return this.rebalance();
+      this.rebalance();
+      return;
     }
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
     for (const member of this.roster.all)
@@ -154,7 +157,10 @@ export class Rebalancer {
   /** Waits again for as long as new members arrive, up to the rebalance time-out. */
   #delay(delayMs: number, leftMs: number): void {
     const waitMs = Math.min(delayMs, leftMs);
-    if (waitMs <= 0) return this.#completeJoin();
+    if (waitMs <= 0) {
+      this.#completeJoin();
+      return;
+    }
     const known = new Set(this.roster.all);
     this.#isDelayed = true;
     this.#setDeadline(waitMs, () =>
@@ -180,14 +186,16 @@ export class Rebalancer {
         leaderId: '',
         emptySince: this.#context.clock.now(),
       };
-      return void this.save();
+      void this.save();
+      return;
     }
     const joined = roster.all.filter(({ joining }) => joining !== undefined);
     const leader = joined.find(({ id }) => id === this.record.leaderId) ?? joined[0];
     // Only absent static members are left. The next join or the end of their sessions moves the group on.
     if (leader === undefined) {
       const waitMs = Math.max(roster.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
-      return this.#setDeadline(waitMs, () => this.#completeJoin());
+      this.#setDeadline(waitMs, () => this.#completeJoin());
+      return;
     }
     this.state = 'CompletingRebalance';
     this.record = { ...this.record, generation, protocol: roster.electProtocol(), leaderId: leader.id };
