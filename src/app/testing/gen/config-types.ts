@@ -812,6 +812,8 @@ export interface TestBrokerConfig {
                     readonly password?: string | undefined;
                   }[]
                 | undefined;
+              readonly transactionMaxTimeoutMs?: number | undefined;
+              readonly transactionalIdExpirationMs?: number | undefined;
               readonly topics?:
                 | readonly {
                     readonly name?: string | undefined;
