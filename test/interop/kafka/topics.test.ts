@@ -2,6 +2,7 @@ import { ConfigResourceTypes } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
+import { silentLog, type Log } from '../../../src/base/log.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
 import { ErrorCode, errorName } from '../../../src/connectors/kafka/wire/errors.js';
 import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.js';
@@ -169,6 +170,19 @@ describe('CreateTopics', () => {
     expect((await grow(wire, 'a', 4)).errorMessage).toContain('CONNECTORS_KAFKA_MAX_PARTITIONS');
     await wire.call('DeleteTopics', 5, { topicNames: ['b'] });
     expect((await grow(wire, 'a', 4)).errorCode).toBe(0);
+  });
+
+  it('logs once why it cannot create a topic whose name a native channel has', async () => {
+    const warnings: unknown[] = [];
+    const log: Log = { ...silentLog, warn: (_, fields) => void warnings.push(fields), child: () => log };
+    const { own, wire } = await ownServer({}, { log, alone: true });
+    await own.broker.change([{ do: 'create-log', channel: channelOf('taken') }]);
+    warnings.length = 0;
+    for (let i = 0; i < 2; i++)
+      expect((await autoCreate(wire, 'taken')).errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
+    expect(warnings).toEqual([
+      { topic: 'taken', reason: expect.stringContaining('a native channel or an alias') },
+    ]);
   });
 
   it('leaves the topics beyond the first 100 of a Metadata request to the next one', async () => {
