@@ -165,7 +165,7 @@ describe('with a clock that the test moves', () => {
     expect((await logIn(changed, 'bob', 60_000)).errorCode).toBe(FAILED);
     await changed.closed;
     await logIn(renewed, 'alice', 60_000);
-    await clock.advance(30_000);
+    clock.advance(30_000);
     await expired.closed;
     expect((await renewed.call('Metadata', 12, { topics: null })).topics).toMatchObject([{ name: 'alice' }]);
   });
@@ -176,7 +176,7 @@ describe('with a clock that the test moves', () => {
     await silent.call('ApiVersions', 3, {});
     await send(halfway, 'SCRAM-SHA-512', 'n,,n=alice,r=abc');
     await send(done, 'PLAIN', '\0alice\0pä,ss=word');
-    await clock.advance(10_000);
+    clock.advance(10_000);
     await Promise.all([silent.closed, halfway.closed]);
     expect((await done.call('Metadata', 12, { topics: null })).topics).toHaveLength(1);
   });

@@ -58,7 +58,7 @@ it('starts no further request of a client that does not read, and drops it when 
   // Each of these takes at least one turn of the event loop, as each fetch would.
   for (let i = 0; i < 400; i++) await wire.call('ApiVersions', 3, {});
   expect((await fetchFrom(wire, 'orders', 1)).highWatermark).toBe(1);
-  await clock.advance(60 * 60_000);
+  clock.advance(60 * 60_000);
   deaf.socket.resume();
   expect((await outcomes).at(-1)!.status).toBe('rejected');
 });
@@ -93,6 +93,12 @@ it('limits what one Produce request may decompress, and how many batches it may 
     ErrorCode.MESSAGE_TOO_LARGE,
   ]);
   await expect(request(Array.from({ length: 20_001 }, () => ({})))).rejects.toThrow('closed');
+});
+
+it('closes a connection whose request lists more items than the broker may have topics and partitions', async () => {
+  const { wire } = await start();
+  const coordinatorKeys = Array.from({ length: 60_001 }, () => '');
+  await expect(wire.call('FindCoordinator', 4, { coordinatorKeys })).rejects.toThrow('closed');
 });
 
 it('copes with the longest names in every request, also if they are not UTF-8', async () => {

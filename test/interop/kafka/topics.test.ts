@@ -33,8 +33,7 @@ async function alter(
   wire: KafkaWireClient,
   resourceName: string,
   name: string,
-  value: string | null,
-  configOperation = SET,
+  ...[value, configOperation = SET]: [string | null, number?]
 ) {
   const resources = [{ resourceType: TOPIC, resourceName, configs: [{ name, value, configOperation }] }];
   return (await wire.call('IncrementalAlterConfigs', 1, { resources })).responses[0]!;
@@ -292,7 +291,7 @@ describe('changes to a topic', () => {
       await autoCreate(wire, name);
       for (const value of ['a', 'b']) await produce(wire, name, batchOf([value.repeat(1000)]), 1);
     }
-    await clock.advance(2_000);
+    clock.advance(2_000);
     await alter(wire, 'timed', 'retention.ms', '1000');
     await alter(wire, 'sized', 'retention.bytes', '1500');
     const startOf = async (name: string) => (await fetchFrom(wire, name, 2, { partition: 1 })).logStartOffset;

@@ -15,6 +15,8 @@ import type { Handler, Handlers, OpenHandler } from './handler.js';
 
 /** The size of any request but Produce. Some of them wait for minutes, outside the budget for incoming requests. */
 const OTHER_REQUEST_BYTES_MAX = 16 * 2 ** 20;
+/** A request may have enough list items to name every topic and partition, and in any case this many. Its work grows with them. */
+const ELEMENTS_MIN = 60_000;
 
 /** A request that has been read. */
 export interface Incoming {
@@ -47,7 +49,8 @@ export function incomingOf(
     // A login would take several ticks, during which a later request could overtake this one.
     const isPipelined =
       'handle' in handler && handler.isPipelined === true && connection.login.client !== undefined;
-    const request = decodeRequest(api, version, body);
+    const { maxTopics, maxPartitions } = shared.config;
+    const request = decodeRequest(api, version, body, Math.max(maxTopics + maxPartitions, ELEMENTS_MIN));
     const decoded = { api, version, correlationId, clientId: clientId ?? '', request };
     return { bytes, isPipelined, run: () => run(decoded, handler, connection, shared) };
   }

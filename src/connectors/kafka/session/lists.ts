@@ -8,12 +8,13 @@ const SLICE = 100;
 export async function mapInSlices<Item, Result>(
   items: readonly Item[],
   resultOf: (item: Item) => Result | Promise<Result>,
+  slice = SLICE,
 ): Promise<Result[]> {
   const results: Result[] = [];
-  for (let start = 0; start < items.length; start += SLICE) {
+  for (let start = 0; start < items.length; start += slice) {
     if (start > 0) await nextTurn();
     results.push(
-      ...(await Promise.all(items.slice(start, start + SLICE).map(async (item) => resultOf(item)))),
+      ...(await Promise.all(items.slice(start, start + slice).map(async (item) => resultOf(item)))),
     );
   }
   return results;

@@ -41,12 +41,12 @@ const hasVersion = (api: Api, version: number): boolean =>
 const hasFlexibleResponseHeader = (api: Api, version: number): boolean =>
   version >= api.flexibleFrom && api.name !== 'ApiVersions';
 
-function readerFor(api: Api, version: number, bytes: Uint8Array): MessageReader {
+function readerFor(api: Api, version: number, bytes: Uint8Array, elementsMax?: number): MessageReader {
   if (!hasVersion(api, version))
     throw new MalformedRequest(
       `Cannot read ${api.name} version ${version}: the known versions are ${api.minVersion} to ${api.maxVersion}`,
     );
-  return new MessageReader(bytes, version, version >= api.flexibleFrom, api.name);
+  return new MessageReader(bytes, version, version >= api.flexibleFrom, api.name, elementsMax);
 }
 
 /** Leaves room for the size, which `finishFrame` fills in. */
@@ -81,8 +81,9 @@ export function decodeRequest<Name extends ApiName>(
   api: Api<Name>,
   version: number,
   body: Uint8Array,
+  elementsMax?: number,
 ): Requests[Name] {
-  return readerFor(api, version, body).struct(api.request) as unknown as Requests[Name];
+  return readerFor(api, version, body, elementsMax).struct(api.request) as unknown as Requests[Name];
 }
 
 /** The whole frame, with its size prefix. Large byte fields and record chunks are not copied. */

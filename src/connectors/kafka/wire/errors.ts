@@ -8,7 +8,7 @@ export class KafkaError extends Error {
   readonly code: number;
 
   constructor(code: number, message: string) {
-    // One request can cause 200,000 of these, and collecting a stack would be most of their cost.
+    // One request can cause tens of thousands of these, and collecting a stack would be most of their cost.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message);

@@ -16,8 +16,16 @@ export class MessageReader {
   #at = 0;
   #end: number;
   #elements = 0;
+  readonly #elementsMax: number;
 
-  constructor(bytes: Uint8Array, version: number, isFlexible: boolean, subject: string) {
+  constructor(
+    bytes: Uint8Array,
+    version: number,
+    isFlexible: boolean,
+    subject: string,
+    elementsMax = ELEMENTS_MAX,
+  ) {
+    this.#elementsMax = elementsMax;
     this.#bytes = asBuffer(bytes);
     this.#end = bytes.length;
     this.#version = version;
@@ -114,8 +122,8 @@ export class MessageReader {
     const left = this.#end - this.#at;
     if (count > left) this.#fail(name, `declares ${count} elements, but only ${left} bytes remain`);
     this.#elements += count;
-    if (this.#elements > ELEMENTS_MAX)
-      this.#fail(name, `exceeds the limit of ${ELEMENTS_MAX} elements in one message`);
+    if (this.#elements > this.#elementsMax)
+      this.#fail(name, `exceeds the limit of ${this.#elementsMax} elements in one message`);
     return count;
   }
 

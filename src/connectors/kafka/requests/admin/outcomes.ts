@@ -5,6 +5,8 @@ import { ErrorCode, KafkaError } from '../../wire/errors.js';
 
 /** A change that fails with `unavailable` may still take effect, which is what a time-out means to an admin client. */
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.REQUEST_TIMED_OUT };
+/** Each change may touch a thousand partitions. */
+const CHANGES_AT_ONCE = 10;
 
 interface Outcome {
   readonly errorCode: number;
@@ -27,7 +29,7 @@ export function changeEach<Item, Fields extends object>(
 ): Promise<(Fields & Outcome)[]> {
   const keyOf = (item: Item): string => subjects.keyOf(item);
   const repeated = repeatedKeys(items, keyOf);
-  return mapInSlices(distinct(items, keyOf), async (item): Promise<Fields & Outcome> => {
+  const outcomeOf = async (item: Item): Promise<Fields & Outcome> => {
     const fields = subjects.fieldsOf(item);
     try {
       if (repeated.has(keyOf(item)))
@@ -36,7 +38,8 @@ export function changeEach<Item, Fields extends object>(
     } catch (caught) {
       return { ...fields, ...failureOf(caught, call, CODES) };
     }
-  });
+  };
+  return mapInSlices(distinct(items, keyOf), outcomeOf, CHANGES_AT_ONCE);
 }
 
 export const BY_NAME: Subjects<{ readonly name: string }, { readonly name: string }> = {
