@@ -125,5 +125,8 @@ export const ROWS: { readonly [Name in ApiName]?: Row<Name> } = {
     request: (name) => ({ transactionalIds: [name] }),
   },
   ListTransactions: { needs: { transaction: 'lists' }, request: () => ({}) },
-  InitProducerId: { needs: {}, request: () => ({ transactionalId: null }) },
+  InitProducerId: {
+    needs: { transaction: 'write' },
+    request: (transactionalId) => ({ transactionalId, transactionTimeoutMs: 60_000 }),
+  },
 };

@@ -102,6 +102,7 @@ export function describeBrokerSettings(nodeId: number, config: KafkaConfig): Des
     ['offsets.retention.minutes', 'int', '10080', Math.ceil(config.offsetsRetentionMs / 60_000)],
     ['offsets.topic.replication.factor', 'int', '3', 1],
     ['socket.request.max.bytes', 'int', '104857600', config.maxRequestBytes],
+    ['transaction.max.timeout.ms', 'int', '900000', config.transactionMaxTimeoutMs],
     ['transaction.state.log.min.isr', 'int', '2', 1],
     ['transaction.state.log.replication.factor', 'int', '3', 1],
     ...[...TOPIC_SETTINGS].flatMap(([name, { type, brokerName, default: fallback }]): BrokerRow[] =>
