@@ -1,7 +1,7 @@
 import { CompressionTypes } from 'kafkajs';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { useServer } from '../../support/broker/server.js';
-import { connected, fetchFrom, kafkaOf, wireOf } from './kafka-server.js';
+import { batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
 
 const DAY_MS = 24 * 3_600_000;
 const topics = [{ name: 'table', configs: { 'cleanup.policy': 'compact' } }];
@@ -37,4 +37,28 @@ it('compacts and expires tombstones within one jump of the clock, and kafkajs re
   await vi.waitFor(() => expect(seen).toEqual(['1:2', '4:4']), 20_000);
   await send(true, ['d', '6']);
   await vi.waitFor(() => expect(seen).toEqual(['1:2', '4:4', '9:6']), 20_000);
+});
+
+describe('in real time', () => {
+  const running = useServer({ connectors: ['kafka'] });
+
+  it('compacts every partition, whichever node leads it', async () => {
+    const wire = await wireOf(running());
+    const configs = Object.entries({
+      'cleanup.policy': 'compact',
+      'segment.ms': '1',
+      'min.cleanable.dirty.ratio': '0',
+    }).map(([name, value]) => ({ name, value }));
+    await wire.call('CreateTopics', 7, {
+      topics: [{ name: 'quick', numPartitions: 4, replicationFactor: 1, configs }],
+    });
+    const records = ['1', '2'].map((value) => ({ key: Buffer.from('k'), value: Buffer.from(value) }));
+    const partitions = [0, 1, 2, 3];
+    for (const partition of partitions) await produce(wire, 'quick', batchOf(records), partition);
+    for (const partition of partitions)
+      await vi.waitFor(
+        async () => expect((await fetchFrom(wire, 'quick', 0, { partition })).values).toEqual(['1:2']),
+        20_000,
+      );
+  });
 });

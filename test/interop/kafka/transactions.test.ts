@@ -1,5 +1,7 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { deferred } from '../../../src/base/deferred.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
+import { BatchService } from '../../../src/core/log/batches/batch-service.js';
 import { useServer } from '../../support/broker/server.js';
 import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, wireOf } from './kafka-server.js';
 
@@ -43,8 +45,8 @@ async function rawProducer(name: string, running = server()) {
       const response = await wire.call('TxnOffsetCommit', 3, { ...producer, groupId: name, topics });
       return response.topics[0]!.partitions[0]!.errorCode;
     },
-    end: async (committed: boolean, version = 3) =>
-      (await wire.call('EndTxn', version, { ...producer, committed })).errorCode,
+    end: async (committed: boolean, version = 3, through = wire) =>
+      (await through.call('EndTxn', version, { ...producer, committed })).errorCode,
   };
 }
 
@@ -207,5 +209,29 @@ describe('with the test API', () => {
     expect(await open.end(true)).toBe(ErrorCode.PRODUCER_FENCED);
     expect(await fetchFrom(open.wire, 'open', 1)).toMatchObject({ lastStableOffset: 2, highWatermark: 2 });
     expect([await idle.add(), await idle.send(), await idle.end(true)]).toEqual([[0], 0, 0]);
+  });
+
+  it('aborts a batch that is stored after its transaction has committed', async () => {
+    const { wire, add, send, end } = await rawProducer('late', tested());
+    await add();
+    const [arrived, released] = [deferred<undefined>(), deferred<undefined>()];
+    const spy = vi.spyOn(BatchService.prototype, 'append').mockImplementationOnce(async function (
+      this: BatchService,
+      batch,
+    ) {
+      arrived.resolve(undefined);
+      await released.promise;
+      return this.append(batch);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const sending = send();
+    await arrived.promise;
+    expect(await end(true, 3, await wireOf(tested()))).toBe(0);
+    released.resolve(undefined);
+    expect(await sending).toBe(ErrorCode.INVALID_TXN_STATE);
+    expect(await fetchFrom(wire, 'late', 0, { isolationLevel: 1 })).toMatchObject({
+      lastStableOffset: 3,
+      abortedTransactions: [{ firstOffset: 1 }],
+    });
   });
 });

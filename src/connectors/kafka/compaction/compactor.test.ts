@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CoreRig } from '../../../../test/support/kafka/core-rig.js';
 import { scaled, seedOr } from '../../../../test/support/harness/switches.js';
@@ -10,7 +11,6 @@ import { buildBatch, type NewRecord } from '../wire/batch/build.js';
 import { AT, BATCH_HEADER_BYTES, hasValidCrc, readBatchHeader, updateCrc } from '../wire/batch/header.js';
 import { readRecords } from '../wire/batch/records.js';
 import { Compactor } from './compactor.js';
-import { gzipSync } from 'node:zlib';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
