@@ -6,14 +6,19 @@ import { join } from 'node:path';
 export const RELEASE = '95c202c632fb83eceec8244493fc5222cb5f69ab';
 
 const root = join(import.meta.dirname, '..');
+const folder = join(root, '.cache/releases', RELEASE.slice(0, 7));
 const STEP_MS_MAX = 900_000;
+
+/** The folder of the current release, if `buildRelease` has built it. */
+export function builtRelease(): string | undefined {
+  return existsSync(folder) ? folder : undefined;
+}
 
 /**
  * The folder of the current release, built from this repository's history with the dependencies of its own lock file.
  * The build is kept in .cache/releases. Returns undefined if the history lacks the commit, as in a shallow clone.
  */
 export function buildRelease(): string | undefined {
-  const folder = join(root, '.cache/releases', RELEASE.slice(0, 7));
   if (existsSync(folder)) return folder;
   if (spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: root }).status !== 0)
     return undefined;

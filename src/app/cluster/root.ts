@@ -5,13 +5,16 @@ import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
 import { requireOnAllNodes } from '../../cluster/features.js';
 import { pause } from '../../cluster/held-calls.js';
+import { aboutEndpoints, layoutOf } from '../../cluster/layout.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import { openBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
+import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
 import { registerControllerTranslators, runsOnController } from '../serving/connectors.js';
@@ -24,6 +27,7 @@ import {
   type RunningBroker,
 } from '../instance.js';
 import { Lifecycle, type Stage } from '../serving/lifecycle.js';
+import { advertisedEndpoints } from '../serving/listeners.js';
 import { withReleasedNames, type PublicBroker } from '../released-names.js';
 import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
@@ -66,7 +70,11 @@ export class ClusterRoot implements Instance, RunningBroker {
       partitionCount: () => this.#node?.partitionCount ?? 1,
     };
     const election = new ControllerElection({ isGateway: config.nats.gateway });
-    const about = (): MemberAbout => ({ ...election.about(), ...this.#node?.about() });
+    const about = (): MemberAbout => ({
+      ...election.about(),
+      ...this.#node?.about(),
+      ...this.#aboutEndpoints(),
+    });
     const membership = new Membership({ ...parts, clock, log, serving, election, about });
     this.config = config;
     this.#parts = parts;
@@ -75,6 +83,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     this.#serving = serving;
     this.#election = election;
     this.#membership = membership;
+    serving.nodes = this.#clusterNodes();
 
     const phase = (): Phase => this.phase;
     const api = serving.apiStage(() =>
@@ -155,6 +164,28 @@ export class ClusterRoot implements Instance, RunningBroker {
 
   stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
     return (this.#stopping ??= this.#stop(graceMs));
+  }
+
+  #clusterNodes(): ClusterNodes {
+    const election = this.#election;
+    return {
+      layoutOf: (listener) =>
+        layoutOf(
+          this.#membership.cluster.coordinator.members(),
+          listener,
+          (target) => this.#node?.access.catalog.partitionOf(target) ?? CONTROLLER,
+        ),
+      get leadsController() {
+        return election.leadership?.held === true;
+      },
+    };
+  }
+
+  /** A stopping node withdraws its addresses first, so that clients are told about the others when it closes their connections. */
+  #aboutEndpoints(): MemberAbout {
+    if (this.#stopping !== undefined) return {};
+    const bound = [...(this.#membership.standbyAddresses ?? []), ...this.#serving.addresses];
+    return aboutEndpoints(advertisedEndpoints(this.config, bound));
   }
 
   /** The other partitions are handed over first and the controller last, while all clients are still served. */

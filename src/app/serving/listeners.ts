@@ -1,6 +1,8 @@
+import type { Address } from '../../connectors/kit/connector.js';
 import type { ListenerDescription, TryAgain } from '../../connectors/kit/descriptor.js';
 import type { ListenerPlan } from '../../connectors/kit/net/listener-plan.js';
 import { withoutPlain, type TlsSource } from '../../connectors/kit/net/tls-gate.js';
+import type { Endpoint } from '../../core/ports/cluster-nodes.js';
 import { enabledConnectors, type Descriptor } from './connectors.js';
 import type { Config } from '../settings.js';
 
@@ -49,6 +51,17 @@ export function portSettings(config: Config): readonly PortSetting[] {
       yieldsPort === true ? [] : [{ setting: variable, port }],
     ),
   ];
+}
+
+/** Where clients reach the bound listeners that have an advertised address, by name. Of two with one name, the later counts. */
+export function advertisedEndpoints(config: Config, bound: readonly Address[]): Record<string, Endpoint> {
+  const endpoints: Record<string, Endpoint> = {};
+  for (const { name, advertised } of enabledConnectors(config).flatMap((one) => one.listeners(config))) {
+    const address = bound.findLast((one) => one.name === name);
+    if (advertised !== undefined && address !== undefined)
+      endpoints[name] = { host: advertised.host, port: advertised.port || address.port };
+  }
+  return endpoints;
 }
 
 function openListeners(

@@ -7,6 +7,7 @@ import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { OpenBroker } from '../../core/broker-types.js';
+import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
 import { createApiServer } from '../../ops/api/server.js';
@@ -49,6 +50,8 @@ export class Serving {
   readonly clock: Clock;
   /** Set by `testApiStage`, if the test API is enabled. */
   testApi: TestApi | undefined;
+  /** Set in a cluster, before the connectors start. */
+  nodes: ClusterNodes | undefined;
   readonly #parts: InstanceParts;
   readonly #lifetime: Lifetime | undefined;
   readonly #bodies: BodyBudget;
@@ -191,6 +194,7 @@ export class Serving {
       events: this.events,
       faults: this.#faults,
       lifetime: this.#lifetime,
+      nodes: this.nodes,
       identity,
       tls,
       bodies: this.#bodies,

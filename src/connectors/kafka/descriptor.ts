@@ -23,15 +23,19 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   check: ({ connectors, security: { certFilename, certData, allowPlain } }) =>
     listenerProblems(connectors.kafka, { hasCertificate: certFilename + certData !== '', allowPlain }),
   listeners: ({ connectors }) =>
-    listenersOf(connectors.kafka).map(({ name, title, port, yieldsPort = false, variable, hasTls }) => ({
-      ...LISTENER,
-      name,
-      title,
-      port,
-      yieldsPort,
-      variable,
-      tls: hasTls ? 'only' : 'never',
-    })),
+    listenersOf(connectors.kafka).map(
+      ({ name, title, port, yieldsPort = false, variable, hasTls, ...rest }) => ({
+        ...LISTENER,
+        name,
+        title,
+        port,
+        yieldsPort,
+        variable,
+        tls: hasTls ? 'only' : 'never',
+        advertised:
+          rest.advertisedHost === '' ? undefined : { host: rest.advertisedHost, port: rest.advertisedPort },
+      }),
+    ),
   clientSetup: ({ connectors }, urlOf) => ({
     endpoints: Object.fromEntries(
       listenersOf(connectors.kafka).map(({ name, title }) => [title, urlOf(name, '')]),

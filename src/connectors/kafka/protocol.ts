@@ -44,19 +44,15 @@ export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<
 
 function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
   const groups = new GroupCoordinator(config, context);
-  const groupService = onController(context.placement, 'kafka.groups', groupOperations(groups));
+  const groupService = onController(context, 'kafka.groups', groupOperations(groups));
   const transactions = new TransactionCoordinator(config, context, groups);
-  const transactionService = onController(
-    context.placement,
-    'kafka.transactions',
-    transactionOperations(transactions),
-  );
+  const transactionService = onController(context, 'kafka.transactions', transactionOperations(transactions));
   const compactor = new Compactor(config, context);
   const shared: Shared = {
     config,
     counters: newCounters(),
     users: new Users(config.users),
-    brokers: new Brokers(config),
+    brokers: new Brokers(config, context.nodes),
     topics: new Topics(config, context),
     groups: groupService.operations,
     transactions: transactionService.operations,

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Broker } from '../../core/broker-api.js';
+import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Clock } from '../../base/clock.js';
@@ -105,6 +106,8 @@ export interface ConnectorContext {
   readonly clients: Clients;
   /** Absent: this node has all channels. Else the connector runs on every node of a cluster. */
   readonly placement?: Placement | undefined;
+  /** Present in every cluster, also in one with a single partition, which has no placement. */
+  readonly nodes?: ClusterNodes | undefined;
   /** Where the connector reports what happens to messages outside the core. */
   readonly events: MessageEvents;
   /** Absent: the test API is off. A client's broker applies them, so they are needed only for calls that do not reach it. */

@@ -2,6 +2,7 @@ import type * as v from 'valibot';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Translator } from '../../core/message.js';
+import type { Endpoint } from '../../core/ports/cluster-nodes.js';
 import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
@@ -119,6 +120,8 @@ export interface ListenerDescription {
   /** The protocols that TLS offers by ALPN. */
   readonly alpn: readonly string[];
   readonly tryAgain: TryAgain;
+  /** Where clients reach it. A cluster's nodes tell each other; see `ClusterNodes`. The port 0 stands for the one that is bound. */
+  readonly advertised?: Endpoint | undefined;
 }
 
 /** The port of a listener whose setting is an `optionalPortSetting`. A port that the user has set must be free. */

@@ -1,12 +1,8 @@
 import { BlockList, isIPv4, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import type { Endpoint } from '../../../core/ports/cluster-nodes.js';
 import type { KafkaConfig } from '../config.js';
 import { listenersOf } from './listeners.js';
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 type Addresses = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress'>;
 

@@ -1,9 +1,12 @@
-import type { Socket } from 'node:net';
+import { createHash } from 'node:crypto';
 import type { ChannelName } from '../../../core/channel-name.js';
+import type { ClusterLayout, ClusterNodes, Endpoint } from '../../../core/ports/cluster-nodes.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { KafkaConfig } from '../config.js';
-import { advertisedEndpoint, type Endpoint } from './advertised.js';
+import { advertisedEndpoint } from './advertised.js';
+import { listenersOf } from './listeners.js';
 
-export interface KafkaBroker extends Endpoint {
+interface KafkaBroker extends Endpoint {
   readonly nodeId: number;
 }
 
@@ -17,16 +20,65 @@ export interface ClusterView {
   leaderOf(log: ChannelName): number;
 }
 
+/** The ids of a cluster's brokers have six digits. */
+const FIRST_ID = 100_000;
+const IDS = 900_000;
+
 export class Brokers {
   readonly #config: KafkaConfig;
+  readonly #nodes: ClusterNodes | undefined;
 
-  constructor(config: KafkaConfig) {
+  constructor(config: KafkaConfig, nodes?: ClusterNodes) {
     this.#config = config;
+    this.#nodes = nodes;
   }
 
-  viewOf(connection: { readonly listener: string; readonly socket: Socket }): ClusterView {
+  viewOf(connection: Parameters<typeof advertisedEndpoint>[1]): ClusterView {
     const { nodeId, clusterId } = this.#config;
-    const self = { nodeId, ...advertisedEndpoint(this.#config, connection) };
-    return { clusterId, brokers: [self], controller: self, leaderOf: () => self.nodeId };
+    const own = advertisedEndpoint(this.#config, connection);
+    const listener = listenersOf(this.#config).find(({ name }) => name === connection.listener);
+    // Without an advertised host, nobody knows how this client could reach the other nodes.
+    if (this.#nodes !== undefined && listener !== undefined && listener.advertisedHost !== '')
+      return { clusterId, ...viewOfCluster(this.#nodes.layoutOf(listener.name), own) };
+    const self = { nodeId, ...own };
+    return { clusterId, brokers: [self], controller: self, leaderOf: () => nodeId };
   }
+}
+
+/** Each address is one broker, so nodes behind a load balancer look like one. `own` is listed if no node is, as when the last one stops. */
+function viewOfCluster(layout: ClusterLayout, own: Endpoint): Omit<ClusterView, 'clusterId'> {
+  const byAddress = brokersAt(layout.endpoints.size > 0 ? [...layout.endpoints.values()] : [own]);
+  const brokers = [...byAddress.values()].sort((a, b) => a.nodeId - b.nodeId);
+  const byNode = new Map<string | undefined, KafkaBroker | undefined>();
+  for (const [node, endpoint] of layout.endpoints) byNode.set(node, byAddress.get(addressOf(endpoint)));
+  // A leader that clients cannot reach, or none, has a substitute that forwards. All nodes choose the same one.
+  const substituteFor = (name: string): KafkaBroker =>
+    brokers[brokers.length > 1 ? hashOf(name) % brokers.length : 0] as KafkaBroker;
+  return {
+    brokers,
+    controller: byNode.get(layout.leaderOf(ON_CONTROLLER)) ?? substituteFor(''),
+    leaderOf: (log) => (byNode.get(layout.leaderOf({ log })) ?? substituteFor(log)).nodeId,
+  };
+}
+
+/** An id comes from the address, because a node has nothing else that survives its restart. If two collide, the later address moves up. */
+function brokersAt(endpoints: readonly Endpoint[]): ReadonlyMap<string, KafkaBroker> {
+  const distinct = new Map(endpoints.map((endpoint) => [addressOf(endpoint), endpoint]));
+  const taken = new Set<number>();
+  const brokers = new Map<string, KafkaBroker>();
+  for (const [address, { host, port }] of [...distinct].sort(([a], [b]) => (a < b ? -1 : 1))) {
+    let nodeId = FIRST_ID + (hashOf(address) % IDS);
+    while (taken.has(nodeId)) nodeId++;
+    taken.add(nodeId);
+    brokers.set(address, { nodeId, host, port });
+  }
+  return brokers;
+}
+
+function addressOf({ host, port }: Endpoint): string {
+  return `${host}:${port}`;
+}
+
+function hashOf(text: string): number {
+  return createHash('sha256').update(text).digest().readUInt32BE();
 }

@@ -1,6 +1,8 @@
 import { deserialize, serialize } from 'node:v8';
 import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
+import { notLeader } from '../../../core/ports/leadership.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { KafkaError } from '../wire/errors.js';
 
 /** Takes and returns data that `structuredClone` can copy. `signal` fires when the caller no longer waits. */
@@ -16,17 +18,24 @@ export interface ControllerService<Operations> {
 
 /** Makes the operations of a coordinator, which keeps its state on the controller's leader, callable from every node. */
 export function onController<Operations extends { readonly [Name in keyof Operations]: Operation }>(
-  placement: Placement | undefined,
+  { placement, nodes }: Pick<ServerContext, 'placement' | 'nodes'>,
   service: string,
   local: Operations,
 ): ControllerService<Operations> {
-  if (placement === undefined) return { operations: local, stop: () => undefined };
-  const run = (name: string, request: unknown, signal: AbortSignal | undefined): Promise<unknown> =>
-    Object.hasOwn(local, name)
-      ? local[name as keyof Operations](request as never, signal)
-      : Promise.reject(
-          new BrokerError('unavailable', `The controller's leader does not know ${service}.${name}`),
-        );
+  if (nodes === undefined) return { operations: local, stop: () => undefined };
+  const run = async (name: string, request: unknown, signal?: AbortSignal): Promise<unknown> => {
+    if (!Object.hasOwn(local, name))
+      throw new BrokerError('unavailable', `The controller's leader does not know ${service}.${name}`);
+    // Many answers and refusals come from memory alone, so nothing else would notice that another leader has taken over meanwhile.
+    return local[name as keyof Operations](request as never, signal).finally(() => {
+      if (!nodes.leadsController) throw notLeader();
+    });
+  };
+  const through = (call: typeof run): Operations => {
+    const entries = Object.keys(local).map((name) => [name, call.bind(undefined, name)]);
+    return Object.fromEntries(entries) as Operations;
+  };
+  if (placement === undefined) return { operations: through(run), stop: () => undefined };
   const stop = placement.serve(service, {
     async call(body, signal) {
       // A copy, because the request's bytes would be views of a buffer that the link reuses.
@@ -48,6 +57,5 @@ export function onController<Operations extends { readonly [Name in keyof Operat
     if ('result' in answer) return answer.result;
     throw new KafkaError(answer.code, answer.message);
   };
-  const entries = Object.keys(local).map((name) => [name, forward.bind(undefined, name)]);
-  return { operations: Object.fromEntries(entries) as Operations, stop };
+  return { operations: through(forward), stop };
 }

@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { realTime } from '../../../base/clock.js';
+import { nextTurn } from '../../../base/turn.js';
 import type { BatchPage, BatchPosition } from '../../../core/batch-types.js';
 import { wireBatchesOf } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
@@ -14,8 +14,8 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 export const READ_COMMITTED = 1;
 /** As Kafka's `fetch.max.bytes`. */
 const RESPONSE_BYTES_MAX = 55 * 2 ** 20;
-/** Other connections are served after this many partitions. */
-const READS_PER_TURN = 1_000;
+/** The partitions that are read at once. Other connections are served between such groups. */
+const READS_AT_ONCE = 100;
 const WAIT_MS_MAX = 5 * 60_000;
 
 /** One partition of a Fetch, with what has been read for it so far. */
@@ -25,6 +25,8 @@ interface Reading {
   position: BatchPosition | undefined;
   errorCode: number;
   bytesLeft: number;
+  /** It has more records than the response can take. */
+  isCut?: boolean;
   readonly pages: BatchPage[];
   readonly records: Uint8Array[];
 }
@@ -84,17 +86,14 @@ async function readUntilEnough(
   const budget = {
     used: 0,
     max: Math.min(request.maxBytes, RESPONSE_BYTES_MAX),
-    isCut: false,
     committedOnly,
   };
   for (let isLastRound = false; ;) {
-    for (const [i, reading] of readings.entries()) {
-      if (i > 0 && i % READS_PER_TURN === 0) await nextTurn();
-      await readMore(reading, budget, call);
-    }
+    await readRound(readings, budget, call);
     const positions = readings.flatMap(({ position }) => position ?? []);
     const waitMs = deadline - clock.now();
-    const isEnough = budget.used >= request.minBytes || budget.isCut || positions.length < readings.length;
+    const isCut = readings.some((reading) => reading.isCut);
+    const isEnough = budget.used >= request.minBytes || isCut || positions.length < readings.length;
     if (isEnough || isLastRound || waitMs <= 0 || positions.length === 0 || connection.signal.aborted) break;
     // The next round reports an error of the wait for the partitions that it concerns.
     isLastRound = await client.broker.batches
@@ -110,12 +109,29 @@ async function readUntilEnough(
 interface Budget {
   used: number;
   readonly max: number;
-  /** A partition has more records than the response can take. */
-  isCut: boolean;
   readonly committedOnly: boolean;
 }
 
-async function readMore(reading: Reading, budget: Budget, call: Call): Promise<void> {
+/** Reads each partition once. A read may be a round trip to another node, so those whose limits fit into the budget together run at once. */
+async function readRound(readings: readonly Reading[], budget: Budget, call: Call): Promise<void> {
+  for (let [next, sinceTurn] = [0, 0]; next < readings.length;) {
+    if (sinceTurn >= READS_AT_ONCE) sinceTurn = await nextTurn().then(() => 0);
+    let left = budget.max - budget.used;
+    const group = readings.slice(next, next + READS_AT_ONCE).filter(({ bytesLeft }, i) => {
+      left -= Math.max(bytesLeft, 0);
+      return i === 0 || left >= 0;
+    });
+    const wasEmpty = budget.used === 0;
+    await Promise.all(group.map((reading) => readMore(reading, budget, call)));
+    // The first batch of a response may exceed the limits, or its consumer could never move on.
+    const first = wasEmpty ? group.find(({ records, isCut }) => isCut || records.length > 0) : undefined;
+    if (first?.records.length === 0) await readMore(first, budget, call, true);
+    next += group.length;
+    sinceTurn += group.length;
+  }
+}
+
+async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne = false): Promise<void> {
   const { position } = reading;
   if (position === undefined) return;
   const { committedOnly } = budget;
@@ -124,7 +140,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call): Promise<v
     const page = await call.client.broker.batches.read({
       ...position,
       maxBytes,
-      atLeastOne: budget.used === 0,
+      atLeastOne,
       committedOnly,
     });
     const { start, stable, end } = page.offsets;
@@ -136,7 +152,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call): Promise<v
       );
     reading.pages.push(page);
     reading.position = { channel: position.channel, offset: page.next };
-    budget.isCut ||= page.next < (committedOnly ? stable : end);
+    reading.isCut = page.next < (committedOnly ? stable : end);
     for (const batch of wireBatchesOf(page, position.offset)) {
       reading.records.push(batch);
       reading.bytesLeft -= batch.length;

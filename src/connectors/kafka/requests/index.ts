@@ -7,6 +7,7 @@ import { GROUP_HANDLERS } from './groups/index.js';
 import { listOffsets } from './list-offsets.js';
 import { metadata } from './metadata.js';
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
+import { inOrder } from './produce-order.js';
 import { produce } from './produce.js';
 import { SASL_HANDLERS } from './sasl/index.js';
 import { TRANSACTION_HANDLERS } from './transactions/index.js';
@@ -18,7 +19,7 @@ export const HANDLERS: Handlers = {
   Metadata: metadata,
   ...ADMIN_HANDLERS,
   FindCoordinator: findCoordinator,
-  Produce: produce,
+  Produce: inOrder(produce),
   Fetch: fetch,
   ListOffsets: listOffsets,
   OffsetForLeaderEpoch: offsetForLeaderEpoch,

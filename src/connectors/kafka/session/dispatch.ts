@@ -106,7 +106,12 @@ async function run(
   } else {
     const client = connection.login.client ?? (await connection.login.withoutSasl(clientId));
     // A pipelined request must not wait here, so its handler copes with a registry that lags.
-    if (handler.isPipelined !== true) await shared.current();
+    const catchingUp = handler.isPipelined === true ? undefined : shared.current();
+    if (catchingUp !== undefined) {
+      await catchingUp;
+      // After a pause of this node, the client may have gone on elsewhere, and its old EndTxn would end its next transaction.
+      if (!connection.socket.readable) return undefined;
+    }
     response = await handler.handle(request, {
       version,
       clientId,

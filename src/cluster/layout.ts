@@ -1,0 +1,34 @@
+import type { ClusterLayout, Endpoint } from '../core/ports/cluster-nodes.js';
+import { CONTROLLER } from '../core/ports/peer-partitions.js';
+import type { RoutingTarget } from '../core/ports/placement.js';
+import type { Member, MemberAbout } from './contract.js';
+import { controllerReportOf, reportOf } from './partitions/reports.js';
+
+/** By the name of the listener. */
+export type Endpoints = Readonly<Record<string, Endpoint>>;
+
+/** The part of a heartbeat that says where clients reach the node. Nodes of the first two releases neither send nor read it. */
+export function aboutEndpoints(endpoints: Endpoints): MemberAbout {
+  return Object.keys(endpoints).length === 0 ? {} : { endpoints: JSON.stringify(endpoints) };
+}
+
+export function layoutOf(
+  members: readonly Member[],
+  listener: string,
+  partitionOf: (target: RoutingTarget) => number,
+): ClusterLayout {
+  const endpoints = new Map<string, Endpoint>();
+  const leaders = new Map<number, { readonly id: string; readonly epoch: number }>();
+  for (const member of members) {
+    const { id, about } = member;
+    const endpoint = (JSON.parse(String(about?.['endpoints'] ?? '{}')) as Endpoints)[listener];
+    if (endpoint !== undefined) endpoints.set(id, endpoint);
+    // With one partition, only the role says who leads.
+    const { role, epoch: controllerEpoch } = controllerReportOf(member);
+    const controller = role === 'owner' ? [{ partition: CONTROLLER, epoch: controllerEpoch }] : [];
+    // A former leader's last heartbeat may still claim a partition.
+    for (const { partition, epoch } of [...controller, ...reportOf(member).owns])
+      if (epoch > (leaders.get(partition)?.epoch ?? 0)) leaders.set(partition, { id, epoch });
+  }
+  return { endpoints, leaderOf: (target) => leaders.get(partitionOf(target))?.id };
+}

@@ -1,0 +1,42 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { Connection } from '../session/connection.js';
+import type { Handler } from '../session/handler.js';
+import { ProduceGate } from '../session/produce-gate.js';
+import { AT, BATCH_HEADER_BYTES } from '../wire/batch/header.js';
+import { ErrorCode } from '../wire/errors.js';
+import type { ProduceRequest, ProduceResponse } from '../wire/gen/messages.js';
+
+const gates = new WeakMap<Connection, ProduceGate>();
+
+/** Sends a connection's requests through its `ProduceGate`. One that the gate refuses closes the connection, so the client retries. */
+export function inOrder(produce: Handler<'Produce'>): Handler<'Produce'> {
+  return {
+    ...produce,
+    handle(request, call) {
+      const gate = gates.get(call.connection) ?? new ProduceGate();
+      gates.set(call.connection, gate);
+      return gate.pass(call.shared.current, () => {
+        const response = Promise.resolve(produce.handle(request, call));
+        if (hasFirstBatch(request)) gate.holdFor(response.then(requireNoRetry));
+        return response;
+      });
+    },
+  };
+}
+
+/** Whether one of the batches, which are not validated yet, has a producer id and the sequence 0. */
+function hasFirstBatch({ topicData }: ProduceRequest): boolean {
+  return topicData.some(({ partitionData }) =>
+    partitionData.some(({ records }) => {
+      if (records === null || records.length < BATCH_HEADER_BYTES) return false;
+      const header = new DataView(records.buffer, records.byteOffset, BATCH_HEADER_BYTES);
+      return header.getInt32(AT.baseSequence) === 0 && header.getInt8(AT.producerId) >= 0;
+    }),
+  );
+}
+
+function requireNoRetry(response: ProduceResponse | undefined): void {
+  const partitions = response?.responses?.flatMap(({ partitionResponses = [] }) => partitionResponses);
+  if (partitions?.some(({ errorCode }) => errorCode === ErrorCode.KAFKA_STORAGE_ERROR) === true)
+    throw new BrokerError('unavailable', "A producer's first batch must be sent again before its later ones");
+}

@@ -1,0 +1,38 @@
+import { nextTurn } from '../../../base/turn.js';
+
+/**
+ * Starts the Produce requests of one connection in order, and holds them back in two cases:
+ * - This node's registry may lack a new topic or transaction.
+ * - A producer's first batch for a partition is not stored yet. A log lets an unknown producer start at any sequence, so if the first
+ *   batch failed and the second were stored, the first could never be stored before it.
+ */
+export class ProduceGate {
+  readonly #firstBatches = new Set<Promise<unknown>>();
+  /** Resolves when the last request that is held has started. Once one has been refused, all later ones are. */
+  #lastHeld: Promise<unknown> | undefined;
+
+  /** Rejects without calling `start` if what the request has waited for has failed. */
+  pass<T>(current: () => Promise<void> | undefined, start: () => Promise<T>): Promise<T> {
+    const isOpen = this.#lastHeld === undefined && this.#firstBatches.size === 0 && current() === undefined;
+    if (isOpen) return start();
+    const started = Promise.resolve(this.#lastHeld).then(async () => {
+      await Promise.all(this.#firstBatches);
+      // Other connections are served between the requests that were held.
+      await nextTurn();
+      await current();
+      if (this.#lastHeld === started) this.#lastHeld = undefined;
+      return { result: start() };
+    });
+    this.#lastHeld = started;
+    return started.then(({ result }) => result);
+  }
+
+  /** Holds later requests until `stored` resolves, and refuses them for good if it rejects. */
+  holdFor(stored: Promise<unknown>): void {
+    this.#firstBatches.add(stored);
+    stored.then(
+      () => this.#firstBatches.delete(stored),
+      () => undefined,
+    );
+  }
+}
