@@ -193,6 +193,6 @@ export interface BatchRewriteRequest {
   readonly logId: number;
   /** The last offset of each batch to remove. Remove an abort marker only after the batches of its transaction. */
   readonly remove: readonly number[];
-  /** Batches as they were read, each with its new body. */
+  /** Batches as they were read, each with its new body and `maxTime`. */
   readonly replace: readonly StoredBatch[];
 }

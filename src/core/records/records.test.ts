@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../base/bytes.js';
+import { writeBatch } from '../log/batches/batch-codec.js';
 import type { ChannelName } from '../channel-name.js';
 import { encodeMessage } from '../message-codec.js';
 import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
@@ -56,6 +57,12 @@ function told(payload: Uint8Array, position: number): unknown[] {
 
 const id = fc.nat({ max: 0xffffffff });
 const big = fc.maxSafeNat();
+const storedBatch = fc.tuple(fc.nat(), fc.uint8Array()).map(([maxTime, body]) => {
+  const w = new ByteWriter();
+  const producer = { producerId: -1, producerEpoch: 0, firstSequence: 0, clientId: '' };
+  writeBatch(w, { kind: 'records', count: 1, maxTime, body, ...producer }, 0);
+  return { maxTime, bytes: w.buffer.subarray(0, w.length) };
+});
 const text = fc.string({ unit: 'grapheme', maxLength: 30 });
 const sequences = fc.array(fc.nat(10_000), { minLength: 1, maxLength: 20 });
 const enqueued = fc.record({
@@ -269,7 +276,7 @@ const cases: fc.Arbitrary<Case>[] = [
     },
     told: () => ['batchTrim', log, offset],
   })),
-  fc.tuple(id, big, fc.uint8Array()).map(([log, lastOffset, bytes]) => ({
+  fc.tuple(id, big, storedBatch).map(([log, lastOffset, { bytes, maxTime }]) => ({
     write: (w) => {
       w.u8(RecordType.batchRewrite);
       w.u32(log);
@@ -281,7 +288,7 @@ const cases: fc.Arbitrary<Case>[] = [
     told: (position, end) => [
       'batchRewrite',
       log,
-      [{ lastOffset, position: position + end - bytes.length, length: bytes.length }],
+      [{ lastOffset, position: position + end - bytes.length, length: bytes.length, maxTime }],
     ],
   })),
   fc.tuple(enqueued, big, fc.nat(500)).map(([a, at, length]) => ({

@@ -1,5 +1,6 @@
 import type { ByteWriter } from '../../base/bytes.js';
 import { ByteReader } from '../../base/bytes.js';
+import { readBatch } from '../log/batches/batch-codec.js';
 import { bodyBytesAt } from '../message-codec.js';
 
 /*
@@ -213,14 +214,16 @@ export interface BatchEdit {
   readonly lastOffset: number;
   readonly position: number;
   readonly length: number;
+  /** From the new bytes. */
+  readonly maxTime: number;
 }
 
 function readBatchEdits(position: number, r: ByteReader): BatchEdit[] {
   return Array.from({ length: r.varint() }, () => {
     const lastOffset = r.u64();
     const length = r.u32();
-    r.skip(length);
-    return { lastOffset, position: position + r.at - length, length };
+    const maxTime = length === 0 ? -1 : readBatch(r.bytes(length), 0).maxTime;
+    return { lastOffset, position: position + r.at - length, length, maxTime };
   });
 }
 

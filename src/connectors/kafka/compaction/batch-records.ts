@@ -24,12 +24,15 @@ const compress = promisify(gzip);
 /** Returns whether to keep the record. The key is valid only during the call. */
 export type RecordFilter = (offset: number, key: Uint8Array | null, isTombstone: boolean) => boolean;
 
+/** What is left of a batch. */
+export type Kept = 'all' | 'none' | StoredBatch;
+
 /** Walks over the records of batches, and lets other work run in between. */
 export class RecordWalker {
   #bytes = 0;
 
-  /** Returns `all`, `none`, or the body of a batch that has only the kept records. The batch's own body is spoilt then. */
-  async filter(batch: StoredBatch, keeps: RecordFilter): Promise<'all' | 'none' | Buffer> {
+  /** The given batch's body is overwritten if only some of its records are kept. */
+  async filter(batch: StoredBatch, keeps: RecordFilter): Promise<Kept> {
     if (batch.message !== undefined) {
       const { key, value } = recordOfMessage(batch.message, batch.body, batch.storedAt);
       return keeps(batch.offset, key, value === null) ? 'all' : 'none';
@@ -63,7 +66,11 @@ export class RecordWalker {
     kept.writeInt32BE(count, AT.recordCount);
     if (!isLogAppendTime) writeInt64(kept, maxTimestamp, AT.maxTimestamp);
     updateCrc(kept);
-    return kept;
+    return {
+      ...batch,
+      body: kept,
+      maxTime: isLogAppendTime ? batch.maxTime : Math.min(maxTimestamp, batch.maxTime),
+    };
   }
 }
 

@@ -4,6 +4,7 @@ import { CoreRig } from '../../../../test/support/kafka/core-rig.js';
 import { scaled, seedOr } from '../../../../test/support/harness/switches.js';
 import { SeededIds } from '../../../base/ids.js';
 import { EventIndex } from '../../../core/log/event-index.js';
+import { recordAtTime } from '../records/offsets.js';
 import { KEY_TAG } from '../records/translator.js';
 import { wireBatchOf } from '../records/wire-batches.js';
 import { channelOf } from '../topics/names.js';
@@ -198,6 +199,17 @@ describe('what is kept', () => {
     await rig.advance(DAY_MS);
     expect((await rig.after(2 * DAY_MS)).map((text) => text.slice(0, 3))).toEqual(['0:a', '1:b', '2:a']);
   });
+});
+
+it('finds the highest timestamp that is left, also after a crash', async () => {
+  const rig = await start();
+  const at = (text: string, timestamp: number) => ({ ...recordOf(text), timestamp });
+  await rig.append('t', [at('a=1', 900), at('b=1', 100)], { maxTime: 900 });
+  await rig.append('t', [at('a=2', 500)], { maxTime: 500 });
+  await rig.advance(DAY_MS);
+  expect(await recordAtTime(rig.broker.batches, channel, 'latest')).toMatchObject({ offset: 2 });
+  await rig.crash();
+  expect(await recordAtTime(rig.broker.batches, channel, 'latest')).toMatchObject({ offset: 2 });
 });
 
 it('frees the journal and the index', async () => {

@@ -2,7 +2,7 @@ import { nextTurn } from '../../../base/turn.js';
 import type { AbortedTransaction, BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { RecordWalker } from './batch-records.js';
+import { RecordWalker, type Kept } from './batch-records.js';
 import { KeyMap } from './key-map.js';
 
 /** How much is read, and rewritten, at a time. */
@@ -90,8 +90,8 @@ export class Pass {
       if (kept !== 'none' && batch.kind === 'transactional') this.#withRecords.add(batch.producerId);
       if (kept === 'none') edits.remove.push(batch.offset + batch.count - 1);
       else if (kept !== 'all') {
-        edits.replace.push({ ...batch, body: kept });
-        bytes += kept.length;
+        edits.replace.push(kept);
+        bytes += kept.body.length;
       }
       if (bytes >= PAGE_BYTES || edits.remove.length >= REMOVALS_MAX) await write();
     }
@@ -104,7 +104,7 @@ export class Pass {
     return this.#hasExpired(offset) && !hasRecords ? 'none' : 'all';
   }
 
-  async #keptOf(batch: StoredBatch): Promise<'all' | 'none' | Buffer> {
+  async #keptOf(batch: StoredBatch): Promise<Kept> {
     const { oversized, batchBytesMax } = this.#request;
     this.#keepsTombstones ||= oversized.has(batch.offset);
     const kept = await this.#walker.filter(batch, (offset, key, isTombstone) => {
@@ -114,7 +114,8 @@ export class Pass {
     });
     if (kept === 'none') oversized.delete(batch.offset);
     // zstd finds repetitions over far longer distances than gzip does.
-    if (typeof kept === 'string' || kept.length <= Math.max(batch.body.length, batchBytesMax)) return kept;
+    if (typeof kept === 'string' || kept.body.length <= Math.max(batch.body.length, batchBytesMax))
+      return kept;
     oversized.add(batch.offset);
     this.#keepsTombstones = true;
     return 'all';

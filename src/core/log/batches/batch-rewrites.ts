@@ -34,7 +34,7 @@ export function writeRewrite(
   for (const lastOffset of remove) {
     main.u64(lastOffset);
     main.u32(0);
-    edits.push({ lastOffset, position: 0, length: 0 });
+    edits.push({ lastOffset, position: 0, length: 0, maxTime: -1 });
   }
   for (const batch of replace) {
     const lastOffset = batch.offset + batch.count - 1;
@@ -43,7 +43,7 @@ export function writeRewrite(
     const position = main.offset;
     writeBatch(main, batch, batch.offset);
     main.patchU32(position - 4, main.offset - position);
-    edits.push({ lastOffset, position, length: main.offset - position });
+    edits.push({ lastOffset, position, length: main.offset - position, maxTime: batch.maxTime });
   }
   const base = core.pipeline.append(main, true, {
     position: -1,
@@ -60,7 +60,7 @@ export function writeRewrite(
 export function applyRewrite({ queues }: CoreContext, log: BatchLog, edits: readonly BatchEdit[]): void {
   const { index, batches } = log;
   const removed = new Set<number>();
-  for (const { lastOffset, position, length } of edits) {
+  for (const { lastOffset, position, length, maxTime } of edits) {
     const sequence = index.atOffset(lastOffset);
     if (sequence > log.committed || index.endOffset(sequence) !== lastOffset + 1) continue;
     const former = index.length(sequence);
@@ -72,6 +72,7 @@ export function applyRewrite({ queues }: CoreContext, log: BatchLog, edits: read
       removed.add(lastOffset);
     } else {
       index.replace(sequence, position, length);
+      index.setOffsets(sequence, lastOffset + 1, maxTime);
       queues.live.add(position, length);
     }
   }
