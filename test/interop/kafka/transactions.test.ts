@@ -23,7 +23,7 @@ async function rawProducer(name: string, running = server()) {
     wire,
     init,
     producer,
-    async add(partitions = [0], version = 3) {
+    add: async (partitions = [0], version = 3) => {
       const response = await wire.call('AddPartitionsToTxn', version, {
         v3AndBelowTransactionalId: name,
         v3AndBelowProducerId: producerId,
@@ -32,7 +32,7 @@ async function rawProducer(name: string, running = server()) {
       });
       return response.resultsByTopicV3AndBelow[0]!.resultsByPartition.map((one) => one.partitionErrorCode);
     },
-    async send(transactionalId: string | null = name) {
+    send: async (transactionalId: string | null = name) => {
       const records = batchOf(['x'], { producerId, producerEpoch, baseSequence, isTransactional: true });
       const topicData = [{ name, partitionData: [{ index: 0, records }] }];
       const { responses } = await wire.call('Produce', 11, { transactionalId, acks: -1, topicData });
@@ -40,7 +40,7 @@ async function rawProducer(name: string, running = server()) {
       if (errorCode === 0) baseSequence++;
       return errorCode;
     },
-    async commitOffset() {
+    commitOffset: async () => {
       const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset: 5 }] }];
       const response = await wire.call('TxnOffsetCommit', 3, { ...producer, groupId: name, topics });
       return response.topics[0]!.partitions[0]!.errorCode;
