@@ -171,6 +171,8 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
     { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
     { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
+    { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
+    { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
     { name: 'Pub/Sub client for Python', found: pythonWithSdk(PYTHON_SDKS.pubsub), debianPackages: [] },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },

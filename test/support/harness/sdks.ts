@@ -22,6 +22,7 @@ function pythonSdk(name: string, requirements: string): PythonSdk {
 export const PYTHON_SDKS = {
   pubsub: pythonSdk('python-pubsub', 'test/interop/gcp/foreign/requirements.txt'),
   kubemq: pythonSdk('python-kubemq', 'test/interop/native/foreign/requirements.txt'),
+  kafka: pythonSdk('python-kafka', 'test/system/clients/kafka/python/requirements.txt'),
 } as const;
 
 export const JAVA_SDK = {
@@ -43,4 +44,5 @@ export const KAFKA_JARS = {
 export const GO_PROGRAMS = {
   aws: join(ROOT, 'test/interop/aws/programs/go'),
   pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),
+  kafka: join(ROOT, 'test/system/clients/kafka/go'),
 } as const;

@@ -1,0 +1,48 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { useServer } from '../../../support/broker/server.js';
+import { javaTool } from '../../../support/clients/kafka-java.js';
+import { temporaryFolder } from '../../../support/harness/folder.js';
+import { javaWithKafka } from '../../../support/harness/foreign.js';
+
+describe.skipIf(javaWithKafka() === undefined)("Kafka's console tools", () => {
+  const kafka = { groupInitialRebalanceDelayMs: 0 };
+  const server = useServer({ connectors: ['kafka'], config: { connectors: { kafka } } });
+
+  async function run(tool: string, args: readonly string[], input = ''): Promise<string> {
+    const bootstrap = ['--bootstrap-server', `127.0.0.1:${server().address('kafka').port}`];
+    const { code, stdout, stderr } = await javaTool(
+      `org.apache.kafka.tools.${tool}`,
+      [...bootstrap, ...args],
+      {
+        input,
+      },
+    );
+    expect(code, stdout + stderr).toBe(0);
+    return stdout;
+  }
+
+  it('produce, delete records, show offsets and consume', { timeout: 300_000 }, async () => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const file = join(folder.path, 'offsets.json');
+    writeFileSync(
+      file,
+      JSON.stringify({ version: 1, partitions: [{ topic: 'lines', partition: 0, offset: 1 }] }),
+    );
+    const topic = ['--topic', 'lines'];
+
+    await run(
+      'ConsoleProducer',
+      [...topic, '--reader-property', 'parse.key=true'],
+      'a\tone\nb\ttwo\nc\tthree\n',
+    );
+    expect(await run('DeleteRecordsCommand', ['--offset-json-file', file])).toMatch(
+      /lines-0\s+low_watermark: 1/,
+    );
+    expect(await run('GetOffsetShell', topic)).toBe('lines:0:3\n');
+    const options = '--from-beginning --max-messages 2 --formatter-property print.key=true'.split(' ');
+    expect(await run('consumer.ConsoleConsumer', [...topic, ...options])).toContain('b\ttwo\nc\tthree\n');
+  });
+});
