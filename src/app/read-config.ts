@@ -2,6 +2,7 @@ import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
+import { readForeignVariables } from './foreign-variables.js';
 import type { ImportRequest } from './import/imports.js';
 import { valueAt } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
@@ -41,16 +42,22 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     input.imports === undefined || input.imports.files.length === 0
       ? undefined
       : await (await import('./import/imports.js')).readImports(input.imports, sources);
+  const defaults = [
+    ...profileSources(sources, input.environment),
+    valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
+  ];
+  const foreign = await readForeignVariables([...sources, ...defaults], input.environment);
   const loaded = loadConfig(settingsSchema, [
     // First, because its lists include the entries of the other sources.
     valuesSource('import', imports?.values ?? new Map()),
     ...sources,
-    ...profileSources(sources, input.environment),
-    valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
+    foreign.source,
+    ...defaults,
   ]);
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,
+    ...foreign.warnings,
     ...(choice?.notes ?? []).map((note) => `--only: ${note}`),
     ...unusedDeclarations(loaded.config),
   ];

@@ -26,7 +26,7 @@ export function banner(
     '',
     ...present(variables).map(assignment),
     '',
-    ...enabledConnectors(running.config).flatMap(({ readyLine }) => readyLine ?? []),
+    ...enabledConnectors(running.config).flatMap((one) => one.readyLine?.(running.config) ?? []),
     'Ready.',
     '',
   ].join('\n');

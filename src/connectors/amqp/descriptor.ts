@@ -136,7 +136,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       "amqp-publish --url {url} --routing-key orders --body 'Hello'",
     ],
   },
-  readyLine: 'Server startup complete',
+  readyLine: () => 'Server startup complete',
   channels: [
     {
       prefix: 'amqp.',

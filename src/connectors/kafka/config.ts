@@ -13,6 +13,8 @@ import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;
 export const DEFAULT_TLS_PORT = 9093;
+export const MESSAGE_BYTES_MAX = 100 * 2 ** 20;
+export const REQUEST_BYTES_MAX = 2 ** 30;
 
 const configValue = v.pipe(v.union([v.string(), v.number(), v.boolean()]), v.transform(String));
 
@@ -34,7 +36,7 @@ const host = textLike(
 const listenerDefinition = structure({
   name: textLike(/^[\w-]{1,64}$/, 'up to 64 letters, digits, underscores and hyphens'),
   port: whole(0, 65_535),
-  protocol: v.optional(oneOf(SECURITY_PROTOCOLS), 'PLAINTEXT'),
+  protocol: v.optional(oneOf(SECURITY_PROTOCOLS)),
   advertisedHost: v.optional(host),
   advertisedPort: v.optional(whole(0, 65_535)),
   optional: v.optional(v.boolean()),
@@ -83,12 +85,12 @@ const kafka = v.object({
   maxTopics: wholeSetting([1], 10_000, 'Number of topics.'),
   maxPartitions: wholeSetting([1], 50_000, 'Partitions of all topics together.'),
   maxRequestBytes: wholeSetting(
-    [1024, 2 ** 30],
+    [1024, REQUEST_BYTES_MAX],
     100 * 2 ** 20,
     'Size of one request. A larger one closes its connection.',
   ),
   maxMessageBytes: wholeSetting(
-    [0, 100 * 2 ** 20],
+    [0, MESSAGE_BYTES_MAX],
     1_048_588,
     'Size of one record batch after compression, for topics without their own `max.message.bytes`.',
   ),
@@ -146,7 +148,7 @@ const kafka = v.object({
       password: filledText,
     }),
     'Users for SASL PLAIN and SCRAM, each with `name` and `password`. As text: `name=password,…`. If there is one, every Kafka ' +
-      'client must log in. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
+      'client must log in, except on listeners whose `protocol` is PLAINTEXT or SSL. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
     { secret: true },
   ),
   transactionMaxTimeoutMs: wholeSetting(

@@ -42,6 +42,15 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     ),
     variables: { KAFKA_BROKERS: urlOf('kafka', '') ?? urlOf('kafka-tls', '') },
   }),
+  // Testcontainers' modules always set listeners, and wait for one of the longer texts.
+  readyLine: ({ connectors: { kafka } }) =>
+    kafka.listeners.length === 0
+      ? 'Kafka Server started'
+      : `Kafka Server started: [KafkaServer id=${kafka.nodeId}] started. Transitioning from RECOVERY to RUNNING`,
+  foreignVariables: {
+    prefix: 'KAFKA_',
+    load: async () => (await import('./images/read-variables.js')).readImageVariables,
+  },
   clientExample: {
     tool: 'kcat',
     listener: 'kafka',

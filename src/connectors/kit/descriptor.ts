@@ -8,6 +8,7 @@ import type { RegistryView } from '../../core/registry/types.js';
 import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
 import type { ConnectorContext, ListeningConnector } from './connector.js';
 import type { Environment } from './files/variables.js';
+import type { ForeignReader } from './foreign-settings.js';
 import type { HostedProtocol } from './hosting/protocol.js';
 import type { Importer } from './importer.js';
 import type { ClientExample, ProtocolDescription } from './presentation.js';
@@ -53,7 +54,7 @@ export interface ConnectorDescriptor<
   /** Variables that keep its clients from looking for a cloud. The test kit gives them even when the connector is disabled. */
   readonly testVariables?: Environment;
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */
-  readonly readyLine?: string;
+  readyLine?(settings: Settings): string;
   /** All listeners that it can have. None is opened unless the connector is enabled. */
   listeners(settings: Settings): readonly ListenerDescription[];
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
@@ -66,6 +67,8 @@ export interface ConnectorDescriptor<
   readonly code: LoadedOnUse<Settings> | LoadedAtStart<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
+  /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix. */
+  readonly foreignVariables?: { readonly prefix: string; load(): Promise<ForeignReader> };
   /** Converts the files of the products that the connector replaces. Each of `formats` completes "Give …". */
   readonly importer?: { readonly formats: readonly string[]; load(): Promise<Importer> };
 }

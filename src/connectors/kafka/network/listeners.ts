@@ -17,7 +17,7 @@ export interface KafkaListener {
   /** The environment variable that sets the port. */
   readonly variable: string;
   readonly hasTls: boolean;
-  /** Undefined without `listeners`: the port then takes clients with and without SASL. */
+  /** Undefined unless `listeners` gives one. The port then requires a login as soon as there are users. */
   readonly protocol: SecurityProtocol | undefined;
   /** '' and 0 stand for the address that the client has connected to. */
   readonly advertisedHost: string;
@@ -26,8 +26,8 @@ export interface KafkaListener {
 
 const LIST_VARIABLE = 'CONNECTORS_KAFKA_LISTENERS';
 
-export function usesTls(protocol: SecurityProtocol): boolean {
-  return protocol.endsWith('SSL');
+function usesTls(protocol: SecurityProtocol | undefined): boolean {
+  return protocol === 'SSL' || protocol === 'SASL_SSL';
 }
 
 export function listenersOf(config: KafkaConfig): readonly KafkaListener[] {
@@ -98,7 +98,7 @@ export function whyClosed(protocol: SecurityProtocol, security: PortSecurity): s
 export function listenerProblems(config: KafkaConfig, security: PortSecurity): readonly string[] {
   const names = config.listeners.map(({ name }) => name.toLowerCase());
   const addresses = listenersOf(config).map(({ name }) => name);
-  return config.listeners.flatMap(({ name, protocol }, index) => {
+  return config.listeners.flatMap(({ name, protocol = 'PLAINTEXT' }, index) => {
     const isRepeated = [names, addresses].some((list) => list.indexOf(list[index] ?? '') !== index);
     const problem = isRepeated ? 'has the name of an earlier one. Rename it' : whyClosed(protocol, security);
     return problem === undefined ? [] : [`${LIST_VARIABLE}: the listener ${name} ${problem}`];

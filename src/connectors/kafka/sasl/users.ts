@@ -72,3 +72,5 @@ export class Users {
     return keys;
   }
 }
+
+export const NO_USERS = new Users([]);

@@ -3,6 +3,8 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { peerAddress } from '../../kit/net/client-connection.js';
 import { cut } from '../../kit/refusals/excerpt.js';
+import { listenersOf } from '../network/listeners.js';
+import { NO_USERS, type Users } from '../sasl/users.js';
 import type { Shared } from '../shared.js';
 import { MalformedRequest } from '../wire/errors.js';
 import { Connection } from './connection.js';
@@ -47,7 +49,7 @@ export class KafkaSession implements Session {
 
   constructor(context: SessionContext, shared: Shared, handlers: Handlers) {
     const { socket } = context;
-    this.#connection = new Connection(context, shared.users);
+    this.#connection = new Connection(context, usersOf(context, shared));
     this.#shared = shared;
     this.#handlers = handlers;
     this.#frames = new FrameReader(
@@ -214,4 +216,10 @@ export class KafkaSession implements Session {
     } else if (BrokerError.from(caught).kind === 'internal')
       context.log.error('Internal error while serving a Kafka request', { peer, error: caught });
   }
+}
+
+/** As in Kafka, a listener whose protocol has no SASL asks for no login. The broker's own authentication has no such exception. */
+function usersOf({ listener, isLoginRequired }: SessionContext, { config, users }: Shared): Users {
+  const protocol = listenersOf(config).find(({ name }) => name === listener)?.protocol;
+  return !isLoginRequired && (protocol === 'PLAINTEXT' || protocol === 'SSL') ? NO_USERS : users;
 }

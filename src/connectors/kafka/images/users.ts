@@ -1,0 +1,62 @@
+import { FileError, readTextFile } from '../../kit/files/read-file.js';
+import type { Variables } from './variables.js';
+
+/** Bitnami's image has this login unless it is given others. */
+const BITNAMI_LOGIN = { name: 'user', password: 'bitnami' };
+
+/** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. */
+export function readUsers(variables: Variables, hasOwnUsers: boolean): void {
+  const found = [
+    ...variables.rest
+      .filter((name) => name.endsWith('SASL_JAAS_CONFIG'))
+      .map((source) => ({ source, users: usersOfJaas(variables.take(source) ?? '') })),
+    { source: 'OPTS', users: usersOfJaas(jaasFileOf(variables)) },
+  ].filter(({ users }) => users.length > 0);
+  const names = variables.takeList('CLIENT_USERS', /[,;\s]/);
+  const passwords = variables.takeList('CLIENT_PASSWORDS', /[,;\s]/);
+  if (names.length + passwords.length > 0 || (variables.isForBitnami && found.length === 0 && !hasOwnUsers)) {
+    if (names.length === 0) names.push(BITNAMI_LOGIN.name);
+    if (passwords.length === 0) passwords.push(BITNAMI_LOGIN.password);
+    if (names.length !== passwords.length)
+      variables.warn(
+        'CLIENT_USERS',
+        'the numbers of users and passwords differ. A user without a password cannot log in',
+      );
+    const users = names
+      .slice(0, passwords.length)
+      .map((name, index) => ({ name, password: passwords[index] ?? '' }));
+    found.push({ source: 'CLIENT_USERS', users });
+  }
+  const users = new Map(found.flatMap((one) => one.users).map((user) => [user.name, user]));
+  if (found[0] !== undefined) variables.set('users', found[0].source, [...users.values()]);
+  else if (!hasOwnUsers)
+    variables.warn(
+      'LISTENERS',
+      'no SASL user was found, so passwords are not checked. Set CONNECTORS_KAFKA_USERS',
+    );
+}
+
+/** A broker's PLAIN module lists its users as `user_alice="secret"`. */
+function usersOfJaas(text: string): { readonly name: string; readonly password: string }[] {
+  // ZooKeeper's users are in a section of their own, and quoted text may look like a comment.
+  const options = text
+    .replace(/("(?:\\.|[^"\\])*")|\/\/.*|\/\*[^]*?\*\//g, '$1')
+    .replace(/(^|\s)(Server|Client|QuorumServer)\s*\{[^]*?\}\s*;/g, '');
+  const pairs = options.matchAll(/([^\s="';]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|([^\s;]+))/g);
+  return [...pairs].flatMap(([, option = '', quoted, ...others]) => {
+    const password = quoted?.replace(/\\(.)/g, '$1') ?? others[0] ?? others[1] ?? '';
+    return option.startsWith('user_') ? [{ name: option.slice('user_'.length), password }] : [];
+  });
+}
+
+function jaasFileOf(variables: Variables): string {
+  const [, path] =
+    /-Djava\.security\.auth\.login\.config=+"?([^\s"]+)/.exec(variables.take('OPTS') ?? '') ?? [];
+  try {
+    return path === undefined ? '' : readTextFile('KAFKA_OPTS', path);
+  } catch (error) {
+    if (!(error instanceof FileError)) throw error;
+    variables.warnings.push(error.message);
+    return '';
+  }
+}

@@ -1,0 +1,128 @@
+import { parseArgs } from 'node:util';
+import { ErrorCode, errorName } from '../wire/errors.js';
+import type { ToolClient } from './client.js';
+
+export interface ToolContext {
+  /** Takes the value of `--bootstrap-server`. */
+  readonly connect: (servers: string | undefined, waitMs?: number) => Promise<ToolClient>;
+  readonly print: (line: string) => void;
+}
+
+const TEXT = { type: 'string' } as const;
+const FLAG = { type: 'boolean' } as const;
+const OPTIONS = {
+  'bootstrap-server': TEXT,
+  create: FLAG,
+  list: FLAG,
+  describe: FLAG,
+  alter: FLAG,
+  delete: FLAG,
+  topic: TEXT,
+  partitions: TEXT,
+  'replication-factor': TEXT,
+  config: { type: 'string', multiple: true },
+  'if-not-exists': FLAG,
+  'if-exists': FLAG,
+  'exclude-internal': FLAG,
+} as const;
+const ACTIONS = ['create', 'list', 'describe', 'alter', 'delete'] as const;
+const TIMEOUT_MS = 30_000;
+/** The source of a setting that the topic has for itself. */
+const TOPIC_SOURCE = 1;
+const TOPIC_RESOURCE = 2;
+
+type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+
+/** The common uses of `kafka-topics`. */
+export async function kafkaTopics(args: string[], { connect, print }: ToolContext): Promise<void> {
+  const options = parseArgs({ args, options: OPTIONS }).values;
+  const [action, ...others] = ACTIONS.filter((one) => options[one]);
+  if (action === undefined || others.length > 0)
+    throw new Error(`Give exactly one of --${ACTIONS.join(', --')}`);
+  if (options.topic === undefined && action !== 'list' && action !== 'describe')
+    throw new Error(`--${action} needs --topic`);
+  if (action === 'alter' && options.partitions === undefined) throw new Error('--alter needs --partitions');
+  if (action !== 'create' && (options.config ?? options['replication-factor']) !== undefined)
+    throw new Error('--config and --replication-factor can be used only with --create');
+  const client = await connect(options['bootstrap-server']);
+  if (action === 'create') return create(client, options, print);
+
+  // As in Kafka's tool, --topic is a regular expression here, in which a comma means "or".
+  const pattern = new RegExp(`^(?:${options.topic?.replaceAll(',', '|') ?? '.*'})$`);
+  const topics = (await client.call('Metadata', 8, { topics: null })).topics
+    .map((topic) => ({ ...topic, name: topic.name ?? '' }))
+    .filter(({ name }) => pattern.test(name))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (
+    topics.length === 0 &&
+    action !== 'list' &&
+    options.topic !== undefined &&
+    options['if-exists'] !== true
+  )
+    throw new Error(`Topic '${options.topic}' does not exist`);
+  for (const { name, partitions } of topics) {
+    if (action === 'list') print(name);
+    else if (action === 'delete')
+      check((await client.call('DeleteTopics', 5, { topicNames: [name], timeoutMs: TIMEOUT_MS })).responses);
+    else if (action === 'alter') {
+      const wanted = [{ name, count: countOf(options, 'partitions'), assignments: null }];
+      check((await client.call('CreatePartitions', 2, { topics: wanted, timeoutMs: TIMEOUT_MS })).results);
+    } else {
+      const replicas = partitions[0]?.replicaNodes.length ?? 0;
+      const configs = await ownConfigs(client, name);
+      print(
+        `Topic: ${name}\tPartitionCount: ${partitions.length}\tReplicationFactor: ${replicas}\tConfigs: ${configs}`,
+      );
+      for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions)
+        print(
+          `\tTopic: ${name}\tPartition: ${partitionIndex}\tLeader: ${leaderId}\tReplicas: ${replicaNodes.join()}\tIsr: ${isrNodes.join()}`,
+        );
+    }
+  }
+}
+
+async function create(client: ToolClient, options: Options, print: ToolContext['print']): Promise<void> {
+  const { topic: name = '', config = [] } = options;
+  const configs = config.map((pair) => {
+    const [, key, value = ''] = /^([^=]+)=(.*)$/.exec(pair) ?? [];
+    if (key === undefined) throw new Error(`--config must have the form name=value, not '${pair}'`);
+    return { name: key, value };
+  });
+  const counts = {
+    numPartitions: countOf(options, 'partitions'),
+    replicationFactor: countOf(options, 'replication-factor'),
+  };
+  const { topics } = await client.call('CreateTopics', 5, {
+    topics: [{ name, configs, ...counts }],
+    timeoutMs: TIMEOUT_MS,
+  });
+  if (topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && options['if-not-exists'] === true) return;
+  check(topics);
+  print(`Created topic ${name}.`);
+}
+
+async function ownConfigs(client: ToolClient, resourceName: string): Promise<string> {
+  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: null }];
+  const { results } = await client.call('DescribeConfigs', 2, { resources });
+  check(results);
+  return results
+    .flatMap(({ configs }) => configs.filter(({ configSource }) => configSource === TOPIC_SOURCE))
+    .map(({ name, value }) => `${name}=${value ?? ''}`)
+    .join();
+}
+
+/** -1 asks for the broker's default. */
+function countOf(options: Options, name: 'partitions' | 'replication-factor'): number {
+  const text = options[name];
+  if (text === undefined) return -1;
+  if (!/^[1-9]\d{0,3}$/.test(text))
+    throw new Error(`--${name} must be a number from 1 to 9999, not '${text}'`);
+  return Number(text);
+}
+
+function check(
+  results: readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
+): void {
+  const failed = results.find(({ errorCode }) => errorCode !== 0);
+  if (failed !== undefined) throw new Error(`${errorName(failed.errorCode)}: ${failed.errorMessage ?? ''}`);
+}
