@@ -14,8 +14,9 @@ RUN npm prune --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund
 RUN chmod 644 package.json LICENSE deploy/healthcheck.js \
   && chmod 755 dist/app/main.js \
   && chmod -R a+rX deploy/dev \
-  && chmod 755 deploy/dev/bin/* deploy/dev/image/* \
-  && mkdir -p image/bin image/data \
+  && chmod 755 deploy/dev/bin/* deploy/dev/image/* deploy/dev/kafka/* \
+  && mkdir -p image/bin image/data image/kafka \
+  && deploy/dev/kafka/link.sh image/kafka \
   && ln -s ../../../opt/polymq/dist/app/main.js image/bin/polymq
 
 # This stage has no RUN instruction, so building it for another architecture needs no emulator.
@@ -47,16 +48,18 @@ HEALTHCHECK --interval=10s --timeout=10s --start-period=2m --retries=3 \
 ENTRYPOINT ["node", "/opt/polymq/dist/app/main.js"]
 CMD ["serve", "--all"]
 
-# `docker build --target dev`: takes the place of the LocalStack, ElasticMQ, Pub/Sub emulator and RabbitMQ images. See docs/dev.md.
+# `docker build --target dev`: takes the place of the LocalStack, ElasticMQ, Pub/Sub emulator, RabbitMQ and Kafka images. See docs/dev.md.
 FROM server AS dev
 # As in those images. Compose files mount folders that only root can write to.
 USER 0:0
 # Debian 12's own awscli and boto3 ignore AWS_ENDPOINT_URL, so an init script would call the real AWS with them.
-RUN apt-get update && apt-get install -y --no-install-recommends curl jq python3-pip && apt-get clean \
+RUN apt-get update && apt-get install -y --no-install-recommends curl jq netcat-openbsd python3-pip && apt-get clean \
   && pip install --break-system-packages --no-cache-dir awscli==1.46.3 boto3==1.45.8 botocore==1.45.8
 # The `aws` script replaces the one that pip has installed.
 COPY --from=build /build/deploy/dev/bin /build/deploy/dev/image /usr/local/bin/
 COPY --from=build /build/deploy/dev/image/rabbitmq-diagnostics /usr/local/bin/rabbitmqctl
+COPY --from=build /build/deploy/dev/kafka /opt/polymq/deploy/dev/kafka
+COPY --from=build /build/image/kafka /
 # PERSISTENCE=1 stores in ./data, inside the volume that LocalStack's users mount.
 WORKDIR /var/lib/localstack
 # AWS_ENDPOINT_URL keeps health checks and `docker exec` away from the real AWS too.

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { CLIENTS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
+import { CLIENTS, JARS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
 import { report, type Counts } from './counts.js';
 import { installDebianPackages } from './debian-packages.js';
 
@@ -25,7 +25,7 @@ const PODMAN_HELPERS = ['/usr/lib/podman', '/usr/libexec/podman'];
 const TESTCONTAINERS_VERSION = '11.14.0';
 const TESTCONTAINERS = [
   'testcontainers',
-  ...['localstack', 'rabbitmq', 'gcloud'].map((name) => `@testcontainers/${name}`),
+  ...['localstack', 'rabbitmq', 'gcloud', 'kafka'].map((name) => `@testcontainers/${name}`),
 ];
 const CGROUPS = '/sys/fs/cgroup';
 const CLEAN_UP_ATTEMPTS = 25;
@@ -51,6 +51,9 @@ function installTools(): void {
   run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'], {
     cwd: CLIENTS,
   });
+  if (outputOf('mvn', ['--version']) === '') return;
+  const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${JARS}`];
+  run('mvn', ['--quiet', '--batch-mode', '--file', join(PROJECT, 'test/image/pom.xml'), ...copy]);
 }
 
 /** Runs a script of test/image in new namespaces, and tells whether it succeeded. */

@@ -24,7 +24,7 @@ describe('the migration pages', () => {
       healthcheck,
     } = serviceUnder(page, 'After');
     const folder = folderWith(filesOf(page));
-    await startHealthy(
+    const id = await startHealthy(
       ...ports.map((mapping) => `--publish=${mapping}`),
       ...Object.entries(environment).map(([variable, value]) => `--env=${variable}=${value}`),
       ...volumes.map((mapping) => `--volume=${join(folder, mapping)}`),
@@ -34,6 +34,10 @@ describe('the migration pages', () => {
     );
     const { script, verify } = checksOf(page);
     const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !key.startsWith('AWS_')));
-    verify((await promisify(execFile)('sh', ['-ec', `${AWS_FUNCTION}\n${script}`], { env })).stdout);
+    // Stands in for `docker compose exec SERVICE`.
+    const docker = `docker() { shift 3; podman exec ${id} "$@"; }`;
+    verify(
+      (await promisify(execFile)('sh', ['-ec', `${AWS_FUNCTION}\n${docker}\n${script}`], { env })).stdout,
+    );
   });
 });

@@ -1,19 +1,23 @@
 // Testcontainers' own modules start the dev image through Podman's Docker API, and real clients use the containers.
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { SQS } from '@aws-sdk/client-sqs';
 import { PubSub, type Message } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CLIENTS, DEV_IMAGE, SCRATCH } from './workspace.js';
+import { kafkaRoundTrip } from '../support/clients/kafka-round-trip.js';
+import { podman } from './podman.js';
+import { CLIENTS, DEV_IMAGE, JARS, SCRATCH } from './workspace.js';
 
 interface Started {
   getConnectionUri(): string;
   getAmqpUrl(): string;
   getEmulatorEndpoint(): string;
+  getMappedPort(port: number): number;
   stop(): Promise<unknown>;
 }
 type Module = Record<string, new (image: string) => { start(): Promise<Started> }>;
@@ -40,9 +44,9 @@ async function hideUnpublishedPorts(): Promise<void> {
   };
 }
 
-async function start(module: string, className: string): Promise<Started> {
+async function start(module: string, className: string, image = DEV_IMAGE): Promise<Started> {
   const Container = (load(`@testcontainers/${module}`) as Module)[className]!;
-  const started = await new Container(DEV_IMAGE).start();
+  const started = await new Container(image).start();
   onTestFinished(async () => {
     await started.stop();
   });
@@ -85,6 +89,24 @@ describe('Testcontainers', () => {
     await connection.close();
     expect(message).toMatchObject({ content: Buffer.from('hello') });
   });
+
+  it("Kafka's module: a client produces and consumes in a group", async () => {
+    // The module reads the tag as a version of Confluent's image.
+    await podman('tag', DEV_IMAGE, 'polymq:8.0.0');
+    const container = await start('kafka', 'KafkaContainer', 'polymq:8.0.0');
+    await podman('untag', DEV_IMAGE, 'polymq:8.0.0');
+    expect(await kafkaRoundTrip(`127.0.0.1:${container.getMappedPort(9093)}`, 'hello')).toBe('hello');
+  });
+
+  it.skipIf(!existsSync(JARS))(
+    "Kafka's two modules for Java: the Java client produces and consumes",
+    async () => {
+      const options = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', join(JARS, '*')];
+      const program = join(import.meta.dirname, 'KafkaModules.java');
+      const { stdout } = await promisify(execFile)('java', [...options, program, DEV_IMAGE]);
+      expect(stdout).toBe('apache\nconfluent\n');
+    },
+  );
 
   it("the Pub/Sub emulator's module: a client publishes and streams", async () => {
     const container = await start('gcloud', 'PubSubEmulatorContainer');

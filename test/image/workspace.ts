@@ -8,6 +8,8 @@ mkdirSync(join(PROJECT, '.cache/image'), { recursive: true });
 export const WORKSPACE = realpathSync(join(PROJECT, '.cache/image'));
 /** A package of its own with Testcontainers, which the other tests do not need. */
 export const CLIENTS = join(WORKSPACE, 'clients');
+/** Testcontainers for Java. It is missing on a machine without Maven. */
+export const JARS = join(WORKSPACE, 'jars');
 /** Exists only in the mount namespace of one step. */
 export const SCRATCH = '/run/polymq-image';
 export const SERVER_IMAGE = 'polymq:latest';

@@ -15,5 +15,10 @@ definitions=$(cat "$folder"/*.conf "$folder"/conf.d/*.conf 2>/dev/null | tr -d '
   sed -nE 's/^ *((management\.)?load_definitions|definitions\.local\.path) *= *([^ #]+).*/\3/p' | tail -n 1)
 export CONNECTORS_AMQP_DEFINITIONS="${CONNECTORS_AMQP_DEFINITIONS:-$definitions}"
 
+# Kafka clients of a published port cannot reach the container's own address. In Kubernetes, other pods can.
+if [ -z "${KUBERNETES_SERVICE_HOST:-}" ]; then
+  export CONNECTORS_KAFKA_PUBLISHED_HOST="${CONNECTORS_KAFKA_PUBLISHED_HOST-localhost}"
+fi
+
 if [ -f /opt/elasticmq.conf ]; then set -- --import /opt/elasticmq.conf "$@"; fi
 exec polymq dev "$@"

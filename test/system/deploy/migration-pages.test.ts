@@ -1,12 +1,13 @@
 // Runs each page's compose service without a Docker engine: the dev image's scripts run on this machine, below a folder that stands for `/`.
-import { execFile } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { promisify } from 'node:util';
 import { PubSub } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
 import { describe, expect, it } from 'vitest';
 import { folderWith, spawnDev, type DevProcess } from '../../support/broker/dev.js';
+import { kafkaRoundTrip } from '../../support/clients/kafka-round-trip.js';
 import { parseStages } from '../../support/deploy/dockerfile.js';
 import { program } from '../../support/harness/foreign.js';
 import { checksOf, filesOf, serviceUnder, type Service } from '../../support/deploy/migration-pages.js';
@@ -21,8 +22,13 @@ const LISTENERS: Readonly<Record<string, string>> = {
   8085: 'gcp',
   5672: 'amqp',
   15672: 'amqp-management',
+  9092: 'kafka',
 };
-const IMAGE_PATHS = /(?<![\w/])\/(?=etc\/(rabbitmq|localstack)|opt\/elasticmq|docker-entrypoint-initaws)/g;
+const IMAGE_PATHS =
+  /(?<![\w/])\/(?=etc\/(rabbitmq|localstack)|opt\/(elasticmq|kafka)|docker-entrypoint-initaws)/g;
+
+/** Stands in for `docker compose exec SERVICE`. */
+const DOCKER_EXEC = 'docker() { shift 3; "$@"; }';
 
 /** The image's programs, and the page's files where its volumes put them. */
 function containerFiles(page: string, { volumes = [] }: Service): Record<string, string> {
@@ -42,7 +48,7 @@ function containerFiles(page: string, { volumes = [] }: Service): Record<string,
 }
 
 /** Starts the page's service, runs its health check and its commands, and compares their output with their comments. */
-async function follow(name: string): Promise<DevProcess> {
+async function follow(name: string, overrides = {}): Promise<DevProcess> {
   const page = read(`docs/migrate/${name}.md`);
   const service = serviceUnder(page, 'After');
   expect(service).toEqual({ ...serviceUnder(page, 'Before'), image: 'polymq:dev' });
@@ -53,12 +59,15 @@ async function follow(name: string): Promise<DevProcess> {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), rooted(text), { mode: 0o755 });
   }
+  execFileSync(join(project, 'deploy/dev/kafka/link.sh'), [root]);
+  symlinkSync(project, join(root, 'opt/polymq'));
   const imageVariables = parseStages(read('Dockerfile'))
     .flat()
     .flatMap(({ name, text }) => (name === 'ENV' ? text.trim().split(/\s+/) : []));
   const environment = {
     ...(Object.fromEntries(imageVariables.map((pair) => rooted(pair).split('='))) as Record<string, string>),
     ...service.environment,
+    ...overrides,
     PATH: `${root}/bin:${process.env['PATH']}`,
     POLYMQ_DEV_HOST: '127.0.0.1',
     CONNECTORS_PUB_SUB_EXTRA_PORTS: '',
@@ -75,7 +84,7 @@ async function follow(name: string): Promise<DevProcess> {
       return `127.0.0.1:${dev.port(LISTENERS[port]!)}`;
     });
     const env = { ...environment, HOME: root, API_PORT: String(dev.port('api')) };
-    return (await promisify(execFile)('sh', ['-ec', local], { env })).stdout;
+    return (await promisify(execFile)('sh', ['-ec', `${DOCKER_EXEC}\n${rooted(local)}`], { env })).stdout;
   };
   await run(service.healthcheck.test);
   const { script, verify } = checksOf(page);
@@ -83,7 +92,7 @@ async function follow(name: string): Promise<DevProcess> {
   return dev;
 }
 
-const canRun = process.platform !== 'win32' && program('curl') !== undefined;
+const canRun = process.platform === 'linux' && program('curl') !== undefined;
 const hasAwsCli = canRun && program('aws') !== undefined;
 
 describe.skipIf(!canRun)('the migration pages', { timeout: 300_000 }, () => {
@@ -108,6 +117,16 @@ describe.skipIf(!canRun)('the migration pages', { timeout: 300_000 }, () => {
     const [subscriptions] = await client.topic('orders').getSubscriptions();
     await client.close();
     expect(subscriptions.map(({ name }) => name)).toEqual(['projects/shop/subscriptions/billing']);
+  });
+
+  it('Kafka: the health check, the commands and a client work', async () => {
+    // The test's free ports take the place of the page's.
+    const dev = await follow('kafka', {
+      KAFKA_LISTENERS: 'HOST://:0,NETWORK://:0,CONTROLLER://:0',
+      KAFKA_ADVERTISED_LISTENERS: 'HOST://127.0.0.1:0,NETWORK://kafka:0',
+    });
+    expect(dev.output()).not.toMatch(/KAFKA_\w+:|is ignored/);
+    expect(await kafkaRoundTrip(`127.0.0.1:${dev.port('kafka')}`, 'hello')).toBe('hello');
   });
 
   it('RabbitMQ: the definitions, the commands and an AMQP client work', async () => {
