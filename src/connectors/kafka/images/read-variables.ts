@@ -21,6 +21,8 @@ const SETTINGS: readonly (readonly [name: string, setting: keyof KafkaConfig, un
   ['GROUP_MAX_SESSION_TIMEOUT_MS', 'groupMaxSessionTimeoutMs'],
   ['GROUP_CONSUMER_SESSION_TIMEOUT_MS', 'groupConsumerSessionTimeoutMs'],
   ['GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS', 'groupConsumerHeartbeatIntervalMs'],
+  ['TRANSACTION_MAX_TIMEOUT_MS', 'transactionMaxTimeoutMs'],
+  ['TRANSACTIONAL_ID_EXPIRATION_MS', 'transactionalIdExpirationMs'],
 ];
 
 /** People set these very high to lift the limit, so the highest possible value is nearer to their wish than the default. */
