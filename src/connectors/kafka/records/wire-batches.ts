@@ -7,6 +7,17 @@ import { recordOfMessage } from './translator.js';
 /** A log is never truncated when its leader changes, so clients need not tell leaders apart. */
 export const LEADER_EPOCH = 0;
 
+const ABORT_MARKER: Omit<StoredBatch, 'producerId' | 'offset'> = {
+  kind: 'abort',
+  count: 1,
+  maxTime: -1,
+  producerEpoch: 0,
+  firstSequence: 0,
+  clientId: '',
+  storedAt: 0,
+  body: new Uint8Array(0),
+};
+
 /** A batch from `BatchLogs.read` as Kafka's clients read it. It changes the batch's body in place. */
 export function wireBatchOf(batch: StoredBatch): Uint8Array {
   const { kind, offset: baseOffset, body, message, storedAt } = batch;
@@ -22,7 +33,22 @@ export function wireBatchOf(batch: StoredBatch): Uint8Array {
 }
 
 /** The batches of a page that was read from `offset`. Where only removed records follow, an empty batch takes the client past them. */
-export function wireBatchesOf({ batches, next }: BatchPage, offset: number): Uint8Array[] {
+export function wireBatchesOf(page: BatchPage, offset: number): Uint8Array[] {
+  const { next } = page;
+  const batches = page.aborted.length === 0 ? page.batches : withAbortMarkers(page);
   if (batches.length > 0 || next <= offset) return batches.map(wireBatchOf);
   return [buildBatch([], { baseOffset: next - 1, partitionLeaderEpoch: LEADER_EPOCH })];
+}
+
+/** Replaces abort markers that were set aside as damaged. Without its marker, a client would drop the producer's next transaction too. */
+function withAbortMarkers({ batches, aborted, next }: BatchPage): readonly StoredBatch[] {
+  const present = new Set(batches.flatMap(({ kind, offset }) => (kind === 'abort' ? offset : [])));
+  const missing = aborted.filter(({ markerOffset }) => markerOffset < next && !present.has(markerOffset));
+  if (missing.length === 0) return batches;
+  const markers = missing.map(({ producerId, markerOffset }) => ({
+    ...ABORT_MARKER,
+    producerId,
+    offset: markerOffset,
+  }));
+  return [...batches, ...markers].sort((a, b) => a.offset - b.offset);
 }

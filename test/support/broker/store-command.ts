@@ -1,0 +1,20 @@
+import { Readable } from 'node:stream';
+import { runProgram } from '../../../src/app/cli/program.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import type { CliResult } from './cli.js';
+
+/** Runs `polymq store …` in this process. `environment` names the store. */
+export async function runStoreCommand(
+  environment: Record<string, string>,
+  ...args: string[]
+): Promise<CliResult> {
+  const result = { out: '', error: '' };
+  const code = await runProgram(['store', ...args], {
+    environment,
+    out: (text) => (result.out += text),
+    error: (text) => (result.error += text),
+    input: () => Readable.from([]),
+    clock: new SystemClock(),
+  });
+  return { code, ...result };
+}
