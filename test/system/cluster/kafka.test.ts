@@ -119,7 +119,11 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
       await KafkaWireClient.connect(balancer.port),
     ];
     onTestFinished(async () => void (await Promise.all(wires.map((wire) => wire.close()))));
-    await autoCreate(wires[0]!, 'orders');
+    // Both nodes create the store's first topic at once.
+    expect(await Promise.all(wires.map((wire) => autoCreate(wire, 'orders')))).toMatchObject([
+      { errorCode: 0 },
+      { errorCode: 0 },
+    ]);
     const [one, other] = await Promise.all(wires.map((wire) => wire.call('Metadata', 12, { topics: null })));
     expect(one!.brokers).toMatchObject([{ host: '127.0.0.1', port: balancer.port }]);
     expect(other).toEqual(one);

@@ -1,0 +1,102 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { builtRelease } from '../../../scripts/build-release.js';
+import type { RunningBroker } from '../../../src/app/index.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
+import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../interop/kafka/kafka-server.js';
+import { runCli } from '../../support/broker/cli.js';
+import { spawnBroker } from '../../support/broker/process.js';
+import { startServer } from '../../support/broker/server.js';
+import { runStoreCommand } from '../../support/broker/store-command.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { balanced } from '../../support/cluster/test-cluster.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { startKafkaNode } from '../../support/kafka/nodes.js';
+import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
+
+const SUCCESS = { code: 0, error: '' };
+const release = builtRelease();
+const folder = temporaryFolder();
+const pathOf = (name: string): string => join(folder.path, name);
+afterAll(() => folder.remove());
+
+async function startSingle(name: string): Promise<RunningBroker> {
+  const server = await startServer({ connectors: ['kafka'], folder: pathOf(name), alone: true });
+  onTestFinished(() => server.stop(0));
+  return server;
+}
+
+describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
+  it('survives backups and exports, from one node to a cluster and back', async () => {
+    const nats = await startNats();
+    onTestFinished(() => nats.stop());
+    const inCluster = { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: '4' };
+    const original = await startSingle('original');
+    const wire = await wireOf(original);
+    const writer = await fillStore(wire);
+    const state = await stateOf(wire);
+    expect(state).toMatchObject({
+      transactions: { transactionStates: [{ transactionState: 'Ongoing' }] },
+      offsets: [{ committedOffset: 2, metadata: 'note' }, { errorCode: ErrorCode.UNSTABLE_OFFSET_COMMIT }],
+    });
+    expect(await runCli(original, ['backup', pathOf('single.backup')])).toMatchObject(SUCCESS);
+    await original.stop();
+    expect(
+      await runStoreCommand({ STORE_PATH: pathOf('original') }, 'export', pathOf('single.export')),
+    ).toMatchObject(SUCCESS);
+
+    expect(await runStoreCommand(inCluster, 'import', pathOf('single.export'))).toMatchObject(SUCCESS);
+    const nodes = [await startKafkaNode({ url: nats.url }), await startKafkaNode({ url: nats.url })];
+    await balanced(nodes);
+    for (const node of nodes) expect(await stateOf(await wireOf(node))).toEqual(state);
+    expect(await runCli(nodes[1]!, ['backup', pathOf('cluster.backup')])).toMatchObject(SUCCESS);
+    for (const node of nodes.toReversed()) await node.stop();
+    expect(await runStoreCommand(inCluster, 'export', pathOf('cluster.export'))).toMatchObject(SUCCESS);
+    await expectToCarryOn(await wireOf(await startKafkaNode({ url: nats.url })), writer.copy());
+
+    for (const file of ['single.backup', 'cluster.backup', 'cluster.export']) {
+      expect(
+        await runStoreCommand({ STORE_PATH: pathOf(`${file}.store`) }, 'import', pathOf(file)),
+      ).toMatchObject(SUCCESS);
+      const restored = await wireOf(await startSingle(`${file}.store`));
+      expect(await stateOf(restored), file).toEqual(state);
+      await expectToCarryOn(restored, writer.copy());
+    }
+  });
+});
+
+describe.skipIf(release === undefined)('the previous release', () => {
+  const main = join(release ?? '', 'dist/app/main.js');
+
+  it('opens a store that Kafka clients have connected to, and refuses one with a topic', async () => {
+    const connectedTo = await startSingle('upgraded');
+    const early = await wireOf(connectedTo);
+    await early.call('Metadata', 12, { topics: [{ name: 'orders' }], allowAutoTopicCreation: false });
+    await early.call('InitProducerId', 4, { transactionalId: 'writer', transactionTimeoutMs: 60_000 });
+    await connectedTo.stop();
+    const old = await spawnBroker({ folder: pathOf('upgraded'), main });
+    expect(await old.kill('SIGTERM')).toMatchObject({ code: 0 });
+
+    const used = await startSingle('upgraded');
+    const wire = await wireOf(used);
+    await autoCreate(wire, 'orders');
+    await produce(wire, 'orders', batchOf(['kept']));
+    expect(await runCli(used, ['backup', pathOf('upgraded.backup')])).toMatchObject(SUCCESS);
+    await used.stop();
+    await expect(spawnBroker({ folder: pathOf('upgraded'), main })).rejects.toThrow(
+      'has format 4, but this version of Polymq supports formats up to 1',
+    );
+    const imported = spawnSync(process.execPath, [main, 'store', 'import', pathOf('upgraded.backup')], {
+      env: { STORE_PATH: pathOf('downgraded') },
+      encoding: 'utf8',
+    });
+    expect(imported).toMatchObject({
+      status: 1,
+      stderr: expect.stringContaining('Cannot read checkpoint format 4'),
+    });
+    expect((await fetchFrom(await wireOf(await startSingle('upgraded')), 'orders', 0)).values).toEqual([
+      '0:kept',
+    ]);
+  });
+});
