@@ -64,6 +64,22 @@ describe('a refused send leaves an event', () => {
     expect(await mq.refusals()).toHaveLength(5);
   });
 
+  it('for an oversize request in the Query protocol', async () => {
+    const mq = await start({
+      connectors: { aws: { ...ORDERS.connectors.aws, bodyBytesMax: 2 * 1024 * 1024 } },
+    });
+    const large = 'x'.repeat(2 * 1024 * 1024);
+    await expect(mq.sns.publish({ TopicArn: topicArn('signups'), Message: large })).rejects.toThrow(
+      'too large',
+    );
+    const body = new URLSearchParams({ Action: 'SendMessage', MessageBody: large });
+    await (await fetch(mq.url('aws', '/000000000000/orders'), { method: 'POST', body })).text();
+    expect(await mq.refusals()).toMatchObject([
+      { resource: 'sns.(unnamed)', client: 'test', reason: saying(/too large/) },
+      { resource: 'sqs.orders', reason: saying(/too large/) },
+    ]);
+  });
+
   it("in Pub/Sub's REST API, for a schema violation and a malformed body", async () => {
     const mq = await start();
     const definition = JSON.stringify({

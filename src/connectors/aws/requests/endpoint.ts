@@ -27,7 +27,13 @@ import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../wire/
 import { accessKeyOf, jsonRequest, pathOf, queryRequest } from '../wire/request.js';
 import { writeXmlAnswer, writeXmlError } from '../wire/xml.js';
 import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
-import { isSend, reportRefusedEntries, reportRefusedRequest, type SendRequest } from './refused-sends.js';
+import {
+  isSend,
+  reportRefusedEntries,
+  reportRefusedRequest,
+  unreadOperationOf,
+  type SendRequest,
+} from './refused-sends.js';
 import type { BatchResult } from './batch.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
@@ -151,11 +157,11 @@ export class AwsEndpoint implements CallHost {
       COMMON_ERRORS.requestTooLarge,
       `The request body is too large: the limit is ${bodyBytesMax} bytes (CONNECTORS_AWS_BODY_BYTES_MAX).`,
     );
-    // A signature covers the body, so it cannot be verified here. Only the JSON protocol names the operation outside the body.
-    const { operation } = jsonRequest(exchange.header('x-amz-target') ?? '');
+    // A signature covers the body, so it cannot be verified here.
+    const { service, operation } = unreadOperationOf(exchange);
     const send = this.#services.authentication.required
       ? undefined
-      : this.#observedSend(exchange, 'sqs', operation);
+      : this.#observedSend(exchange, service, operation);
     if (send !== undefined) reportRefusedRequest(send, error);
     this.#refuse(exchange, error, 'sqs');
   }

@@ -9,9 +9,13 @@ import { SNS_PREFIX, SQS_PREFIX } from '../names.js';
 import type { AwsServices } from '../operation.js';
 import { TOPIC_KIND } from '../sns/topics/topic-registry.js';
 import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
+import { AwsError } from '../wire/error.js';
+import { jsonRequest, queryRequest } from '../wire/request.js';
 import type { BatchResult } from './batch.js';
 import { brokerErrorOf } from './in-process-call.js';
 import type { Input } from './input.js';
+import { headOf } from './query-operation.js';
+import type { Exchange } from './request-call.js';
 
 /** The operations that send, each with the parameter that lists its entries if it is a batch. */
 const SENDS: ReadonlyMap<string, string | undefined> = new Map([
@@ -31,9 +35,22 @@ export function isSend(operation: string): boolean {
   return SENDS.has(operation);
 }
 
+/** What a request whose body was not read asked for. The Query protocol has the action in the body, and only a send has a large one. */
+export function unreadOperationOf(exchange: Exchange): Pick<Asked, 'service' | 'operation'> {
+  const target = exchange.header('x-amz-target');
+  if (target !== undefined) return { service: 'sqs', operation: jsonRequest(target).operation };
+  const { service = 'sts', operation = '' } = queryRequest(headOf(exchange), Buffer.alloc(0)) ?? {};
+  if (operation !== '' || service === 'sts' || exchange.method !== 'POST') return { service, operation };
+  return { service, operation: service === 'sns' ? 'Publish' : 'SendMessage' };
+}
+
 /** Reports every message of a request that failed as a whole. */
 export function reportRefusedRequest(request: SendRequest, caught: unknown): void {
-  report(request, brokerErrorOf(caught), entriesOf(request));
+  const error = brokerErrorOf(caught);
+  const explanation = caught instanceof AwsError ? caught.explanation : undefined;
+  const explained =
+    explanation === undefined ? error : new BrokerError(error.kind, `${error.message}: ${explanation}`);
+  report(request, explained, entriesOf(request));
 }
 
 /** Reports the entries of a batch that failed alone. */

@@ -29,9 +29,13 @@ export function resourceKeyOf(call: Call, input: Input, parameter: string): stri
   const name = resourceOf(arn, parameter);
   if (config.defaultNamespace === undefined || arn === undefined) return name;
   // As on AWS, a signed request can name a topic of another account, but not of another region.
-  const isForeign = ![config.region, NO_REGION].includes(arn.split(':')[3] ?? '');
-  if (isForeign && parameter === 'TopicArn' && call.header('authorization') !== undefined)
-    throw invalidSnsParameter(parameter);
+  const region = arn.split(':')[3] ?? '';
+  const isForeign = ![config.region, NO_REGION].includes(region);
+  if (isForeign && parameter === 'TopicArn' && call.header('authorization') !== undefined) {
+    const error = invalidSnsParameter(parameter);
+    error.explanation = `the topic's ARN has the region '${region}', but the client signed its request for '${config.region}'`;
+    throw error;
+  }
   return keyOfArn(config, arn);
 }
 
