@@ -46,6 +46,8 @@ export interface InspectRequest {
   readonly channel: ChannelName;
   /** The messages to explain, by the ids that the queue's clients see. */
   readonly ids?: readonly string[] | undefined;
+  /** Those of `ids` that several messages may have. All of these messages are explained, not only the first. */
+  readonly sharedIds?: readonly string[] | undefined;
   /** Ready messages from a peek or a browse. The answer says which of them their group holds back. */
   readonly ready?: readonly { readonly channel: ChannelName; readonly sequence: number }[] | undefined;
   readonly withReceivers?: boolean | undefined;
@@ -62,6 +64,10 @@ export interface Wait extends NamedConsumer {
   readonly code: WaitCode;
   /** When the lease, the last poll or the dead letter's wait began. */
   readonly since?: number | undefined;
+  /** When the message was enqueued, or its delay ended. */
+  readonly readyAt?: number | undefined;
+  /** For `in-flight`, whether the message has been delivered before. */
+  readonly isRedelivered?: boolean | undefined;
   /** When the wait ends by itself. */
   readonly until?: number | undefined;
   /** The cause of a pause, a fault or a dead letter's wait, as a sentence fragment. */
@@ -94,7 +100,7 @@ export interface Inspection {
   readonly resource: ChannelName | undefined;
   readonly terms: ProtocolTerms;
   /** The messages of `ids` that were found. */
-  readonly waits: readonly (Wait & { readonly id: string })[];
+  readonly waits: readonly (Wait & { readonly id: string; readonly queueSlot: number })[];
   /** False if the queue has messages that the search did not identify, so that a missing id may still be there. */
   readonly isComplete: boolean;
   /** The messages of `ready` that are blocked. */

@@ -19,9 +19,7 @@ describe.each(EACH_QUEUE_DRIVER)('Explained while it waits: %s', (_, driver) => 
   it('says that nobody takes a message', async () => {
     const { client, name, channel } = await openQueue(driver, broker());
     await client.send(name, 'hello', 'red');
-    expect((await traceIn(channel)).waiting).toMatchObject([
-      { resource: channel, code: 'no-consumer', isStuck: true },
-    ]);
+    expect((await traceIn(channel)).waiting).toMatchObject([{ resource: channel, code: 'no-consumer' }]);
   });
 
   it.each([

@@ -5,11 +5,11 @@ import { oneLine } from './table.js';
 export const traceEvent = v.looseObject({
   ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
   ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
-  ...fieldsOf(responses.MessageEvent, 'suggestion', 'connection'),
+  ...fieldsOf(responses.MessageEvent, 'suggestion', 'connection', 'instance'),
 });
 
 export const waitingCopy = v.looseObject(
-  fieldsOf(responses.Waiting, 'resource', 'messageId', 'sentence', 'isStuck'),
+  fieldsOf(responses.Waiting, 'resource', 'messageId', 'instance', 'sentence', 'isStuck'),
 );
 
 type Waiting = v.InferOutput<typeof waitingCopy>;
@@ -19,6 +19,7 @@ export type TraceEvent = v.InferOutput<typeof traceEvent>;
 interface Copy {
   readonly resource: string;
   readonly messageId: string;
+  readonly instance?: number | undefined;
   /** Its events and the copies that were made of it, in the order in which they happened. */
   readonly items: (TraceEvent | Copy)[];
 }
@@ -40,8 +41,9 @@ export function journeyTree(events: readonly TraceEvent[], waiting: readonly Wai
         .filter((wait) => isSameCopy(wait, copy))
         .map(({ isStuck, sentence }) => [`${isStuck ? 'stuck' : 'waiting'}  ${oneLine(sentence, Infinity)}`]),
     ];
+    const number = copy.instance === undefined ? '' : `, number ${copy.instance} with this id`;
     return [
-      oneLine(`${copy.resource}  (message ${copy.messageId})`, Infinity),
+      oneLine(`${copy.resource}  (message ${copy.messageId}${number})`, Infinity),
       ...branches.flatMap((lines, index) => {
         const [first, further] = index === branches.length - 1 ? ['└─ ', '   '] : ['├─ ', '│  '];
         return lines.map((line, at) => (at === 0 ? first : further) + line);
@@ -64,8 +66,8 @@ export function withWaiting(events: readonly TraceEvent[], waiting: readonly Wai
   return events.map((event) => ({ ...event, waiting: byEvent.get(event) }));
 }
 
-function isSameCopy(wait: Waiting, { resource, messageId }: Pick<Copy, 'resource' | 'messageId'>): boolean {
-  return wait.resource === resource && wait.messageId === messageId;
+function isSameCopy(wait: Waiting, { resource, messageId, instance }: Omit<Copy, 'items'>): boolean {
+  return wait.resource === resource && wait.messageId === messageId && wait.instance === instance;
 }
 
 function isCopy(item: TraceEvent | Copy): item is Copy {
@@ -76,11 +78,11 @@ function rootsOf(events: readonly TraceEvent[]): Copy[] {
   const roots: Copy[] = [];
   const copies = new Map<string, { readonly copy: Copy; readonly depth: number }>();
   for (const event of events) {
-    const { resource, messageId, source, parentId = messageId } = event;
-    const key = `${resource} ${messageId}`;
+    const { resource, messageId, instance, source, parentId = messageId } = event;
+    const key = `${instance ?? ''} ${resource} ${messageId}`;
     if (!copies.has(key)) {
-      const copy = { resource, messageId, items: [] };
-      const parent = copies.get(`${source ?? ''} ${parentId}`);
+      const copy = { resource, messageId, instance, items: [] };
+      const parent = copies.get(`${instance ?? ''} ${source ?? ''} ${parentId}`);
       const isRoot = parent === undefined || parent.depth === DEPTH_MAX;
       (isRoot ? roots : parent.copy.items).push(copy);
       copies.set(key, { copy, depth: isRoot ? 0 : parent.depth + 1 });

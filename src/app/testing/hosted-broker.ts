@@ -63,7 +63,10 @@ export async function startHostedBroker(options: unknown) {
           ...warningsOf(trace, root.traces.tracer.rule),
           ...(trace.truncated ? [TRUNCATED] : []),
         ];
-        const events = trace.events.map(({ sequence: _sequence, resourceKind: _kind, ...event }) => event);
+        const events = trace.events.map(
+          ({ sequence: _sequence, resourceKind: _kind, clues: _clues, isMissedRoute: _isMissed, ...event }) =>
+            event,
+        );
         return { events, ...(warnings.length > 0 && { warnings }) };
       },
       advance: (input: unknown) => api.advance(input).then(() => undefined),

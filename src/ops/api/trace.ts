@@ -12,6 +12,7 @@ import { TraceSearch, type SearchRequest } from '../trace/search/find.js';
 import { hasConditions } from '../trace/search/matches.js';
 import type { Place } from '../trace/search/question.js';
 import type { TraceRule } from '../trace/selection.js';
+import { splitBySend, waitsBySend } from '../trace/shared-ids.js';
 import type { TracedEvent } from '../trace/store.js';
 import type { Tracer } from '../trace/tracer.js';
 import { TRACE_EVENTS_MAX, type Trace, type TraceCursor, type Traces } from '../trace/traces.js';
@@ -99,7 +100,7 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
       channel: realName(channel, client),
       max,
       after: cursorOf(after),
-      accepts: (event) => mayRead(client, event) && isOpenlyAt(event),
+      accepts: (event) => mayRead(client, event) && isOpenlyAt(event) && !isHiddenRoute(event, client),
     });
     const cursor = Buffer.from(JSON.stringify(next)).toString('base64url');
     return { ...traceJson(trace, client, traces.tracer.rule), next: cursor };
@@ -121,8 +122,15 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
 
 async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
   const trace = await traces.journey(messageId);
-  const events = readableInJourney(trace.events, client);
-  const waiting = await waitingOf(events, client);
+  const sends = splitBySend(trace.events).map((send) => readableInJourney(send, client));
+  const shown = sends.filter((send) => send.length > 0);
+  // Only what the client sees is numbered, so that the numbers say nothing of hidden messages.
+  const numbered = <T>(lists: readonly (readonly T[])[]): T[] =>
+    lists.flatMap((list, index) =>
+      list.map((one) => (lists.length > 1 ? { ...one, instance: index + 1 } : one)),
+    );
+  const events = numbered(shown).sort((a, b) => (shown.length > 1 ? a.at - b.at : 0));
+  const waiting = numbered(waitsBySend(shown, await waitingOf(events, client)));
   return {
     ...traceJson({ ...trace, events }, client, traces.tracer.rule),
     ...(waiting.length > 0 && { waiting }),
@@ -188,7 +196,19 @@ function readableInJourney(events: readonly TracedEvent[], client: Client): read
   const isOwn = ({ event, client: publisher, resource, resourceKind = 'queue' }: TracedEvent): boolean =>
     event === 'published' && publisher === client.clientId && client.sees(resourceKind, resource);
   const own = new Set(events.filter(isOwn).map(placeOf));
-  return events.filter((event) => mayRead(client, event) || own.has(placeOf(event)));
+  return events.filter(
+    (event) => (mayRead(client, event) || own.has(placeOf(event))) && !isHiddenRoute(event, client),
+  );
+}
+
+/** The reason of a missed route quotes that route, which is shown only to those who see both of its ends. */
+function isHiddenRoute({ isMissedRoute, target }: TracedEvent, client: Client): boolean {
+  return (
+    isMissedRoute === true &&
+    target !== undefined &&
+    !client.sees('queue', target) &&
+    !client.sees('log', target)
+  );
 }
 
 function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'> {
@@ -202,7 +222,7 @@ function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'>
 function eventsJson(events: readonly TracedEvent[], client: Client): Json<'Trace'>['events'] {
   const visible = (name: ChannelName | undefined): ChannelName | undefined =>
     name !== undefined && (client.sees('queue', name) || client.sees('log', name)) ? name : undefined;
-  return events.map(({ sequence: _sequence, ...event }) => ({
+  return events.map(({ sequence: _sequence, clues: _clues, isMissedRoute: _isMissedRoute, ...event }) => ({
     ...event,
     source: visible(event.source),
     target: visible(event.target),

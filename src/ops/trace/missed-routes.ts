@@ -1,5 +1,6 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import type { MissedRoute, MissedRoutes } from '../../core/ports/observer.js';
+import { cluesOf } from './shared-ids.js';
 import { eventOf, type TraceEntry, type TracedEvent } from './slot.js';
 import type { TraceStore } from './store.js';
 
@@ -10,7 +11,7 @@ const PUBLISH_COST = 10;
 
 /** The `filtered` events that stand for the routes that a `published` event missed. They take no room in the store. */
 export function missedEvents(published: TraceEntry, routes: readonly MissedRoute[]): TracedEvent[] {
-  const { at, resource, resourceKind, messageId, sequence } = published;
+  const { at, resource, resourceKind, messageId, sequence, publication } = published;
   return routes.map((route) => ({
     event: 'filtered',
     at,
@@ -18,6 +19,8 @@ export function missedEvents(published: TraceEntry, routes: readonly MissedRoute
     resourceKind,
     messageId,
     sequence,
+    clues: { publication },
+    isMissedRoute: true,
     ...route,
   }));
 }
@@ -51,7 +54,7 @@ export function selectWithMisses(
     const isMatch = matches(entry);
     if (entry.missed !== undefined && (isMatch || isTarget !== undefined))
       found.push(...missedEvents(entry, routesOf(entry.missed, entry.routingKey ?? '', isMatch)).reverse());
-    if (isMatch) found.push(eventOf(entry));
+    if (isMatch) found.push({ ...eventOf(entry), clues: cluesOf(entry, store) });
   }
   return found.slice(0, max).reverse();
 }

@@ -10,7 +10,16 @@ export type TracedEvent = Omit<
 > & {
   /** Rises by one with each event of this store. */
   readonly sequence: number;
+  readonly clues?: Clues;
+  /** It stands for a route that a publish missed, and so says something about `target` that only those who see it may know. */
+  readonly isMissedRoute?: true;
 };
+
+/** What tells apart the events of messages that share an id. */
+export interface Clues extends Pick<MessageEvent, 'publication' | 'queueSlot'> {
+  /** Of the body's beginning, if the content was kept. */
+  readonly checksum?: number | undefined;
+}
 
 /** An event inside the store, with the sequences of related events. A store that keeps no content leaves those at `NO_EVENT`. */
 export type TraceEntry = Omit<MessageEvent, 'content'> & {

@@ -1,6 +1,6 @@
 import type { Inspection, Wait } from '../../core/waiting-types.js';
 
-/** A lease or a pause that has lasted this long counts as stuck. */
+/** A wait that has lasted this long counts as stuck. A shorter one may be a consumer's restart, or ordinary work. */
 const STUCK_AFTER_MS = 30_000;
 
 type Moment = Pick<Inspection, 'now' | 'terms'>;
@@ -14,20 +14,26 @@ export function sentenceOf(wait: Wait, moment: Moment): string {
 }
 
 /** Whether the message will probably stay until somebody acts. */
-export function isStuck({ code, since }: Wait, now: number): boolean {
+export function isStuck({ code, since, until, readyAt, blocker }: Wait, now: number): boolean {
+  const isLong = (start: number | undefined): boolean => start !== undefined && now - start >= STUCK_AFTER_MS;
   switch (code) {
+    case 'dead-letter-held':
+      return true;
+    case 'fault':
+      return until === undefined || isLong(readyAt);
     case 'group-blocked':
+      // In a long backlog that moves, the message is old and the blocker is new. One that fails again and again is never held for long.
+      if (blocker?.code === 'dead-letter-held' || isLong(blocker?.since)) return true;
+      return blocker !== undefined && blocker.isRedelivered !== false && isLong(readyAt);
     case 'no-consumer':
     case 'not-polled':
     case 'paused':
     case 'in-flight-limit':
-    case 'dead-letter-held':
     case 'store-behind':
-    case 'fault':
-      return true;
+      return isLong(readyAt) && isLong(since ?? readyAt);
     case 'in-flight':
     case 'prefetch-limit':
-      return since !== undefined && now - since >= STUCK_AFTER_MS;
+      return isLong(since);
     default:
       return false;
   }

@@ -96,7 +96,7 @@ describe('why a message waits', () => {
   it('follows a queue from no consumer to polls, their limit and their end', async () => {
     const q = await queue();
     await q.send('q', 'a', 'b', 'c');
-    expect(await q.why('c')).toMatchObject({ code: 'no-consumer', ahead: 2, isStuck: true });
+    expect(await q.why('c')).toMatchObject({ code: 'no-consumer', ahead: 2, isStuck: false });
     await q.receive();
     expect(await q.why('c')).toMatchObject({ code: 'in-line', ahead: 1, isStuck: false });
     expect(await q.why('a')).toMatchObject({ code: 'in-flight', isStuck: false });
@@ -181,6 +181,64 @@ describe('why a message waits', () => {
     const broker = { inspect: () => Promise.reject(new BrokerError('precondition', 'Upgrade that node')) };
     const client = { may: () => true, broker } as unknown as Client;
     expect((await q.why('a', client))?.sentence).toContain('Upgrade that node');
+  });
+});
+
+describe('a waiting message counts as stuck', () => {
+  it('after 30 seconds without a consumer, which begin again when one leaves or its delay ends', async () => {
+    const q = await queue();
+    await q.send('q', 'a');
+    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 20_000 } })]);
+    q.p.clock.advance(29_000);
+    expect(await q.why('a')).toMatchObject({ code: 'no-consumer', isStuck: false });
+    q.p.clock.advance(1000);
+    expect(await q.why('a')).toMatchObject({ code: 'no-consumer', isStuck: true });
+    expect(await q.why('late')).toMatchObject({ code: 'no-consumer', isStuck: false });
+    q.consume({ credit: 0 }).cancel();
+    expect(await q.why('a')).toMatchObject({ code: 'no-consumer', isStuck: false });
+  });
+
+  it('not when it has just arrived in a queue that is polled rarely', async () => {
+    const q = await queue();
+    await q.receive();
+    q.p.clock.advance(60_000);
+    await q.send('q', 'a');
+    expect(await q.why('a')).toMatchObject({ code: 'not-polled', isStuck: false });
+  });
+
+  it('not in a group that moves, however long the backlog, but behind a message that keeps coming back', async () => {
+    const q = await queue(GROUPS);
+    await q.send('q.g.a', 'first', 'second');
+    q.p.clock.advance(600_000);
+    const tokens = await q.receive();
+    expect(await q.why('second')).toMatchObject({ code: 'group-blocked', isStuck: false });
+    await q.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', delayMs: 0 } });
+    await q.receive();
+    await q.send('q.g.a', 'new');
+    expect(await q.why('second')).toMatchObject({ blockingMessageId: 'first', isStuck: true });
+    expect(await q.why('new')).toMatchObject({ blockingMessageId: 'first', isStuck: false });
+  });
+});
+
+describe('a queue that has never had a consumer', () => {
+  it.each([
+    ['sqs.reprots', 'sqs.reports', true],
+    ['reprots', 'reports', true],
+    ['sqs.@1/eu-west-1/reports', 'sqs.reports', true],
+    ['amqp.default.eu', 'amqp.default.us', false],
+    ['sqs.reports-dlq', 'sqs.reports', false],
+  ])('such as %s points to the consumer of %s: %s', async (sentTo, consumed, isNamed) => {
+    const q = await queue();
+    for (const name of [sentTo, consumed]) await q.p.queue(name, 1);
+    await q.send(sentTo, 'a');
+    expect((await q.why('a'))?.sentence).not.toContain('similar');
+    q.consume({ channel: named(consumed) });
+    expect((await q.why('a'))?.sentence.endsWith(`; ${consumed} has a similar name and a consumer`)).toBe(
+      isNamed,
+    );
+    const rules = [{ clientId: 'reader', channel: sentTo, kinds: ['queue'], accesses: ['read'] }] as const;
+    const reader = new PolicyGate(q.broker, new AccessPolicy(rules)).clientOf('reader');
+    expect((await q.why('a', reader))?.sentence).not.toContain('similar');
   });
 });
 

@@ -3,13 +3,19 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { ConsumerConnection, MessageEvent } from '../../core/ports/observer.js';
-import { INSPECTED_MAX, type Inspection, type Wait } from '../../core/waiting-types.js';
+import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../core/waiting-types.js';
 import { isAdministrator } from '../api/administrator.js';
 import type { Json } from '../api/responses/json.js';
+import { similarConsumedQueue } from './similar-queue.js';
 import { isStuck, sentenceOf } from './wait-sentences.js';
 
 /** Most queues that one call inspects. The copies in further queues get the code `unknown`. */
 const QUEUES_MAX = 200;
+/** Most queues without a consumer for which one call looks for a similar name. */
+const SIMILAR_SEARCHES_MAX = 5;
+
+/** The slot tells apart messages that share an id. It is not for the admin API's clients. */
+export type CopyWaiting = Json<'Waiting'> & { readonly queueSlot?: number | undefined };
 
 type Event = Pick<MessageEvent, 'event' | 'resource' | 'resourceKind' | 'messageId'>;
 
@@ -20,18 +26,27 @@ const STAYING: ReadonlySet<Event['event']> = new Set(['enqueued', 'delivered', '
  * Says why each copy that is still in a queue waits there. `events` are oldest first, and may belong to many messages. Queues that the
  * client may not read are left out. It asks each queue once, and never rejects because of one.
  */
-export async function waitingOf(events: readonly Event[], client: Client): Promise<Json<'Waiting'>[]> {
-  const waiting: Json<'Waiting'>[] = [];
-  const budget = { queues: QUEUES_MAX };
+export async function waitingOf(events: readonly Event[], client: Client): Promise<CopyWaiting[]> {
+  const waiting: CopyWaiting[] = [];
+  const budget = { queues: QUEUES_MAX, similarSearches: SIMILAR_SEARCHES_MAX };
+  const shared = sharedIdsByQueue(events);
   for (const [resource, copies] of copiesByQueue(events)) {
     if (!client.may({ kind: 'queue', access: 'read', channel: resource })) continue;
     const ids = [...copies.keys()].slice(-INSPECTED_MAX);
-    const { inspections, problem } = await inspectResource(client, resource, ids, budget);
+    const sharedIds = ids.filter((id) => shared.has(`${resource} ${id}`));
+    const { inspections, problem } = await inspectResource(client, resource, { ids, sharedIds }, budget);
     const doubt = problem ?? doubtOf(inspections, copies.size);
+    const similar =
+      inspections.some(({ waits }) => waits.some(isNeverConsumed)) && budget.similarSearches-- > 0
+        ? await similarConsumedQueue(resource, client)
+        : undefined;
+    const hint = similar === undefined ? '' : `; ${similar} has a similar name and a consumer`;
     for (const inspection of inspections)
       for (const wait of inspection.waits) {
         copies.delete(wait.id);
-        waiting.push({ resource, messageId: wait.id, ...reasonOf(wait, inspection, client) });
+        const reason = reasonOf(wait, inspection, client);
+        const sentence = reason.sentence + (isNeverConsumed(wait) ? hint : '');
+        waiting.push({ resource, messageId: wait.id, ...reason, sentence, queueSlot: wait.queueSlot });
       }
     if (doubt === undefined) continue;
     const sentence = `it is probably still in the queue, but the reason is not known: ${doubt}`;
@@ -69,6 +84,20 @@ export function reasonOf(whole: Wait, inspection: Inspection, client: Client): J
   };
 }
 
+function isNeverConsumed({ code, since }: Wait): boolean {
+  return code === 'no-consumer' && since === undefined;
+}
+
+/** Each `queue id` that was enqueued more than once. */
+function sharedIdsByQueue(events: readonly Event[]): ReadonlySet<string> {
+  const [seen, shared] = [new Set<string>(), new Set<string>()];
+  for (const { event, resource, messageId } of events) {
+    const key = `${resource} ${messageId}`;
+    if (event === 'enqueued') (seen.has(key) ? shared : seen).add(key);
+  }
+  return shared;
+}
+
 /** For each queue, the ids that may still be in it, and whether their last event says that they are. */
 function copiesByQueue(events: readonly Event[]): Map<ChannelName, Map<string, boolean>> {
   const queues = new Map<ChannelName, Map<string, boolean>>();
@@ -87,7 +116,7 @@ function copiesByQueue(events: readonly Event[]): Map<ChannelName, Map<string, b
 async function inspectResource(
   { broker }: Client,
   resource: ChannelName,
-  ids: readonly string[],
+  wanted: Pick<InspectRequest, 'ids' | 'sharedIds'>,
   budget: { queues: number },
 ): Promise<{ inspections: Inspection[]; problem?: string }> {
   const inspections: Inspection[] = [];
@@ -97,7 +126,7 @@ async function inspectResource(
       return { inspections, problem: `only ${QUEUES_MAX} queues are examined at a time` };
     await nextTurn();
     try {
-      const inspection = await broker.inspect({ channel, ids });
+      const inspection = await broker.inspect({ channel, ...wanted });
       if (inspection.resource === resource) inspections.push(inspection);
     } catch (caught) {
       const { kind, message } = BrokerError.from(caught);

@@ -2,6 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
+import { SystemClock } from '../../../src/base/clock.js';
 import type { Json } from '../../../src/ops/api/responses/json.js';
 import { runCli } from '../../support/broker/cli.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
@@ -119,7 +120,9 @@ describe('a broker that keeps the content of traced messages', () => {
 });
 
 describe('a message that waits', () => {
-  const server = useServer({ config: { trace: { enable: true, content: true } } });
+  let skippedMs = 0;
+  const clock = Object.assign(new SystemClock(), { now: () => Date.now() + skippedMs });
+  const server = useServer({ config: { trace: { enable: true, content: true } }, clock, alone: true });
 
   it('is a problem when it is stuck, and its trace ends with the reason', async () => {
     const sdk = new SdkClients(server());
@@ -128,6 +131,7 @@ describe('a message that waits', () => {
     await sdk.queues.receive(url, { VisibilityTimeout: 3600 });
     const { MessageId = '' } = await sdk.queues.send(url, 'job two', { MessageGroupId: 'g' });
     await sdk.close();
+    skippedMs += 30_000;
 
     const waiting = [
       { resource: 'sqs.jobs.fifo', messageId: MessageId, code: 'group-blocked', blockingMessageId },
@@ -206,6 +210,28 @@ describe('a search under access rules', () => {
         'problems=true&text=secret',
       ])
         expect(await search(running, query, clientId)).toEqual(nothing);
+    }
+  });
+
+  it('does not quote the binding of a queue that the client may not see', async () => {
+    const { running } = server();
+    server().allowAll();
+    await runCli(running, ['trace', '--enable', '--content']);
+    const connection = await connect(`amqp://127.0.0.1:${running.address('amqp').port}`);
+    const channel = await connection.createConfirmChannel();
+    await channel.assertExchange('news', 'topic');
+    for (const name of ['shown', 'hidden']) {
+      await channel.assertQueue(name);
+      await channel.bindQueue(name, 'news', `${name}.key`);
+    }
+    channel.publish('news', 'other.key', Buffer.from('headline'), { messageId: 'news-1' });
+    await channel.waitForConfirms();
+    await connection.close();
+    server().allow(['news', 'shown'].map((name) => right('Queues', 'Read', `amqp.default.${name}`)));
+    for (const query of ['text=headline', 'messageId=news-1', 'channel=amqp.default.news']) {
+      const answer = JSON.stringify(await search(running, query));
+      expect(answer).toContain('shown.key');
+      expect(answer).not.toContain('hidden');
     }
   });
 

@@ -5,6 +5,8 @@ import { duration } from '../lib/format.js';
 export interface Lane {
   readonly resource: string;
   readonly messageId: string;
+  /** Which of several messages with one id this is. */
+  readonly instance: number | undefined;
   /** How many resources the message passed before this one. */
   readonly depth: number;
   readonly events: TraceEvent[];
@@ -16,13 +18,14 @@ export function lanesOf(events: readonly TraceEvent[]): readonly Lane[] {
   const roots: Lane[] = [];
   const lanes = new Map<string, Lane>();
   for (const event of events) {
-    const { resource, messageId, source = '', parentId = messageId } = event;
-    let lane = lanes.get(`${resource} ${messageId}`);
+    const { resource, messageId, instance, source = '', parentId = messageId } = event;
+    const key = `${instance ?? ''} ${resource} ${messageId}`;
+    let lane = lanes.get(key);
     if (lane === undefined) {
-      const parent = lanes.get(`${source} ${parentId}`);
-      lane = { resource, messageId, depth: parent ? parent.depth + 1 : 0, events: [], copies: [] };
+      const parent = lanes.get(`${instance ?? ''} ${source} ${parentId}`);
+      lane = { resource, messageId, instance, depth: parent ? parent.depth + 1 : 0, events: [], copies: [] };
       (parent?.copies ?? roots).push(lane);
-      lanes.set(`${resource} ${messageId}`, lane);
+      lanes.set(key, lane);
     }
     lane.events.push(event);
   }

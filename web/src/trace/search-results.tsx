@@ -79,7 +79,7 @@ export function SearchResults({ path, text }: { readonly path: string; readonly 
                 label="Found messages"
                 columns={COLUMNS}
                 rows={messages}
-                keyOf={({ messageId }) => messageId}
+                keyOf={({ messageId }, index) => `${index} ${messageId}`}
               />
             ) : (
               <Empty icon="search" title="No message found">

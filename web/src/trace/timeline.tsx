@@ -18,10 +18,13 @@ export function Timeline({ trace: { events, waiting = [] } }: { readonly trace: 
       <ol class="timeline">
         {lanes.map((lane) => (
           <LaneView
-            key={`${lane.resource} ${lane.messageId}`}
+            key={`${lane.instance ?? ''} ${lane.resource} ${lane.messageId}`}
             lane={lane}
             waiting={waiting.filter(
-              (wait) => wait.resource === lane.resource && wait.messageId === lane.messageId,
+              (wait) =>
+                wait.resource === lane.resource &&
+                wait.messageId === lane.messageId &&
+                wait.instance === lane.instance,
             )}
             start={start}
             span={Math.max(1, span)}
@@ -51,6 +54,7 @@ function LaneView({
           <ResourceLink events={lane.events} />
         </Mark>
         <small>{lane.messageId}</small>
+        {lane.instance !== undefined && <small>number {lane.instance} with this id</small>}
       </div>
       <ol>
         {lane.events.map((event, index) => {

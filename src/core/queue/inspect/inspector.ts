@@ -32,7 +32,7 @@ class Inspector {
     this.#leases = new QueueLeases(core, queue);
   }
 
-  answer({ ids = [], ready = [], withReceivers = false }: InspectRequest): Inspection {
+  answer({ ids = [], sharedIds = [], ready = [], withReceivers = false }: InspectRequest): Inspection {
     const now = this.#core.clock.now();
     const { leaseTerm, groupTerm, prefetchTerm } = this.#view;
     const blocked = ready.slice(0, INSPECTED_MAX).flatMap(({ channel, sequence }) => {
@@ -44,22 +44,23 @@ class Inspector {
       now,
       resource: this.#view.resourceOf(this.#queue.base.name),
       terms: { leaseTerm, groupTerm, prefetchTerm },
-      ...this.#search(new Set(ids.slice(0, INSPECTED_MAX))),
+      ...this.#search(new Set(ids.slice(0, INSPECTED_MAX)), new Set(sharedIds)),
       blocked,
       receivers: withReceivers ? this.#leases.receivers(now) : [],
     };
   }
 
-  #search(wanted: Set<string>): Pick<Inspection, 'waits' | 'isComplete'> {
-    const waits: (Wait & { id: string })[] = [];
+  #search(wanted: Set<string>, shared: ReadonlySet<string>): Pick<Inspection, 'waits' | 'isComplete'> {
+    const waits: Inspection['waits'][number][] = [];
     let identified = 0;
     /** Returns whether the search goes on. */
     const visit = (slot: number, ahead: number): boolean => {
       const id = this.#idIn(slot);
       if (id === undefined) return true;
       identified++;
-      if (wanted.delete(id)) waits.push({ ...this.#waitOf(slot, ahead), id });
-      return wanted.size > 0;
+      if (shared.has(id) ? wanted.has(id) : wanted.delete(id))
+        waits.push({ ...this.#waitOf(slot, ahead), readyAt: this.#readyAt(slot), id, queueSlot: slot });
+      return wanted.size > 0 && waits.length < INSPECTED_MAX;
     };
     const { ready, inFlight, delayed } = this.#queue;
     if (wanted.size > 0 && this.#leases.slots.every((slot) => visit(slot, 0)))
@@ -96,6 +97,11 @@ class Inspector {
     if (id !== undefined || this.#decoded++ >= DECODED_MAX) return id;
     const message = messageIn(this.#core, slot);
     return message && this.#view.idOf(message);
+  }
+
+  #readyAt(slot: number): number {
+    const { table } = this.#core.queues;
+    return Math.max(table.enqueuedAt(slot), table.extras.get(slot)?.delayedTo ?? 0);
   }
 
   #waitOf(slot: number, ahead: number): Wait {

@@ -59,6 +59,7 @@ export class QueueLeases {
       code: 'in-flight',
       ...namesOf(lease ?? this.#holders.get(table.holder(slot))),
       since: lease?.deliveredAt ?? (afterMs > 0 ? table.enqueuedAt(slot) + afterMs : undefined),
+      isRedelivered: table.count(slot) > 1,
       until: deadlines.of(slot),
     };
   }

@@ -77,3 +77,9 @@ export const BODY = {
   bodyEncoding: choice(['text', 'base64'], '`base64` when the body is not valid UTF-8.'),
   bytes: integer('The size of the whole body.'),
 };
+
+export const INSTANCE = {
+  instance: v.optional(
+    integer('With `messageId`, if several messages were sent with that id: which of them this is, from 1.'),
+  ),
+};

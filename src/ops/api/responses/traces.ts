@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.js';
 import { OUTCOMES } from '../../trace/search/outcome.js';
-import { boolean, choice, integer, list, number, object, text, time, WARNINGS } from './fields.js';
+import { boolean, choice, INSTANCE, integer, list, number, object, text, time, WARNINGS } from './fields.js';
 import { ConsumerConnection, Waiting } from './waiting.js';
 
 export const MessageEvent = object({
@@ -15,6 +15,7 @@ export const MessageEvent = object({
     ),
   ),
   messageId: text("The id that the resource's clients see. Empty when the event is not about one message."),
+  ...INSTANCE,
   parentId: v.optional(text('The id of the message that this one is a copy of, if they differ.')),
   source: v.optional(text("On a copy's first event: where it came from.")),
   target: v.optional(

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { WAIT_CODES } from '../../../core/waiting-types.js';
-import { boolean, choice, integer, object, text, time } from './fields.js';
+import { boolean, choice, INSTANCE, integer, object, text, time } from './fields.js';
 
 export const ConsumerConnection = object(
   {
@@ -27,7 +27,7 @@ export const WaitReason = object(
 );
 
 export const Waiting = object(
-  { resource: text('The queue or subscription.'), messageId: text(), ...WaitReason.entries },
+  { resource: text('The queue or subscription.'), messageId: text(), ...INSTANCE, ...WaitReason.entries },
   'A message that is still in a queue, and why.',
 );
 

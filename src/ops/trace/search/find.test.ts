@@ -125,6 +125,18 @@ describe('a search of the trace', () => {
     });
   });
 
+  it('mentions refused messages that it has only in part only when it finds nothing', async () => {
+    const { emit, send, find } = node();
+    emit('refused', 'q', 'unread');
+    const content = () => ({ body: Buffer.from('head'), bodyBytes: 2_000_000, attributes: new Map() });
+    emit('refused', 'q', 'cut', { content });
+    send('q', 'm', 'order');
+    expect(await find('order')).toMatchObject({ ids: ['m'], warnings: [] });
+    expect((await find('tail')).warnings).toEqual([
+      expect.stringContaining('of 2 messages that were refused'),
+    ]);
+  });
+
   it('stops when its time is up, and says where', async () => {
     const { traces, send } = node();
     send('q', '1', 'order');

@@ -1,8 +1,10 @@
 import { nextTurn } from '../../../base/turn.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { matcherOf, type Filter } from '../../messages/filter.js';
+import { splitBySend, waitsBySend } from '../shared-ids.js';
 import type { TracedEvent } from '../store.js';
 import type { Traces } from '../traces.js';
+import type { CopyWaiting } from '../waiting.js';
 import type { Json } from '../../api/responses/json.js';
 import { Families } from './families.js';
 import { SearchGaps } from './gaps.js';
@@ -29,7 +31,7 @@ export interface Reader {
   /** The events of a journey that it may see. */
   visibleOf(journey: readonly TracedEvent[]): readonly TracedEvent[];
   /** Why the copies that are still in a queue wait there. */
-  waitingOf(events: readonly TracedEvent[]): Promise<readonly Json<'Waiting'>[]>;
+  waitingOf(events: readonly TracedEvent[]): Promise<readonly CopyWaiting[]>;
 }
 
 interface Found {
@@ -76,10 +78,12 @@ export class TraceSearch {
     const found: Found[] = [];
     for (let at = 0; at < hits.length && found.length <= max; at += BATCH_MESSAGES) {
       await nextTurn();
-      found.push(...(await this.#examine(hits.slice(at, at + BATCH_MESSAGES), max + 1 - found.length)));
+      const batch = hits.slice(at, at + BATCH_MESSAGES);
+      found.push(...(await this.#examine(batch, hits)).slice(0, max + 1 - found.length));
     }
     const truncated = found.length > max || (hasMore && !onlyProblems);
     this.gaps.hasUnexamined = hasMore && !truncated;
+    this.gaps.hasResults = found.length > 0;
     return { found: found.slice(0, max).sort((a, b) => b.at - a.at), truncated };
   }
 
@@ -100,36 +104,55 @@ export class TraceSearch {
     };
   }
 
-  /** Up to `max` results among these messages, in their order. */
-  async #examine(hits: readonly Hit[], max: number): Promise<readonly Found[]> {
+  /** The results among the messages of a batch, in its order. The other hits may be of messages with the same ids. */
+  async #examine(batch: readonly Hit[], hits: readonly Hit[]): Promise<readonly Found[]> {
     const { filter, onlyProblems } = this.#request;
-    const { journeys, families } = await this.#journeysOf(hits);
+    const { journeys, families } = await this.#journeysOf(batch);
     const ids = [...journeys.values()].flat().map(({ messageId }) => messageId);
     // The match and the problem of one message may be on different nodes.
     const matches = onlyProblems
       ? (await this.#ask({ find: 'matches', filter, ids: [...new Set(ids)], max: ids.length })).hits
       : hits;
-    const previews = new Map<string, Preview | undefined>();
-    for (const { messageId, preview } of matches) {
-      const family = families.of(messageId);
-      previews.set(family, preview ?? previews.get(family));
-    }
-    const candidates = [...journeys]
-      .filter(([family]) => previews.has(family) || !hasConditions(filter))
-      .map(([family, journey]) => ({ family, journey, events: this.#reader.visibleOf(journey) }));
-    const waits = await this.#reader.waitingOf(candidates.flatMap(({ events }) => events));
-    const found = candidates.flatMap(({ family, journey, events }): Found[] => {
-      const [first] = events;
-      if (first === undefined) return [];
-      const waiting = waits.filter(({ messageId }) => families.of(messageId) === family);
-      const outcome = outcomeSeenIn(events, journey, waiting);
-      if (!outcome.isProblem && waiting.some(({ code }) => code === 'unknown'))
-        this.gaps.hasUnknownWaits ||= onlyProblems;
-      const { messageId, at, resource } = first;
-      if (onlyProblems && !outcome.isProblem) return [];
-      return [{ messageId, at, resource, preview: previews.get(family), outcome, events, waiting }];
+    const candidates = [...journeys].flatMap(([family, journey]) => {
+      const isOwn = ({ messageId }: Hit): boolean => families.of(messageId) === family;
+      const own = matches.filter(isOwn);
+      if (own.length === 0 && hasConditions(filter)) return [];
+      const sends = splitBySend(journey);
+      const isHit = hitsBySend(sends, hits.filter(isOwn)).map(({ length }) => length > 0);
+      const visible = sends.map((send) => this.#reader.visibleOf(send));
+      return [{ family, sends, visible, isHit, hitsOf: hitsBySend(sends, own) }];
     });
-    return found.slice(0, max);
+    const waits = await this.#reader.waitingOf(candidates.flatMap(({ visible }) => visible.flat()));
+    return candidates.flatMap(({ family, sends, visible, isHit, hitsOf }) => {
+      const own = waits.filter(({ messageId }) => families.of(messageId) === family);
+      const waitsOf = waitsBySend(sends, own);
+      const found = sends.flatMap((send, index) => {
+        const sendHits = hitsOf[index] ?? [];
+        const isWanted = isHit[index] === true && (sendHits.length > 0 || !hasConditions(filter));
+        return isWanted ? this.#resultOf(send, visible[index] ?? [], sendHits, waitsOf[index] ?? []) : [];
+      });
+      return found.reverse();
+    });
+  }
+
+  /** Empty if the caller may not see the message, or wants only problems and it is none. */
+  #resultOf(
+    journey: readonly TracedEvent[],
+    events: readonly TracedEvent[],
+    hits: readonly Hit[],
+    waiting: readonly Json<'Waiting'>[],
+  ): Found[] {
+    const { onlyProblems } = this.#request;
+    const [first] = events;
+    if (first === undefined) return [];
+    const outcome = outcomeSeenIn(events, journey, waiting);
+    if (onlyProblems && !outcome.isProblem) {
+      this.gaps.hasUnknownWaits ||= waiting.some(({ code }) => code === 'unknown');
+      return [];
+    }
+    const { messageId, at, resource } = first;
+    const preview = hits.findLast((hit) => hit.preview !== undefined)?.preview;
+    return [{ messageId, at, resource, preview, outcome, events, waiting }];
   }
 
   /** The journeys that have not been looked at yet, by family, in the order of the hits. */
@@ -160,4 +183,11 @@ export class TraceSearch {
     for (const { messageId } of trace.events) this.#seen.add(messageId);
     return trace.events;
   }
+}
+
+/** For each of the messages that share an id, the hits that are its events. */
+function hitsBySend(sends: readonly (readonly TracedEvent[])[], hits: readonly Hit[]): (readonly Hit[])[] {
+  if (sends.length === 1) return [hits];
+  const byEvent = new Map(hits.map((hit) => [`${hit.at} ${hit.sequence}`, hit]));
+  return sends.map((send) => send.flatMap(({ at, sequence }) => byEvent.get(`${at} ${sequence}`) ?? []));
 }

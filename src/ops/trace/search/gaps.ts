@@ -15,20 +15,23 @@ export class SearchGaps {
   hasUnexamined = false;
   hasCutJourneys = false;
   hasUnknownWaits = false;
+  hasResults = false;
   #unreachableNodes = 0;
   readonly #nodeWarnings = new Set<string>();
   #unreadUntil: number | undefined;
   #withoutContent = 0;
   #cut = 0;
+  #refusedUnread = 0;
 
   note(answers: readonly SearchAnswer[], { unreachableNodes, nodeWarnings }: Gaps): void {
     this.forgotten = forgottenBy(answers) ?? this.forgotten;
     this.#unreachableNodes = Math.max(this.#unreachableNodes, unreachableNodes);
     for (const warning of nodeWarnings) this.#nodeWarnings.add(warning);
-    for (const { unreadUntil, withoutContent = 0, cut = 0 } of answers) {
+    for (const { unreadUntil, withoutContent = 0, cut = 0, refusedUnread = 0 } of answers) {
       if (unreadUntil !== undefined) this.#unreadUntil = Math.max(unreadUntil, this.#unreadUntil ?? 0);
       this.#withoutContent += withoutContent;
       this.#cut += cut;
+      this.#refusedUnread += refusedUnread;
     }
   }
 
@@ -49,6 +52,12 @@ export class SearchGaps {
         `Only a part of ${messages(this.#cut)} was searched, because of the body's size. ` +
           'The trace keeps a body whole up to an eighth of TRACE_MEMORY_MAX_BYTES, and decoding has limits of its own.',
       );
+    // One oversize send would otherwise put a warning on every later search.
+    if (this.#refusedUnread > 0 && !this.hasResults && store.keepsContent)
+      warnings.push(
+        `The trace has only the beginning, or nothing, of ${messages(this.#refusedUnread)} that ${this.#refusedUnread === 1 ? 'was' : 'were'} refused. ` +
+          'Look for refused messages among the problems.',
+      );
     if (this.#unreadUntil !== undefined)
       warnings.push(
         `The search reached its limit of time or events, and has not read the events up to ${new Date(this.#unreadUntil).toISOString()}. ` +
@@ -59,7 +68,9 @@ export class SearchGaps {
         'Too many messages may have a problem to examine them all. Name a channel to examine fewer.',
       );
     if (this.hasCutJourneys)
-      warnings.push('A message has more events than one trace can hold, so its outcome may be wrong.');
+      warnings.push(
+        'One id has more events than a trace can hold, so an outcome may be wrong, and older messages with that id may be missing.',
+      );
     if (this.hasUnknownWaits)
       warnings.push('The broker could not tell why some messages wait, so stuck ones may be missing.');
     return warnings;

@@ -1,9 +1,9 @@
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import type { ChannelName } from '../../../core/channel-name.js';
 import type { MessageEventKind } from '../../../core/ports/observer.js';
 import { decodeBody } from '../../messages/decode/decode-body.js';
 import { matcherOf, type Filter } from '../../messages/filter.js';
 import type { Pausable } from '../../messages/json-scan.js';
+import { isSend } from '../shared-ids.js';
 import { NO_EVENT } from '../slot.js';
 import type { OwnContent, TraceEntry } from '../store.js';
 import type { Tracer } from '../tracer.js';
@@ -25,7 +25,7 @@ export function hasConditions({ text = '', fields, attributes }: Filter): boolea
   return text !== '' || Object.keys({ ...fields, ...attributes }).length > 0;
 }
 
-/** One search for the messages that match a filter. Its collections go by the id of a message's family. */
+/** One search for the messages that match a filter. Its collections go by `Families.messageOf`. */
 export class Matches {
   readonly #question: Question;
   readonly #tracer: Tracer;
@@ -38,6 +38,7 @@ export class Matches {
   readonly #withoutContent = new Set<string>();
   readonly #compared = new Set<string>();
   readonly #cut = new Set<string>();
+  readonly #refusedUnread = new Set<string>();
   /** A publish and its copy in a queue are neighbours that share their content. */
   #lastContentAt = NO_EVENT;
 
@@ -64,11 +65,15 @@ export class Matches {
       withoutContent: [...this.#withoutContent].filter((one) => isOpen(one) && !this.#compared.has(one))
         .length,
       cut: [...this.#cut].filter(isOpen).length,
+      refusedUnread: [...this.#refusedUnread].filter(isOpen).length,
     };
   }
 
-  #visit({ event, messageId, at, resource, sequence, contentAt }: TraceEntry): Pausable<boolean> | undefined {
-    const family = this.#families.of(messageId);
+  #visit(entry: TraceEntry): Pausable<boolean> | undefined {
+    const { event, messageId, at, resource, sequence, contentAt } = entry;
+    // The later events of a shared id do not name their publish, and would each count as a message.
+    if (this.#families.isShared(messageId) && !isSend(entry) && event !== 'enqueued') return undefined;
+    const family = this.#families.messageOf(entry);
     if (this.#hits.get(family)?.preview !== undefined) return undefined;
     const { text = '' } = this.#question.filter;
     const isId =
@@ -79,22 +84,22 @@ export class Matches {
     if (contentAt !== NO_EVENT && contentAt === this.#lastContentAt && !isId) return undefined;
     const content = this.#tracer.store.ownContentAt(sequence);
     if (content === undefined) {
-      if (matches === undefined) this.#hits.set(family, { messageId, at });
+      if (matches === undefined) this.#hits.set(family, { messageId, at, sequence });
+      else if (event === 'refused') this.#refusedUnread.add(family);
       else if (WITH_CONTENT.includes(event)) this.#withoutContent.add(family);
       return undefined;
     }
     this.#lastContentAt = contentAt;
-    return this.#compare({ messageId, at }, resource, content, matches);
+    return this.#compare({ messageId, at, sequence }, { family, event, resource }, content, matches);
   }
 
   /** Returns whether the search goes on. */
   *#compare(
     hit: Hit,
-    resource: ChannelName,
+    { family, event, resource }: Pick<TraceEntry, 'event' | 'resource'> & { readonly family: string },
     content: OwnContent,
     matches: ReturnType<typeof matcherOf> | undefined,
   ): Pausable<boolean> {
-    const family = this.#families.of(hit.messageId);
     const { body, bodyBytes, attributes, properties } = content;
     const { unsearchedProperties = [] } = this.#tracer.viewOf(resource);
     const searchTexts = Object.keys(properties)
@@ -123,7 +128,8 @@ export class Matches {
     }
     if (isMatch)
       this.#hits.set(family, { ...hit, preview: previewOf(decoded, bodyBytes, this.#question.filter.text) });
-    else if (body.length < bodyBytes || (decoded.isCut && !decoded.isGuess)) this.#cut.add(family);
+    else if (body.length < bodyBytes || (decoded.isCut && !decoded.isGuess))
+      (event === 'refused' ? this.#refusedUnread : this.#cut).add(family);
     return this.#hits.size <= this.#question.max;
   }
 }

@@ -32,6 +32,7 @@ export class NodeSearch {
     const families = new Families();
     yield* scan.each((entry) => {
       families.link(entry);
+      families.countPublish(entry);
       return undefined;
     });
     if (question.find === 'suspects') return yield* suspectsIn(scan, families, question.max);

@@ -37,6 +37,7 @@ export interface Preview {
 export interface Hit {
   readonly messageId: string;
   readonly at: number;
+  readonly sequence: number;
   readonly preview?: Preview | undefined;
 }
 
@@ -49,6 +50,8 @@ export interface Findings {
   readonly withoutContent?: number;
   /** The messages that did not match, but of which only a part could be compared. */
   readonly cut?: number;
+  /** The refused messages that did not match, and of which the trace has only the beginning or nothing. */
+  readonly refusedUnread?: number;
 }
 
 export interface SearchAnswer extends Findings {

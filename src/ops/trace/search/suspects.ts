@@ -15,12 +15,14 @@ export function* suspectsIn(scan: Scan, families: Families, max: number): Pausab
   const arrived = new Set<string>();
   const copies = new Set<string>();
   yield* scan.each((entry) => {
-    const { event, resource, messageId, at } = entry;
+    const { event, resource, messageId, at, sequence } = entry;
     if (event === 'published' || !scan.isInScope(entry)) return undefined;
-    const family = families.of(messageId);
-    const isLastOfCopy = isAside(entry) || copies.size < copies.add(`${resource} ${messageId}`).size;
+    const family = families.messageOf(entry);
+    const slot = families.isShared(messageId) ? entry.queueSlot : undefined;
+    const isLastOfCopy =
+      isAside(entry) || copies.size < copies.add(`${resource} ${messageId} ${slot ?? ''}`).size;
     const add = (hits: Map<string, Hit>): void => {
-      if (!hits.has(family)) hits.set(family, { messageId, at });
+      if (!hits.has(family)) hits.set(family, { messageId, at, sequence });
     };
     if (isFailure(entry)) add(failed);
     else if (!isLastOfCopy) return undefined;

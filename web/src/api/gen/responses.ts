@@ -175,6 +175,7 @@ export type FaultList = {
   /** The channel where it happened. */ readonly resource: string;
   /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
   /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
+  /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
   /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
@@ -311,6 +312,7 @@ export type MessageEvent = {
   /** The channel where it happened. */ readonly resource: string;
   /** The kind of that channel. Absent: a queue, an SNS topic or an exchange. */ readonly resourceKind?: "queue" | "log" | "events" | "commands" | "queries";
   /** The id that the resource's clients see. Empty when the event is not about one message. */ readonly messageId: string;
+  /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
   /** The id of the message that this one is a copy of, if they differ. */ readonly parentId?: string;
   /** On a copy's first event: where it came from. */ readonly source?: string;
   /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
@@ -777,6 +779,7 @@ export type WaitTimeout = {
 /** A message that is still in a queue, and why. */ export type Waiting = {
   /** The queue or subscription. */ readonly resource: string;
   readonly messageId: string;
+  /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
