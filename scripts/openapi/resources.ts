@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { recordsBody, resetBody } from '../../src/ops/api/partitions.js';
 import { cursorQuery, purgeBody, searchQuery, topologyQuery } from '../../src/ops/api/resource-routes.js';
 import { fromShape, query, type Topic } from './schema.js';
 
@@ -53,10 +54,46 @@ export const RESOURCES: Topic = {
     },
     'POST /api/v1/resources/{kind}/{id}/purge': {
       id: 'purgeResource',
-      summary: "Delete a queue's ready and delayed messages",
+      summary: "Delete a queue's ready and delayed messages, or the records of a topic with partitions",
       body: fromShape(purgeBody, { inFlight: 'Also the messages in flight.' }),
       responses: { 200: ['Purged.', 'PurgeResult'] },
       errors: [404],
+    },
+    'POST /api/v1/resources/{kind}/{id}/records': {
+      id: 'readRecords',
+      summary: "Browse, search or follow the committed records of a topic's partitions",
+      body: fromShape(recordsBody, {
+        partition: 'Only this partition.',
+        offset: 'Begin at this offset. A topic with several partitions needs `partition` too.',
+        time: 'Begin at this timestamp, in Unix milliseconds.',
+        order:
+          'Which records come first. The default is `oldest` with `offset` or `time`, and otherwise `newest`.',
+        filter: 'As in the search of a queue. `text` also matches the key, and `attributes` are headers.',
+        key: 'Only records with this key. Give one that is not UTF-8 in base64.',
+        cursor: 'The `cursor` or `endCursor` of an earlier response. It replaces `offset` and `time`.',
+        max: 'The most records to return.',
+        whole: 'Do not cut the bodies.',
+        waitMs: 'With the order `oldest`: how long to wait if there is no record yet.',
+      }),
+      responses: { 200: ['The records.', 'RecordPage'] },
+      errors: [404],
+    },
+    'POST /api/v1/resources/{kind}/{id}/reset-offsets': {
+      id: 'resetOffsets',
+      summary: 'Move the offsets of a consumer group that has no members',
+      description:
+        'Give one of `to`, `offset`, `time` and `shift`. An offset outside a partition becomes its start or its end.',
+      body: fromShape(resetBody, {
+        to: 'The start or the end of each partition.',
+        offset: 'This offset in each partition.',
+        time: 'The first record with this timestamp or a later one, in Unix milliseconds.',
+        shift: 'Add this number, which may be negative, to each committed offset.',
+        topic: 'Only this topic. The default is every topic in which the group has an offset.',
+        partition: 'Only this partition.',
+        dryRun: 'Only show the new offsets.',
+      }),
+      responses: { 200: ['The offsets.', 'OffsetReset'] },
+      errors: [404, 412],
     },
     'GET /api/v1/resources/{kind}/{id}/history': {
       id: 'getResourceHistory',

@@ -1,5 +1,5 @@
 import type { ChannelName } from './channel-name.js';
-import type { Origin } from './message.js';
+import type { AppendedMessage } from './message.js';
 
 /**
  * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets
@@ -99,13 +99,6 @@ export interface StoredBatch extends BatchHeader {
   readonly body: Uint8Array;
   /** Present for a single message from `Broker.append`. `body` is then that message's body, and is not in the log's batch format. */
   readonly message?: AppendedMessage | undefined;
-}
-
-export interface AppendedMessage {
-  readonly id: string;
-  readonly metadata: string;
-  readonly tags: readonly (readonly [string, string])[];
-  readonly origin: Origin | undefined;
 }
 
 export interface AbortedTransaction {

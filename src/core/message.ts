@@ -87,6 +87,16 @@ export interface Translator {
     log: ChannelName,
     batch: { readonly offset: number; readonly storedAt: number; readonly body: Uint8Array },
   ) => Iterable<UnpackedRecord>;
+  /** For those logs too: throws BrokerError if the log's own rules refuse a message that a client of another protocol appends. */
+  readonly admit?: (log: ChannelName, message: AppendedMessage, body: Uint8Array) => void;
+}
+
+/** A single message in a batch log. */
+export interface AppendedMessage {
+  readonly id: string;
+  readonly metadata: string;
+  readonly tags: readonly (readonly [string, string])[];
+  readonly origin: Origin | undefined;
 }
 
 export interface UnpackedRecord {

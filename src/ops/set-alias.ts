@@ -1,3 +1,4 @@
+import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName } from '../core/channel-name.js';
 import { BrokerError } from '../core/errors.js';
@@ -9,6 +10,7 @@ import { BrokerError } from '../core/errors.js';
 export async function setAlias(
   broker: Broker,
   names: { alias: string; channel: string; replace?: boolean },
+  manager?: ResourceManager,
 ): Promise<void> {
   const alias = channelName(names.alias);
   const channel = channelName(names.channel);
@@ -21,6 +23,13 @@ export async function setAlias(
       `'${alias}' is already an alias of '${known.channel}'. Remove that alias first.`,
     );
   }
+  const prefix = manager?.prefixOf(alias);
+  const isTopicName = prefix !== undefined && manager?.collection(prefix.kind).description.role === 'topic';
+  if (isTopicName && broker.logStats(channel)?.settings.batchFormat !== undefined)
+    throw new BrokerError(
+      'invalid-argument',
+      `Cannot make '${alias}' an alias of '${channel}': the subscriptions of a ${prefix.type} would not get the records of a partition. Read it as a log or a stream instead.`,
+    );
   // With `keep`, the broker repeats the check for simultaneous requests. A leader of an older release ignores it.
   await broker.change([{ do: 'set-alias', alias, channel, keep: names.replace !== true }]);
 }

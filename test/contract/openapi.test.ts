@@ -6,6 +6,7 @@ import type { FastifyInstance } from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CONSOLE_TYPES_FILE, consoleTypes } from '../../scripts/openapi/console-types.js';
 import { openApiDocument } from '../../scripts/openapi/document.js';
+import { commit, wireOf } from '../interop/kafka/kafka-server.js';
 import { startDev, type DevBroker } from '../support/broker/dev.js';
 import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/clients/openapi.js';
 
@@ -55,7 +56,7 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
       seen.add(`${whole} ${status}`);
       return callDocumented(broker.url('api'), whole, status, call);
     };
-    for (const journey of [resources, queues, messages, logs, operations, testing])
+    for (const journey of [resources, partitions, queues, messages, logs, operations, testing])
       await journey(api, broker);
 
     const successes = [...OPERATIONS].flatMap(([route, { responses }]) =>
@@ -81,6 +82,20 @@ type Api = <T>(route: string, status: number, call?: Call) => Promise<T>;
 
 const HELLO = { messages: [{ body: 'hello', tags: { a: 'b' } }] };
 const ORDERS = { path: ['sqs.orders'] };
+
+async function partitions(api: Api, { running }: DevBroker): Promise<void> {
+  await api('POST /resources/{kind}', 201, {
+    path: ['kafka-topic'],
+    body: { name: 'clicks', partitions: 2 },
+  });
+  const [topic, group] = [{ path: ['kafka-topic', 'clicks'] }, { path: ['kafka-group', 'counter'] }];
+  const body = { body: 'hello', attributes: { a: 'b' }, properties: { key: 'k' } };
+  await api('POST /resources/{kind}/{id}/publish', 201, { ...topic, body });
+  await api('POST /resources/{kind}/{id}/records', 200, { ...topic, body: { key: 'k', max: 5 } });
+  await commit(await wireOf(running), 'counter', 'clicks', [0, 0]);
+  await api('POST /resources/{kind}/{id}/reset-offsets', 200, { ...group, body: { to: 'latest' } });
+  for (const one of [topic, group]) await api('GET /resources/{kind}/{id}', 200, one);
+}
 
 async function resources(api: Api): Promise<void> {
   const definitions = {

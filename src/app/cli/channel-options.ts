@@ -14,7 +14,7 @@ export async function channelOptionsOf(channel: string): Promise<ChannelOptions 
   const found = DESCRIPTORS.flatMap(({ protocols }) => protocols.flatMap(({ kinds }) => kinds)).find(
     (one) => one.kind === kind,
   );
-  if (found === undefined || found.list === 'routing') return undefined;
+  if (found === undefined || !('sendOptions' in found)) return undefined;
   const fields = found.sendOptions
     .filter(({ withSuffix = '' }) => channel.endsWith(withSuffix))
     .filter(({ withoutSuffix }) => withoutSuffix === undefined || !channel.endsWith(withoutSuffix))

@@ -4,6 +4,7 @@ import { addApi, ApiClient, inPath } from './api-client.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { decodedField, readableBody } from './readable-body.js';
+import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { countOf, table, type Column } from './table.js';
 import { Warnings, warningsField, warnOfNamesakes } from './warnings.js';
@@ -54,17 +55,20 @@ export function messageCommands(program: Command, terminal: Terminal): void {
 }
 
 function peekCommand(program: Command, terminal: Terminal): void {
-  const command = addApi(program.command('peek <queue>'), terminal)
+  const command = addRecordOptions(addApi(program.command('peek <queue>'), terminal), terminal)
     .description(
-      `show the first ready messages of a queue without removing them (exit code ${EXIT.empty} if there are none)`,
+      `show the first ready messages of a queue, or the newest records of a topic with partitions, without removing them (exit code ${EXIT.empty} if there are none)`,
     )
     .option('-n, --max <count>', `maximum number of messages, up to ${CALL_MESSAGES_MAX}`, whole, 10)
     .option('--json', 'print each message with all its fields, as one JSON object per line')
     .action(async (queue: string) => {
-      const { max, json } = command.opts<Json & { max: number }>();
+      const options = command.opts<RecordOptions & { max: number }>();
+      const { max, json } = options;
       const path = `queues/${inPath(queue)}/messages?max=${Math.min(max, CALL_MESSAGES_MAX)}&decode=${String(json !== true)}`;
       const api = new ApiClient(command);
-      await warnOfNamesakes(api, terminal, queue);
+      const topic = await warnOfNamesakes(api, terminal, queue);
+      if (topic !== undefined) return listRecords(api, terminal, topic, options);
+      rejectRecordOptions(queue, options);
       const { messages } = await api.get(queueMessages, path);
       if (messages.length === 0) throw new CommandFailure(EXIT.empty, []);
       if (json === true) {

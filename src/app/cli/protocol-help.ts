@@ -38,7 +38,7 @@ function addToOptions(command: Command): void {
 function termsFor(field: SendOption['field']): string {
   const termOf = ({ title, kinds }: ProtocolDescription): readonly string[] => {
     const option = kinds
-      .flatMap((kind) => (kind.list === 'routing' ? [] : kind.sendOptions))
+      .flatMap((kind) => ('sendOptions' in kind ? kind.sendOptions : []))
       .find((one) => one.field === field);
     if (option === undefined) return [];
     const names = option.withSuffix === undefined ? '' : ` for *${option.withSuffix}`;
@@ -49,10 +49,10 @@ function termsFor(field: SendOption['field']): string {
 
 /** The names that each protocol's queues and topics have, for the protocols that have any. */
 function namesByProtocol(
-  namesOf: (kind: Exclude<KindPresentation, { list: 'routing' }>) => readonly string[],
+  namesOf: (kind: Exclude<KindPresentation, { list: 'routing' | 'groups' }>) => readonly string[],
 ): string {
   return PROTOCOLS.flatMap(({ title, kinds }) => {
-    const names = new Set(kinds.flatMap((kind) => (kind.list === 'routing' ? [] : namesOf(kind))));
+    const names = new Set(kinds.flatMap((kind) => ('sendOptions' in kind ? namesOf(kind) : [])));
     return names.size === 0 ? [] : `${title}: ${[...names].join(', ')}`;
   }).join('; ');
 }

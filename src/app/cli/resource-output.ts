@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { escapeLine } from '../../base/terminal-text.js';
 import { isTable } from '../../connectors/kit/schemas/read.js';
 import type { Terminal } from './output.js';
-import { table, type Column } from './table.js';
+import { size, table, type Column } from './table.js';
 import { receiverLine } from './receiver-text.js';
 import { fieldsOf, responses } from './response-fields.js';
 
@@ -26,7 +26,16 @@ export const detail = v.looseObject({
   ...summary.entries,
   related: v.array(v.looseObject({ ...names, relation: v.string(), direction: v.string() })),
   consumers: v.array(v.looseObject({ name: v.string(), kind: v.string() })),
-  ...fieldsOf(responses.ResourceDetail, 'receivers'),
+  ...fieldsOf(
+    responses.ResourceDetail,
+    'receivers',
+    'partitions',
+    'readers',
+    'state',
+    'members',
+    'offsets',
+    'offsetsTotal',
+  ),
   problems,
 });
 
@@ -86,6 +95,12 @@ export function printList(
     { heading: 'NAME', value: (row) => row.name },
     ...statsColumns((row: (typeof resources)[number]) => row.stats),
     { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
+    ...['events', 'lag']
+      .filter((name) => resources.some(({ stats }) => name in stats))
+      .map((name) => ({
+        heading: name === 'lag' ? 'LAG' : 'STORED',
+        value: (row: (typeof resources)[number]) => row.stats[name] ?? '',
+      })),
   ]);
 }
 
@@ -111,7 +126,8 @@ export function printDetail(
   const sections = {
     [`${type} ${name}`]: [...linesOf({ id, channel }), ...linesOf(addresses)],
     Settings: linesOf(definition),
-    Now: linesOf({ ...stats, subscriptions }),
+    Now: linesOf({ state: resource.state, ...stats, subscriptions }),
+    ...partitionSections(resource),
     Links: related.map((one) => {
       const other = `${one.type} ${one.name}${one['missing'] === true ? ' (missing)' : ''}`;
       return one.direction === 'out' ? `${one.relation}: ${other}` : `${one.relation} of ${other}`;
@@ -121,6 +137,51 @@ export function printDetail(
   };
   for (const [heading, lines] of Object.entries(sections))
     if (lines.length > 0) terminal.out(`${[heading, ...lines].map(escapeLine).join('\n  ')}\n`);
+}
+
+/** The tables of a topic with partitions and of a consumer group. */
+function partitionSections(resource: v.InferOutput<typeof detail>): Record<string, readonly string[]> {
+  const { partitions = [], readers = [], members = [], offsets = [], offsetsTotal = 0 } = resource;
+  const lines = <Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] =>
+    rows.length === 0
+      ? []
+      : table(
+          rows,
+          Object.entries(columns).map(([heading, value]) => ({ heading, value })),
+        )
+          .trimEnd()
+          .split('\n');
+  return {
+    Partitions: lines(partitions, {
+      PARTITION: (row) => row.partition,
+      START: (row) => row.start,
+      END: (row) => row.end,
+      SIZE: (row) => size(row.bytes),
+      'OPEN TRANSACTION AT': (row) => row.openTransactionAt ?? '',
+    }),
+    Groups: lines(readers, {
+      GROUP: (row) => row.name,
+      MEMBERS: (row) => row.consumers,
+      LAG: (row) => row.lag ?? '',
+    }),
+    Members: lines(members, {
+      'CLIENT ID': (row) => row.clientId,
+      HOST: (row) => row.host,
+      ASSIGNMENT: (row) => row.assignment.map((one) => `${one.topic} ${one.partitions.join()}`).join('; '),
+      ID: (row) => row.id,
+    }),
+    Offsets: [
+      ...lines(offsets, {
+        TOPIC: (row) => row.topic,
+        PARTITION: (row) => row.partition,
+        COMMITTED: (row) => row.committed ?? '',
+        END: (row) => row.end,
+        LAG: (row) => row.lag ?? '',
+        MEMBER: (row) => row.member ?? '',
+      }),
+      ...(offsetsTotal > offsets.length ? [`${offsetsTotal - offsets.length} more are not shown.`] : []),
+    ],
+  };
 }
 
 /** A duration for people: 45 s, 12 min or 3 h. */

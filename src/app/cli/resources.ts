@@ -9,11 +9,13 @@ import {
   printHistory,
   printKinds,
   printList,
+  printRows,
   detail,
   historyAnswer,
   listAnswer,
 } from './resource-output.js';
 import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { timeOption, wholeFromZero } from './records.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { countOf } from './table.js';
 
@@ -29,7 +31,7 @@ export function resourcesCommand(program: Command, terminal: Terminal): void {
   const group = program
     .command('resources')
     .description(
-      'list, create, change and delete queues, topics, subscriptions, exchanges, bindings and aliases',
+      'list, create, change and delete queues, topics, subscriptions, consumer groups, exchanges, bindings and aliases',
     );
   const define: Define = (usage, description) =>
     addApi(group.command(usage), terminal)
@@ -37,6 +39,7 @@ export function resourcesCommand(program: Command, terminal: Terminal): void {
       .option('--json', 'print one JSON object per line');
   readingCommands(define, terminal);
   changingCommands(define, terminal);
+  resetCommand(define, terminal);
 }
 
 function readingCommands(define: Define, terminal: Terminal): void {
@@ -126,7 +129,9 @@ function changingCommands(define: Define, terminal: Terminal): void {
     const api = new ApiClient(command);
     const path = await pathOf(api, kind, name);
     if (command.opts()['yes'] === true) return path;
-    const { stats, type } = await api.get(detail, path);
+    const { stats, type, actions } = await api.get(detail, path);
+    // The broker says why it cannot be done.
+    if (Array.isArray(actions) && !actions.includes(command.name())) return path;
     const count = counted.reduce((sum, state) => sum + (stats[state] ?? 0), 0);
     if (count === 0) return path;
     throw new CommandFailure(EXIT.usage, [
@@ -134,10 +139,13 @@ function changingCommands(define: Define, terminal: Terminal): void {
     ]);
   };
 
-  const purge = define('purge <kind> <name>', "delete a queue's ready and delayed messages")
+  const purge = define(
+    'purge <kind> <name>',
+    "delete a queue's ready and delayed messages, or the records of a topic with partitions",
+  )
     .option('-y, --yes', 'confirm the purge')
     .action(async (kind: string, name: string) => {
-      const path = await confirmed(purge, kind, name, ['ready', 'delayed']);
+      const path = await confirmed(purge, kind, name, ['ready', 'delayed', 'events']);
       const { purged } = await new ApiClient(purge).post(purgeAnswer, `${path}/purge`, {});
       const text = `${countOf(purged.ready + purged.delayed)} deleted`;
       terminal.out(`${purge.opts()['json'] === true ? JSON.stringify(purged) : text}\n`);
@@ -151,6 +159,58 @@ function changingCommands(define: Define, terminal: Terminal): void {
       terminal.out(
         `${remove.opts()['json'] === true ? JSON.stringify({ kind, name, deleted: true }) : `${kind} ${name} deleted`}\n`,
       );
+    });
+}
+
+function resetCommand(define: Define, terminal: Terminal): void {
+  const command = define(
+    'reset-offsets <kind> <name>',
+    'move the offsets of a consumer group that has no members',
+  )
+    .addOption(
+      new Option('--to <place>', 'to the start or the end of each partition').choices(['earliest', 'latest']),
+    )
+    .option('--to-offset <offset>', 'to this offset', wholeFromZero)
+    .option(
+      '--to-time <time>',
+      'to the first record at or after a time, such as 2026-01-31T09:00Z or 15m',
+      timeOption(terminal),
+    )
+    .option('--shift <count>', 'by this many offsets; a negative number goes back', (text) =>
+      text.startsWith('-') ? -wholeFromZero(text.slice(1)) : wholeFromZero(text),
+    )
+    .option('--topic <name>', 'only in this topic (default: all in which the group has offsets)')
+    .option('--partition <number>', 'only in this partition', wholeFromZero)
+    .option('--dry-run', 'show the new offsets, and change nothing')
+    .action(async (kind: string, name: string) => {
+      const {
+        to,
+        toOffset: offset,
+        toTime: time,
+        shift,
+        topic,
+        partition,
+        dryRun,
+      } = command.opts<Record<string, unknown>>();
+      if ([to, offset, time, shift].filter((one) => one !== undefined).length !== 1)
+        throw new CommandFailure(EXIT.usage, [
+          'Give exactly one of --to, --to-offset, --to-time and --shift.',
+        ]);
+      const api = new ApiClient(command);
+      const body = { to, offset, time, shift, topic, partition, dryRun };
+      const { offsets } = await api.post(
+        responses.OffsetReset,
+        `${await pathOf(api, kind, name)}/reset-offsets`,
+        body,
+      );
+      printRows(terminal, command, offsets, [
+        { heading: 'TOPIC', value: (row) => row.topic },
+        { heading: 'PARTITION', value: (row) => row.partition },
+        { heading: 'BEFORE', value: (row) => row.before ?? '' },
+        { heading: 'AFTER', value: (row) => row.after },
+        { heading: 'LAG', value: (row) => row.lag },
+      ]);
+      if (dryRun === true) terminal.error('polymq: This was a dry run. Nothing was changed.\n');
     });
 }
 

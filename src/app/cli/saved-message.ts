@@ -7,7 +7,7 @@ import type { Outgoing } from './send-input.js';
 
 /** These fields describe the message's stay in its old queue, or are derived from its body, so they are not restored. */
 const PLACE_FIELDS = new Set(
-  'ref state bytes decoded priority deliveryCount enqueuedAt delayedUntil expiresAt deadLetter sequence receiveCount storedAt sentAt channel'.split(
+  'ref state bytes decoded priority deliveryCount enqueuedAt delayedUntil expiresAt deadLetter sequence receiveCount storedAt sentAt channel partition offset timestamp key keyEncoding tombstone headers'.split(
     ' ',
   ),
 );

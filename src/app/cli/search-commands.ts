@@ -5,6 +5,7 @@ import { CALL_MESSAGES_MAX, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { Progress } from './progress.js';
 import { readableBody } from './readable-body.js';
+import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { pairs, readBody } from './send-input.js';
 import { countOf, oneLine, table } from './table.js';
@@ -28,7 +29,7 @@ const takeStep = v.object({ done: v.number(), results: v.array(result), ...progr
 
 type Pairs = Readonly<Record<string, string>>;
 
-interface Options {
+interface Options extends RecordOptions {
   readonly text?: string;
   readonly field?: Pairs;
   readonly attribute?: Pairs;
@@ -46,13 +47,12 @@ interface Options {
 
 /** `polymq search|redrive|discard`. */
 export function searchCommands(program: Command, terminal: Terminal): void {
-  const search = addFilter(addApi(program.command('search <queue> [text]'), terminal), [
-    'ready',
-    'delayed',
-    'in-flight',
-  ])
+  const search = addFilter(
+    addRecordOptions(addApi(program.command('search <queue> [text]'), terminal), terminal),
+    ['ready', 'delayed', 'in-flight'],
+  )
     .description(
-      `list the messages of a queue, or those that match, without changing them (exit code ${EXIT.empty} if there are none)`,
+      `list the messages of a queue or of a topic with partitions, or those that match, without changing them (exit code ${EXIT.empty} if there are none)`,
     )
     .option(
       '-n, --max <count>',
@@ -167,7 +167,12 @@ function editOf(
 
 async function list(api: ApiClient, terminal: Terminal, queue: string, options: Options): Promise<void> {
   const { json = false, max = json ? Infinity : ROWS_DEFAULT, state } = options;
-  await warnOfNamesakes(api, terminal, queue);
+  const topic = await warnOfNamesakes(api, terminal, queue);
+  if (topic !== undefined && state !== 'ready')
+    throw new CommandFailure(EXIT.usage, ["--state applies to queues. A topic's records have no state."]);
+  if (topic !== undefined)
+    return listRecords(api, terminal, topic, { ...options, max, filter: filterOf(options) });
+  rejectRecordOptions(queue, options);
   const progress = new Progress(terminal, 'examined');
   const rows: v.InferOutput<typeof shown>[] = [];
   let [found, examined, partlyDecoded] = [0, 0, 0];

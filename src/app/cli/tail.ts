@@ -5,6 +5,7 @@ import { addApi, ApiClient, ApiRefusal, inPath } from './api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from './output.js';
 import { decodedField, readableBody } from './readable-body.js';
+import { addRecordOptions, rejectRecordOptions, tailRecords, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from './response-fields.js';
 import { warnOfNamesakes } from './warnings.js';
 
@@ -21,7 +22,7 @@ const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));
 const LINES = 10;
 const NOT_FOUND = 404;
 
-interface TailOptions {
+interface TailOptions extends RecordOptions {
   readonly events?: boolean;
   readonly group?: string;
   readonly lines?: number;
@@ -32,7 +33,7 @@ interface TailOptions {
 
 /** `polymq tail <channel>`. */
 export function tailCommand(program: Command, terminal: Terminal): void {
-  const command = addApi(program.command('tail <channel>'), terminal)
+  const command = addRecordOptions(addApi(program.command('tail <channel>'), terminal), terminal)
     .description(
       'print the last events of a log, such as a topic that keeps its messages, or watch live events',
     )
@@ -54,7 +55,15 @@ export function tailCommand(program: Command, terminal: Terminal): void {
       const problem = problemOf(channel, options);
       if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
-      if (options.events !== true) await warnOfNamesakes(api, terminal, channel);
+      const topic = options.events === true ? undefined : await warnOfNamesakes(api, terminal, channel);
+      if (topic !== undefined) {
+        const { lines = LINES, follow = false, from } = options;
+        if (from === undefined) return tailRecords(api, terminal, topic, { ...options, lines, follow });
+        throw new CommandFailure(EXIT.usage, [
+          `'${channel}' has partitions. Use --offset or --since in place of --from.`,
+        ]);
+      }
+      rejectRecordOptions(channel, options);
       if (options.events === true) await tailEvents(api, terminal, { channel, options });
       else await tailLog(api, terminal, { log: channel, options });
     });

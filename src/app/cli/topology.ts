@@ -9,7 +9,11 @@ const node = v.looseObject({
   id: v.string(),
   type: v.string(),
   name: v.string(),
-  stats: v.looseObject({ ready: v.optional(v.number()), inRate: v.optional(v.number()) }),
+  stats: v.looseObject({
+    ready: v.optional(v.number()),
+    inRate: v.optional(v.number()),
+    lag: v.optional(v.number()),
+  }),
   problems,
 });
 const edge = v.looseObject({
@@ -49,18 +53,24 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
 
 function textOf({ nodes, edges }: v.InferOutput<typeof topology>): string {
   const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
-  const lines = nodes.flatMap(({ id, type, name, stats: { ready = 0, inRate = 0 }, problems: found }) => {
-    const stats = [...(ready > 0 ? [`${ready} ready`] : []), ...(inRate > 0 ? [`${inRate}/s`] : [])];
-    return [
-      `${type} ${name}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
-      ...edges
-        .filter(({ from }) => from === id)
-        .map(
-          ({ to, relation, label }) =>
-            `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]`,
-        ),
-      ...found.map(({ message }) => `  ! ${message}`),
-    ];
-  });
+  const lines = nodes.flatMap(
+    ({ id, type, name, stats: { ready = 0, inRate = 0, lag = 0 }, problems: found }) => {
+      const stats = [
+        ...(ready > 0 ? [`${ready} ready`] : []),
+        ...(lag > 0 ? [`lag ${lag}`] : []),
+        ...(inRate > 0 ? [`${inRate}/s`] : []),
+      ];
+      return [
+        `${type} ${name}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
+        ...edges
+          .filter(({ from }) => from === id)
+          .map(
+            ({ to, relation, label }) =>
+              `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]`,
+          ),
+        ...found.map(({ message }) => `  ! ${message}`),
+      ];
+    },
+  );
   return lines.map((line) => `${escapeLine(line)}\n`).join('');
 }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { ApiRefusal, inPath, type ApiClient } from './api-client.js';
 import type { Terminal } from './output.js';
+import { fieldsOf, responses } from './response-fields.js';
 
 /** The optional `warnings` field of an API response. */
 export const warningsField = { warnings: v.optional(v.array(v.string()), []) };
@@ -27,19 +28,40 @@ export class Warnings {
   }
 }
 
-/** Warns of each native channel that has the name of another protocol's resource, such as `billing` beside `sqs.billing`. */
+const description = v.object({ ...warningsField, ...fieldsOf(responses.ChannelDescription, 'topic') });
+
+/** A topic with partitions, and the partition that a channel name has chosen. */
+export type NamedTopic = NonNullable<v.InferOutput<typeof description>['topic']>;
+
+/** Undefined for a bad name or a missing permission, which the command's own request reports. */
+export async function describeChannel(
+  api: ApiClient,
+  channel: string,
+  signal?: AbortSignal,
+): Promise<v.InferOutput<typeof description> | undefined> {
+  try {
+    return await api.get(description, `channels/${inPath(channel)}`, { signal });
+  } catch (error) {
+    if (error instanceof ApiRefusal) return undefined;
+    throw error;
+  }
+}
+
+/**
+ * Warns of each native channel that has the name of another protocol's resource, such as `billing` beside `sqs.billing`. If the first
+ * channel is a topic with partitions, it returns that topic.
+ */
 export async function warnOfNamesakes(
   api: ApiClient,
   terminal: Terminal,
   ...channels: readonly (string | undefined)[]
-): Promise<void> {
+): Promise<NamedTopic | undefined> {
   const warnings = new Warnings(terminal);
+  const topics = [];
   for (const channel of channels.filter((one) => one !== undefined)) {
-    try {
-      warnings.print((await api.get(v.object(warningsField), `channels/${inPath(channel)}`)).warnings);
-    } catch (error) {
-      // The command's own request reports a bad name or a missing permission.
-      if (!(error instanceof ApiRefusal)) throw error;
-    }
+    const found = await describeChannel(api, channel);
+    warnings.print(found?.warnings ?? []);
+    topics.push(found?.topic);
   }
+  return topics[0];
 }

@@ -5,6 +5,28 @@ import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
 
+const SEND_PROPERTIES = [
+  { name: 'key', label: 'Key' },
+  {
+    name: 'partition',
+    label: 'Partition',
+    help: "Without one, the key chooses it, as in Kafka's Java client.",
+  },
+  { name: 'key-base64', label: 'Binary key', help: 'In Base64, in place of the key.', advanced: true },
+  {
+    name: 'timestamp',
+    label: 'Timestamp',
+    help: 'Unix milliseconds or an ISO 8601 time. The default is now.',
+    advanced: true,
+  },
+  {
+    name: 'tombstone',
+    label: 'Tombstone',
+    help: 'true sends a null value. The body must be empty.',
+    advanced: true,
+  },
+];
+
 /** Apache Kafka's protocol. */
 export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'kafka',
@@ -14,7 +36,15 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       title: 'Kafka',
       color: '#c2477f',
       kinds: [
-        { kind: 'kafka-topic', list: 'topics', sendOptions: [], attributesLabel: 'Headers', subscribe: null },
+        {
+          kind: 'kafka-topic',
+          list: 'topics',
+          sendOptions: [],
+          sendProperties: SEND_PROPERTIES,
+          attributesLabel: 'Headers',
+          subscribe: null,
+        },
+        { kind: 'kafka-group', list: 'groups' },
       ],
     },
   ],

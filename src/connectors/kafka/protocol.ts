@@ -9,8 +9,10 @@ import { GroupCoordinator } from './groups/coordinator.js';
 import { groupOperations } from './groups/operations.js';
 import { Brokers } from './network/brokers.js';
 import { onController } from './network/on-controller.js';
-import { FORMAT, translator } from './records/translator.js';
+import { admittingTranslator } from './records/admission.js';
+import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
+import { lagMetrics } from './resources/metrics.js';
 import { runningResources } from './resources/operations.js';
 import { Users } from './sasl/users.js';
 import { KafkaSession } from './session/session.js';
@@ -22,7 +24,7 @@ import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { loadCodecs } from './wire/batch/compression/decompress.js';
 
-const HOOKS: CoreHooks = {
+const HOOKS: Omit<CoreHooks, 'translators'> = {
   channels: {
     [PREFIX]: {
       view: { ...PLAIN_VIEW, resourceOf: (channel) => channelOf(topicOfChannel(channel).topic) },
@@ -30,7 +32,6 @@ const HOOKS: CoreHooks = {
     },
   },
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
-  translators: { [FORMAT]: translator },
   routers: {},
 };
 
@@ -59,8 +60,9 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     current: () => context.placement?.current(),
   };
   return {
-    hooks: HOOKS,
-    resources: runningResources(context.ownBroker, shared),
+    hooks: { ...HOOKS, translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) } },
+    resources: runningResources(context, shared),
+    slowMetrics: () => lagMetrics(context),
     declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),
     shared,
     counters: shared.counters,

@@ -13,7 +13,7 @@ export interface ProtocolDescription {
 }
 
 /** Where the console lists a kind, and what that list needs to know. */
-export type KindPresentation = QueuePresentation | TopicPresentation | RoutePresentation;
+export type KindPresentation = QueuePresentation | TopicPresentation | RoutePresentation | ReaderPresentation;
 
 interface CommonPresentation {
   readonly kind: string;
@@ -47,6 +47,10 @@ interface TopicPresentation extends SendablePresentation {
   readonly list: 'topics';
   /** Null if its subscribers are not resources. */
   readonly subscribe: SubscribeDialog | null;
+}
+
+interface ReaderPresentation extends CommonPresentation {
+  readonly list: 'groups';
 }
 
 /** A kind that joins a source to a target. Each list has paths in the definition, of which the first with a value is shown. */

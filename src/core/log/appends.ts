@@ -11,6 +11,7 @@ import type { PartedEvents } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { AppendReport } from './append-reports.js';
+import { admitMessages } from './batches/message-admission.js';
 import type { EventLog } from './event-log.js';
 import { FanOut, type Copies } from './fan-out.js';
 import type { AppendResult } from '../log-types.js';
@@ -170,6 +171,11 @@ export class Appends {
   #operation(events: readonly OutgoingMessage[], manner: Manner, from?: Sender): AppendOperation {
     const parted = this.#queues.channels.outboxPort?.sortEvents(events, manner.refusable);
     const runs = this.#runsOf(parted?.here ?? events, manner.createMissing);
+    for (let r = 0; r < runs.length && manner.refusable; r++) {
+      const { log, at } = runs[r] as Run;
+      if (log.batches !== undefined)
+        admitMessages(this.#core, log, (parted?.here ?? events).slice(at, runs[r + 1]?.at));
+    }
     const operation = new AppendOperation(this, runs, from);
     if (isReporting(this.#core))
       operation.copies.report = new AppendReport(this.#core, parted?.here ?? events, from !== undefined);

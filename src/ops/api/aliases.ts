@@ -6,11 +6,16 @@ import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { setAlias } from '../set-alias.js';
 import { readBody } from './message-json.js';
+import type { ResourceSource } from './resources.js';
 import type { Json } from './responses/json.js';
 
 export const newAlias = structure({ alias: v.string(), channel: v.string() });
 
-export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
+export function aliasRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+): void {
   app.get('/api/v1/aliases', async (request): Promise<Json<'AliasList'>> => {
     const broker = clients.brokerOf(request);
     await broker.refresh([]);
@@ -19,7 +24,7 @@ export function aliasRoutes(app: FastifyInstance, clients: ApiClients): void {
 
   app.post('/api/v1/aliases', async (request, reply) => {
     const { alias, channel } = readBody(newAlias, request.body);
-    await setAlias(clients.brokerOf(request), { alias, channel });
+    await setAlias(clients.brokerOf(request), { alias, channel }, await source?.open());
     return reply.status(201).send({ alias, channel } satisfies Json<'Alias'>);
   });
 

@@ -1,9 +1,10 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
+import type { Broker } from '../../core/broker-api.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogEvent } from '../../core/log-types.js';
+import type { LogEvent, LogStats } from '../../core/log-types.js';
 import type { ApiClients } from './clients.js';
 import { DECODE_QUERY, decodeStored, requestedDecoders } from './decoding.js';
 import { messageJson, newMessages, outgoing, prefixQuery, readBody, wholeInQuery } from './message-json.js';
@@ -15,6 +16,8 @@ import type { Json } from './responses/json.js';
 /** Most logs and most events in one response. */
 const LOGS_PER_ANSWER_MAX = 1000;
 const EVENTS_PER_ANSWER_MAX = 1000;
+/** The last events of a batch log are looked for in about this many sequences. */
+const GAP_SEARCHED_MAX = 50_000;
 
 export const eventsQuery = v.object({
   from: v.optional(wholeInQuery(1)),
@@ -62,7 +65,8 @@ export function logRoutes(
     rejectTopicOptions(channel, messages);
     const stored = await client.broker.append(
       messages.map((message) => outgoing(channel, sender, message)),
-      { createMissing: true },
+      // A partition that a topic does not have must not become a plain log.
+      { createMissing: topic?.partitions === undefined },
     );
     const results = stored.map(({ id, sequence }) => ({ id, sequence }));
     return reply
@@ -88,11 +92,11 @@ function readRoute(
     const stats = broker.logStats(channel);
     if (stats === undefined)
       throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
-    const first = from ?? Math.max(1, stats.lastSequence + 1 - (last ?? max));
+    const first = from ?? (await firstOfLast(broker, stats, last ?? max));
     let events: readonly LogEvent[] = [];
     const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };
     if (first <= stats.lastSequence) events = await broker.readLog(read);
-    else if (waitMs > 0) {
+    if (events.length === 0 && waitMs > 0) {
       const subscription = broker.subscribe({ channel, start: { from: 'sequence', sequence: first } });
       const timer = clock.after(waitMs, () => subscription.close());
       try {
@@ -111,6 +115,29 @@ function readRoute(
     const next = (events.at(-1)?.sequence ?? first - 1) + 1;
     return { events: shown.map((one, index) => ({ ...one, decoded: decoded[index] })), next };
   });
+}
+
+/** The sequence from which a log has `count` events. A batch log has gaps, so the events are counted, in ever wider ranges. */
+async function firstOfLast(broker: Broker, stats: LogStats, count: number): Promise<number> {
+  const { channel, firstSequence, lastSequence, settings } = stats;
+  let from = Math.max(1, lastSequence + 1 - count);
+  if (settings.batchFormat === undefined || count === 0) return from;
+  for (let span = count; ; span *= 2) {
+    const sequences: number[] = [];
+    for (let next = from; next <= lastSequence;) {
+      const events = await broker.readLog({
+        channel,
+        fromSequence: next,
+        max: EVENTS_PER_ANSWER_MAX,
+        maxBytes: ANSWER_BYTES_MAX,
+      });
+      sequences.push(...events.map(({ sequence }) => sequence).filter((one) => one <= lastSequence));
+      next = (events.at(-1)?.sequence ?? lastSequence) + 1;
+    }
+    if (sequences.length >= count) return sequences.at(-count) ?? from;
+    if (from <= firstSequence || span >= GAP_SEARCHED_MAX) return from;
+    from = Math.max(firstSequence, from - span);
+  }
 }
 
 /** If the log moves to another node, the wait ends without events. The next request then reaches that node or gets the error. */

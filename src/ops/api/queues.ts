@@ -92,7 +92,10 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
       .behind(channel)
       .map(({ kind, id, type, name, role }) => ({ kind, id, type, name, role }));
     const warnings = isQueue || isLog ? resources.namesakeWarnings(channel) : [];
-    return withWarnings({ isQueue, isLog, resources: behind }, warnings);
+    const own = resources.manager.find(channel);
+    const isTopic = own?.partitions !== undefined && client.sees('log', own.channel);
+    const topic = isTopic ? { kind: own.kind, id: own.id, partition: own.partition } : undefined;
+    return withWarnings({ isQueue, isLog, resources: behind, topic }, warnings);
   });
 
   app.get<OfChannel>('/api/v1/queues/:channel', async (request): Promise<Json<'QueueStats'>> => {

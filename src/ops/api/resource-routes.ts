@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
+import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ResourceService } from '../resources/resource-service.js';
@@ -36,7 +37,7 @@ export const searchQuery = v.object({
   search: v.optional(text, ''),
   kind: v.optional(commaList),
   protocol: v.optional(commaList),
-  role: v.optional(v.pipe(commaList, v.array(oneOf(['queue', 'topic', 'route'])))),
+  role: v.optional(v.pipe(commaList, v.array(oneOf(['queue', 'topic', 'route', 'reader'])))),
   sort: v.optional(oneOf(SORT_KEYS), 'name'),
   order: v.optional(oneOf(['asc', 'desc']), 'asc'),
   offset: v.optional(wholeInQuery(0), '0'),
@@ -89,8 +90,8 @@ export function resourceRoutes(
     const { resources, next } = (await Resources.open(source, client)).manager.list(client, page);
     return {
       resources: resources.map((resource) => {
-        const { kind, id, type, name, role, channel } = resource;
-        return { kind, id, type, name, ...(role !== 'route' && { channel }), ...resource.describe() };
+        const { kind, id, type, name, channel } = resource;
+        return { kind, id, type, name, ...(showsChannel(resource) && { channel }), ...resource.describe() };
       }),
       next,
     } satisfies Json<'ResourceCursorPage'>;

@@ -89,7 +89,8 @@ export class Resources {
       return [`'${real}' is used internally by ${labelOf(other)}. Do not send messages to it.`];
     if (other !== undefined) return [`'${real}' is not the ${kind} of ${labelOf(other)}. ${stored}.`];
     const namespace = this.#namespaceOf(real);
-    if (namespace === undefined) return this.namesakeWarnings(channel);
+    if (namespace === undefined)
+      return [...this.#blockingWarnings(real, stored), ...this.namesakeWarnings(channel)];
     return [`No ${namespace.type} exists for this name. ${stored}.${this.#suggestion(real)}`];
   }
 
@@ -114,6 +115,16 @@ export class Resources {
 
   logNotFound(channel: ChannelName): BrokerError {
     return new BrokerError('not-found', `Log '${channel}' does not exist.${this.#suggestion(channel)}`);
+  }
+
+  /** Warns if a native channel takes the name that a resource of a running connector would have. */
+  #blockingWarnings(channel: ChannelName, stored: string): readonly string[] {
+    const { manager } = this;
+    const claimed = manager.prefixes.find(({ prefix }) => channel.startsWith(prefix));
+    if (claimed === undefined || manager.collection(claimed.kind).operations === undefined) return [];
+    return [
+      `No ${claimed.type} exists for this name. ${stored}. A ${claimed.type} of this name cannot be created until you delete that channel.`,
+    ];
   }
 
   #topic(channel: ChannelName): Resource | undefined {

@@ -43,13 +43,16 @@ interface Round {
   /** False for the round after a reset, in which the queues are still being emptied. */
   readonly records: boolean;
   readonly rates: Map<string, Rates>;
+  /** The sums of the publish rates of this node's batch logs, by the log that they are parts of. */
+  readonly partRates: Map<ChannelName, number>;
   total: Sample;
   channels: number;
 }
 
 /**
- * Recent depths, ages and rates of the resources on this node. A resource's key is `queue:CHANNEL`, `log:CHANNEL`, or `KIND:ID` for
- * one without a channel. Samples are taken at multiples of the interval, so those of several nodes can be added.
+ * Recent depths, ages and rates of the resources on this node. A resource's key is `queue:CHANNEL`, `log:CHANNEL`, `parts:CHANNEL` for
+ * a topic with partitions, or `KIND:ID` for one without a channel.
+ * Samples are taken at multiples of the interval, so those of several nodes can be added.
  */
 export class History {
   intervalMs: number = HISTORY_LIMITS.intervalMs;
@@ -139,6 +142,7 @@ export class History {
       seconds,
       records,
       rates: new Map<string, Rates>(),
+      partRates: new Map<ChannelName, number>(),
       total: EMPTY_SAMPLE,
       channels: 0,
     };
@@ -164,6 +168,10 @@ export class History {
       });
     await each(broker.channelNames('queue'), (name) => this.#sampleQueue(round, name));
     await each(broker.channelNames('log'), (name) => this.#sampleLog(round, name));
+    await each(round.partRates, ([name, inRate]) => {
+      const key = `parts:${name}`;
+      this.#record(round, this.#open('other', key), key, { ...EMPTY_SAMPLE, inRate: roundRate(inRate) });
+    });
     for (const connector of connectors) {
       await each(connector.takePublishCounts?.() ?? [], ({ kind, id, count }) => {
         const key = `${kind}:${id}`;
@@ -209,12 +217,16 @@ export class History {
     const { broker, placement } = this.#parts;
     round.channels++;
     if (placement?.owns({ log: name }) === false) return;
-    const sent = broker.logStats(name)?.lastSequence ?? 0;
+    const { lastSequence: sent = 0, settings } = broker.logStats(name) ?? {};
     // Sequences do not start again when a partition moves to this node.
     const hasMoved = placement !== undefined && !this.#series.log.has(name);
     const series = this.#open('log', name);
     const inRate = hasMoved ? 0 : rateOf(round, sent, series.sent);
     series.sent = sent;
+    if (settings?.batchFormat !== undefined && inRate > 0) {
+      const whole = settings.partOf ?? name;
+      round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);
+    }
     this.#record(round, series, `log:${name}`, { ...EMPTY_SAMPLE, inRate });
   }
 

@@ -10,7 +10,7 @@ export function sendFieldsProblem(
   const found = catalog?.connectors
     .flatMap(({ protocols }) => protocols.flatMap(({ kinds }) => kinds))
     .find((one) => one.kind === kind);
-  const declared = found?.list === 'routing' ? undefined : found;
+  const declared = found !== undefined && 'sendOptions' in found ? found : undefined;
   const names = declared?.sendProperties?.map(({ name }) => name) ?? [];
   const unknown = Object.keys(properties).find((name) => !names.includes(name));
   if (unknown !== undefined)

@@ -51,8 +51,8 @@ export function aliasResources(broker: Broker, manager: ResourceManager): Connec
     schema: definition,
     keyFields: ['alias'],
     idOf: ({ alias }) => alias,
-    create: (actor, names) => setAlias(brokerOf(actor), names),
-    update: (actor, _id, names) => setAlias(brokerOf(actor), { ...names, replace: true }),
+    create: (actor, names) => setAlias(brokerOf(actor), names, manager),
+    update: (actor, _id, names) => setAlias(brokerOf(actor), { ...names, replace: true }, manager),
     delete: (actor, { channel: alias }) => brokerOf(actor).change([{ do: 'remove-alias', alias }]),
   };
   const fields = [

@@ -1,7 +1,9 @@
+import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
 import type { Json } from '../api/responses/json.js';
 import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
+import { partitionDetails, readerDetails } from './partitions.js';
 import { missingTarget, Problems } from './problems.js';
 import { routingOf, type ResourceView } from './view.js';
 import { receiversOf } from '../receivers.js';
@@ -17,10 +19,12 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
   const { kind, role, channel } = resource;
   const subscriberKinds = view.subscriberKindsOf(kind);
   const incoming: Related[] = [];
+  const readers: Resource[] = [];
   const counts = { incoming: 0, subscriptions: 0 };
   const graph = await Graph.around(view, resource, (owner, link) => {
     if (link.relation === 'source' && subscriberKinds.includes(owner.kind)) counts.subscriptions++;
     if (++counts.incoming > RELATED_MAX) return;
+    if (owner.role === 'reader') readers.push(owner);
     const { filter } = routingOf(owner);
     const label = filter === '' || link.relation === 'dead-letter' ? undefined : filter;
     const names = { kind: owner.kind, id: owner.id, type: owner.type, name: owner.name };
@@ -42,7 +46,9 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     missing: isMissing,
   }));
   const { broker } = view.client;
-  const aliases = role === 'route' ? [] : broker.aliases(broker.resolve(channel)).map(({ alias }) => alias);
+  const aliases = showsChannel(resource)
+    ? broker.aliases(broker.resolve(channel)).map(({ alias }) => alias)
+    : [];
   const receivers = role === 'queue' ? await receiversOf(view.parts.broker, channel) : undefined;
   return {
     ...view.summaryOf(resource),
@@ -50,6 +56,8 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     actions: view.actionsOf(kind, role).filter((action) => action !== 'create'),
     related: [...outgoing, ...incoming].slice(0, RELATED_MAX),
     relatedTotal: outgoing.length + counts.incoming,
+    ...(resource.partitions !== undefined && (await partitionDetails(view, resource, readers))),
+    ...(role === 'reader' && (await readerDetails(view, resource))),
     aliases: aliases.filter((alias) => alias !== channel),
     consumers:
       (role === 'queue' ? view.parts.broker.queueStats(channel, true)?.activity?.receivers : undefined) ?? [],

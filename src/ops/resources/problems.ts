@@ -70,6 +70,7 @@ export class Problems {
         "This queue has a protocol's prefix, but that protocol's clients cannot receive from it. Move its messages, and delete it.";
       return [{ code: 'stray', message }];
     }
+    if (node.role === 'reader') return readerProblems(stats);
     const outgoing = node.edges.filter(({ from }) => from === node);
     const problems = outgoing
       .filter(({ to }) => to.isMissing)
@@ -78,6 +79,8 @@ export class Problems {
     if (
       outgoing.length === 0 &&
       (stats.inRate ?? 0) > 0 &&
+      // Such a topic keeps its records for readers that come later.
+      stats.partitions === undefined &&
       this.#view.subscriberKindsOf(node.kind).length > 0
     )
       problems.push({
@@ -112,6 +115,12 @@ export class Problems {
     if (ready === 0 || isConsumed) return undefined;
     return { code: 'no-consumer', message: `It has ${messages(ready)} ready and no consumer.` };
   }
+}
+
+/** Consumers that choose their own partitions commit without being members, so a recent commit counts as a consumer. */
+function readerProblems({ lag = 0, consumers = 0, idleMs = Infinity }: ResourceStats): readonly Problem[] {
+  if (lag === 0 || consumers > 0 || idleMs < POLLED_RECENTLY_MS) return [];
+  return [{ code: 'no-consumer', message: `It is ${messages(lag)} behind and has no members.` }];
 }
 
 /** Each node that dead letters reach, once, and whether they reach it directly. `reached` has the direct ones at first. */

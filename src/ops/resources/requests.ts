@@ -1,7 +1,6 @@
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
+import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
 import type { Definition } from '../../connectors/kit/resources/resources.js';
 import { isTable } from '../../connectors/kit/schemas/read.js';
-import { BrokerError } from '../../core/errors.js';
 import { deleteQueue } from '../api/delete-queue.js';
 import { Resources } from '../api/resources.js';
 import type { Json } from '../api/responses/json.js';
@@ -46,8 +45,11 @@ export async function runRequest(
       });
     case 'purge': {
       const resource = manager.get(client, request.key);
-      if (resource.role !== 'queue')
-        throw new BrokerError('invalid-argument', `Cannot purge ${labelOf(resource)}: it is not a queue.`);
+      if (resource.partitions !== undefined) {
+        const ready = await manager.purge(actor, resource);
+        return { purged: { ready, delayed: 0, inFlight: 0 } } satisfies Json<'PurgeResult'>;
+      }
+      if (resource.role !== 'queue') throw notPurgeable(resource);
       const scope = { client: caller.senderId, ready: true, delayed: true, inFlight: request.inFlight };
       return { purged: await client.broker.purge(resource.channel, scope) } satisfies Json<'PurgeResult'>;
     }
@@ -74,7 +76,7 @@ function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
     protocolName,
     type,
     role,
-    enabled: actions.includes('create') || fields.length === 0,
+    enabled: actions.includes('delete') && (actions.includes('create') || fields.length === 0),
     actions,
     fields,
   };

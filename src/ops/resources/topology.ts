@@ -1,5 +1,6 @@
 import { containsIgnoringCase } from '../../base/text-search.js';
 import { inSlices } from '../../base/slices.js';
+import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Json } from '../api/responses/json.js';
 import { Graph, type Edge, type GraphNode } from './graph.js';
@@ -41,7 +42,7 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
       name,
       role: shownRole(role),
     };
-    const channel = role === 'route' ? undefined : resource?.channel;
+    const channel = showsChannel(node) ? resource?.channel : undefined;
     stats.set(node, own);
     nodes.push({ ...names, channel, missing, stats: own, problems: problems.at(node, own) });
   });

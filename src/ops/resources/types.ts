@@ -36,6 +36,7 @@ export const SORT_KEYS = [
   'inRate',
   'outRate',
   'consumers',
+  'lag',
 ] as const;
 
 export interface ListQuery {

@@ -1,9 +1,15 @@
 import { inSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
-import { isVisible, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import { lagOf, type ReaderOffset } from '../../connectors/kit/resources/partitions.js';
+import {
+  isVisible,
+  showsChannel,
+  type ResourceManager,
+} from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import type { Rates } from '../history/series.js';
 import type { Json } from '../api/responses/json.js';
 import { aliasResources } from './aliases.js';
@@ -13,7 +19,7 @@ import type { Caller, ResourceServiceParts } from './types.js';
 /** Resources that are read before the event loop gets a turn. */
 const RESOURCES_PER_TURN = 500;
 
-/** A queue has all but `events`, a log has `events`, `bytes`, `consumers` and `inRate`, and other topics have `inRate`. */
+/** A queue has all but `events`, a log has `events`, `bytes`, `consumers` and `inRate`, other topics have `inRate`, and a reader has `lag`, `consumers` and `idleMs`. */
 export type ResourceStats = Json<'ResourceStats'>;
 
 /** The resources of all connectors and the aliases, with their stats, as one caller may see them during one request. */
@@ -58,7 +64,11 @@ export class ResourceView {
     const isSibling = (other: string): boolean => other !== kind && protocolOf(other) === protocolOf(kind);
     return this.manager.kinds.filter((other) => {
       const { linksTo, edge, role } = this.descriptionOf(other);
-      return isSibling(other) && linksTo.includes(kind) && (edge !== undefined || role === 'queue');
+      return (
+        isSibling(other) &&
+        linksTo.includes(kind) &&
+        (edge !== undefined || role === 'queue' || role === 'reader')
+      );
     });
   }
 
@@ -72,13 +82,14 @@ export class ResourceView {
 
   /** What its connector can do, whatever the access rules say. */
   actionsOf(kind: string, role: Resource['role']): Json<'ResourceKind'>['actions'] {
-    const { operations, publish } = this.manager.collection(kind);
+    const { operations, publish, readers, description } = this.manager.collection(kind);
     const can = {
-      create: operations !== undefined,
+      create: operations !== undefined && description.fields.length > 0,
       update: operations?.update !== undefined,
       delete: operations !== undefined || this.isPlainQueue(kind),
-      purge: role === 'queue',
+      purge: role === 'queue' || operations?.purge !== undefined,
       publish: publish !== undefined,
+      'reset-offsets': readers !== undefined,
     };
     return (Object.keys(can) as (keyof typeof can)[]).filter((action) => can[action]);
   }
@@ -125,10 +136,16 @@ export class ResourceView {
   /** In a cluster, fetches the counts of these resources for `statsOf`. */
   async refresh(resources: readonly Resource[]): Promise<void> {
     if (this.parts.placement === undefined) return;
-    await this.parts.broker.refresh(resources.filter(hasChannel).map(({ channel }) => channel));
+    await this.parts.broker.refresh([...new Set(resources.flatMap(channelsOf))]);
+  }
+
+  /** A reader's offsets in the topics that the caller may see. */
+  offsetsOf(reader: Resource): readonly ReaderOffset[] {
+    return (reader.progress?.().offsets ?? []).filter(({ log }) => this.client.sees('log', log));
   }
 
   historyKeyOf(resource: Resource): string {
+    if (resource.partitions !== undefined) return `parts:${resource.channel}`;
     if (!hasChannel(resource)) return `${resource.kind}:${resource.id}`;
     return `${resource.usesLog ? 'log' : 'queue'}:${this.parts.broker.resolve(resource.channel)}`;
   }
@@ -137,9 +154,19 @@ export class ResourceView {
     const { broker, clock } = this.parts;
     const { inRate, outRate, deadLetterRate } = this.#ratesOf(this.historyKeyOf(resource));
     if (resource.usesLog) {
-      const { events = 0, bytes = 0, subscriptions = 0 } = broker.logStats(resource.channel) ?? {};
-      return { events, bytes, consumers: subscriptions, inRate };
+      const logs = channelsOf(resource).map((log) => broker.logStats(log));
+      const sum = (name: 'events' | 'bytes' | 'subscriptions'): number =>
+        logs.reduce((total, stats) => total + (stats?.[name] ?? 0), 0);
+      const partitions = resource.partitions && logs.length;
+      return {
+        events: sum('events'),
+        bytes: sum('bytes'),
+        consumers: sum('subscriptions'),
+        partitions,
+        inRate,
+      };
     }
+    if (resource.role === 'reader') return this.#readerStats(resource);
     if (resource.role !== 'queue') return this.manager.collection(resource.kind).publish ? { inRate } : {};
     const stats = broker.queueStats(resource.channel, true);
     if (stats === undefined) return {};
@@ -163,6 +190,17 @@ export class ResourceView {
     };
   }
 
+  #readerStats(reader: Resource): ResourceStats {
+    const { broker, clock } = this.parts;
+    const offsets = this.offsetsOf(reader);
+    const lastCommit = offsets.reduce((latest, { committedAt }) => Math.max(latest, committedAt), 0);
+    return {
+      lag: offsets.reduce((sum, { offset, log }) => sum + lagOf(offset, broker.logStats(log)), 0),
+      consumers: reader.progress?.().memberCount ?? 0,
+      idleMs: lastCommit === 0 ? undefined : Math.max(0, clock.now() - lastCommit),
+    };
+  }
+
   /** What lists and details have in common. */
   summaryOf(resource: Resource): Json<'ResourceSummary'> {
     const { kind, id, type, name, role, channel } = resource;
@@ -182,7 +220,7 @@ export class ResourceView {
       protocol: protocolOf(kind),
       name,
       role: shownRole(role),
-      ...(role !== 'route' && { channel }),
+      ...(showsChannel(resource) && { channel }),
     };
     return { ...names, definition, addresses, links, stats: this.statsOf(resource) };
   }
@@ -204,6 +242,12 @@ export function routingOf(resource: Resource): ResourceRouting {
 
 export function matches({ name, id, channel }: Resource, hasText: (text: string) => boolean): boolean {
   return hasText(name) || hasText(channel) || hasText(id);
+}
+
+/** The queues and logs that its figures come from. */
+function channelsOf(resource: Resource): readonly ChannelName[] {
+  if (resource.progress !== undefined) return resource.progress().offsets.map(({ log }) => log);
+  return resource.partitions?.() ?? (hasChannel(resource) ? [resource.channel] : []);
 }
 
 function hasChannel({ role, usesLog }: Resource): boolean {

@@ -1,5 +1,5 @@
 import { Kafka, logLevel, type KafkaConfig } from 'kafkajs';
-import { onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { buildBatch, type BatchOptions, type NewRecord } from '../../../src/connectors/kafka/wire/batch/build.js';
 import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
@@ -56,4 +56,11 @@ export async function fetchFrom(wire: KafkaWireClient, topic: string, fetchOffse
   const records = splitBatches(response.records as Uint8Array).flatMap((batch) => [...readRecords(batch)]);
   const values = records.map(({ offset, value }) => `${offset}:${value === null ? 'null' : Buffer.from(value).toString()}`);
   return { ...response, records, values };
+}
+
+/** Commits an offset for each partition, from 0 on, as a consumer outside the group does. */
+export async function commit(wire: KafkaWireClient, groupId: string, name: string, offsets: readonly number[]) {
+  const partitions = offsets.map((committedOffset, partitionIndex) => ({ partitionIndex, committedOffset }));
+  const { topics } = await wire.call('OffsetCommit', 8, { groupId, topics: [{ name, partitions }] });
+  expect(topics[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual(offsets.map(() => 0));
 }

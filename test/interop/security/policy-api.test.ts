@@ -119,6 +119,9 @@ const ROWS: readonly PolicyCase[] = [
   },
   resourceRow('GET /api/v1/resources/:kind/:id'),
   resourceRow('GET /api/v1/resources/:kind/:id/history'),
+  // test/interop/kafka/resources.test.ts has the rights that these two need.
+  resourceRow('POST /api/v1/resources/:kind/:id/records', undefined, {}),
+  resourceRow('POST /api/v1/resources/:kind/:id/reset-offsets', undefined, { to: 'latest' }),
   resourceRow('PATCH /api/v1/resources/:kind/:id', 'Write', { attributes: { DelaySeconds: 1 } }),
   resourceRow('DELETE /api/v1/resources/:kind/:id', 'Write'),
   resourceRow('POST /api/v1/resources/:kind/:id/purge', 'Read', {}),

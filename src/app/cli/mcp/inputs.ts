@@ -43,6 +43,7 @@ export const outgoing = {
   body: v.string(),
   bodyEncoding: v.optional(v.picklist(['text', 'base64'])),
   attributes: texts('Attributes or headers.'),
+  properties: texts("The protocol's own fields, such as a record's key and partition."),
   groupId: optionalText('The message group or ordering key.'),
   deduplicationId: optionalText('For a resource that drops duplicates.'),
   routingKey: v.optional(v.pipe(v.string(), v.description('For an exchange.'))),

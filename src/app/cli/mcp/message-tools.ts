@@ -3,15 +3,17 @@ import { MESSAGE_STATES } from '../../../core/browse-types.js';
 import { inPath, withQuery } from '../api-client.js';
 import { CommandFailure, EXIT } from '../output.js';
 import { pathOf } from '../resources.js';
+import { describeChannel } from '../warnings.js';
 import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.js';
 import { searchQueue } from './queue-search.js';
+import { topicRecords } from './topic-records.js';
 import { dataResult, RESULT_LIMITS } from './results.js';
 import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.js';
 import { tracePath } from './trace-path.js';
 
 const searchMessages = tool('search_messages', {
   title: 'Search a queue',
-  description: `Lists the messages of a queue, or those that match, without consuming or leasing any. Dead letters come with their source and reason. Bodies are cut after at most ${RESULT_LIMITS.textChars} characters; get_message shows more.`,
+  description: `Lists the messages of a queue or of a topic with partitions, or those that match, without consuming or leasing any. Dead letters come with their source and reason. Bodies are cut after at most ${RESULT_LIMITS.textChars} characters; get_message shows more.`,
   annotations: READ_ONLY,
   input: {
     queue,
@@ -21,6 +23,10 @@ const searchMessages = tool('search_messages', {
     max: maxItems(10, 50),
   },
   async run({ text, fields, attributes, ...search }, context) {
+    const { topic } = (await describeChannel(context.api, search.queue, context.signal)) ?? {};
+    const { cursor, max } = search;
+    if (topic !== undefined)
+      return topicRecords(context, topic, { cursor, max, filter: { text, fields, attributes } });
     const found = await searchQueue(context, { ...search, filter: { text, fields, attributes } });
     const more = 'The search has not reached the end of the queue. To continue, pass its `cursor`.';
     return dataResult(found, found.cursor === undefined ? [] : [more]);
@@ -41,14 +47,31 @@ const getMessage = tool('get_message', {
 const readLog = tool('read_log', {
   title: 'Read a log',
   description:
-    'Shows the newest messages of a topic or stream that keeps its messages, or those from a sequence number on. No subscriber is affected.',
+    'Shows the newest messages of a topic or stream that keeps its messages, or those from a sequence number on. A topic with partitions is read across them, or from an offset or a time. No subscriber is affected.',
   annotations: READ_ONLY,
   input: {
     channel: segment("The log's `channel` from list_resources."),
     from: v.optional(whole(1, Number.MAX_SAFE_INTEGER, 'The first sequence number to read.')),
+    partition: v.optional(whole(0, 1_000_000, 'Of a topic with partitions: only this one.')),
+    offset: v.optional(whole(0, Number.MAX_SAFE_INTEGER, 'Of such a topic: the first offset to read.')),
+    time: v.optional(
+      whole(0, Number.MAX_SAFE_INTEGER, 'Of such a topic: read on from these Unix milliseconds.'),
+    ),
+    cursor: optionalText('Of such a topic: the `cursor` of the previous result, to continue.'),
     max: maxItems(10, 50),
   },
-  async run({ channel, from, max }, { api, signal }) {
+  async run({ channel, from, max, ...place }, context) {
+    const { api, signal } = context;
+    const { topic } = (await describeChannel(api, channel, signal)) ?? {};
+    if (topic !== undefined && from === undefined) return topicRecords(context, topic, { ...place, max });
+    if (topic !== undefined)
+      throw new CommandFailure(EXIT.usage, [
+        'This topic has partitions. Use `offset` or `time` in place of `from`.',
+      ]);
+    if (Object.keys(place).length > 0)
+      throw new CommandFailure(EXIT.usage, [
+        '`partition`, `offset`, `time` and `cursor` need a topic with partitions.',
+      ]);
     const path = withQuery(`logs/${inPath(channel)}/events`, {
       from,
       max,

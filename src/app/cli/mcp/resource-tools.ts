@@ -13,7 +13,7 @@ const resourcePage = v.looseObject({ resources: v.array(anyAnswer) });
 const listResources = tool('list_resources', {
   title: 'List resources',
   description:
-    'Lists the queues, topics, subscriptions, exchanges and bindings of all protocols, with their message counts. Other tools take the `kind`, `id` and `channel` from here.',
+    'Lists the queues, topics, subscriptions, consumer groups, exchanges and bindings of all protocols, with their message counts. Other tools take the `kind`, `id` and `channel` from here.',
   annotations: READ_ONLY,
   input: {
     search: optionalText('Only resources whose names contain this text.'),
@@ -36,7 +36,8 @@ const listResources = tool('list_resources', {
 
 const describeResource = tool('describe_resource', {
   title: 'Describe a resource',
-  description: "Shows one resource's settings, counts, links, consumers and likely problems.",
+  description:
+    "Shows one resource's settings, counts, links, consumers and likely problems. It includes a topic's partitions, and a consumer group's members, offsets and lag.",
   annotations: READ_ONLY,
   input: resource,
   run: async ({ kind, name }, { api, signal }) =>

@@ -62,7 +62,8 @@ const deleteResource = tool('delete_resource', {
 
 const purgeQueue = tool('purge_queue', {
   title: 'Purge a queue',
-  description: "Deletes a queue's ready and delayed messages. This cannot be undone.",
+  description:
+    "Deletes a queue's ready and delayed messages, or the records of a topic with partitions. This cannot be undone.",
   annotations: DESTROYS,
   input: resource,
   run: async (input, { api }) =>

@@ -1,17 +1,20 @@
 // How a Kafka record appears to other protocols, and their messages to Kafka's clients.
-import type { AppendedMessage } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { NeutralView, OutgoingMessage, Translator, UnpackedRecord } from '../../../core/message.js';
+import type {
+  AppendedMessage,
+  NeutralView,
+  OutgoingMessage,
+  Translator,
+  UnpackedRecord,
+} from '../../../core/message.js';
 import { recordIdOf, topicOfChannel } from '../topics/names.js';
 import { buildBatch } from '../wire/batch/build.js';
 import { readBatchHeader } from '../wire/batch/header.js';
 import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
-import { asBuffer } from '../wire/bytes.js';
+import { partsOfTags, tagsOfParts } from './tags.js';
 
 /** The `batchFormat` of a partition's log, and the protocol in a record's origin. */
 export const FORMAT = 'kafka';
-/** The tag that carries a record's key in other protocols. */
-export const KEY_TAG = 'kafka_key';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -32,9 +35,9 @@ function recordOfOrigin(origin: Uint8Array): KafkaRecord {
   return readRecords(origin).next().value as KafkaRecord;
 }
 
-/** A message that was a record is the same record again. Any other gets its tags as headers, and its key from `KEY_TAG`. */
+/** A message that was a record is the same record again. Any other gets its key and headers from its tags. */
 export function recordOfMessage(
-  { tags, origin }: AppendedMessage,
+  { tags, metadata, origin }: AppendedMessage,
   body: Uint8Array,
   storedAt: number,
 ): RecordContent {
@@ -42,22 +45,13 @@ export function recordOfMessage(
     const { key, value, headers, timestamp } = recordOfOrigin(origin.bytes);
     return { key, value: value === null && body.length === 0 ? null : body, headers, timestamp };
   }
-  const key = tags.find(([name]) => name === KEY_TAG)?.[1];
-  return {
-    key: key === undefined ? null : Buffer.from(key),
-    value: body,
-    headers: tags
-      .filter(([name]) => name !== KEY_TAG)
-      .map(([name, value]) => ({ name, value: Buffer.from(value) })),
-    timestamp: storedAt,
-  };
+  const { key, headers, isTombstone } = partsOfTags(tags, metadata, body);
+  return { key, value: isTombstone ? null : body, headers, timestamp: storedAt };
 }
 
-/** Of a repeated header, the last value counts. */
 function translate(origin: Uint8Array): NeutralView {
-  const { key, headers } = recordOfOrigin(origin);
-  const tags = new Map(headers.map(({ name, value }) => [name, asBuffer(value ?? NO_BYTES).toString()]));
-  return { tags: key === null ? tags : tags.set(KEY_TAG, asBuffer(key).toString()) };
+  const { key, value, headers } = recordOfOrigin(origin);
+  return { tags: tagsOfParts({ key, headers, isTombstone: value === null }) };
 }
 
 /** A stored batch may have any base offset, so only the records' distances from it count. */

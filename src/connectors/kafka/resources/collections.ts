@@ -3,6 +3,8 @@ import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/reso
 import { registryCollection, type ConnectorResources } from '../../kit/resources/resources.js';
 import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
 import type { TopicRecord } from '../topics/topics.js';
+import { groupCollection } from './groups.js';
+import { RECORD_FORMAT } from './record-format.js';
 
 const TOPIC: KindDescription = {
   protocolName: 'Apache Kafka',
@@ -25,10 +27,20 @@ export function storedResources(registry: RegistryView): ConnectorResources {
     channel: channelOf(name),
     role: 'topic',
     usesLog: true,
+    keepsMetadata: true,
+    partitions: () => Array.from({ length: partitions }, (_, partition) => channelOf(name, partition)),
     describe: () => ({ definition: { name, partitions, configs }, links: [] }),
   }));
   return {
-    collections: [{ kind: 'kafka-topic', description: TOPIC, ...topics }],
-    find: (channel) => (channel.startsWith(PREFIX) ? topics.get(topicOfChannel(channel).topic) : undefined),
+    collections: [
+      { kind: 'kafka-topic', description: TOPIC, records: RECORD_FORMAT, ...topics },
+      groupCollection(registry),
+    ],
+    find(channel) {
+      if (!channel.startsWith(PREFIX)) return undefined;
+      const { topic, partition } = topicOfChannel(channel);
+      const found = topics.get(topic);
+      return found === undefined || found.channel === channel ? found : { ...found, partition };
+    },
   };
 }

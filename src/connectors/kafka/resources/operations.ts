@@ -1,5 +1,5 @@
-import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
 import {
   withOperations,
   type ConnectorResources,
@@ -8,13 +8,20 @@ import {
 import { topicDefinition, type TopicDefinition } from '../config.js';
 import type { Shared } from '../shared.js';
 import { channelOf } from '../topics/names.js';
+import { topicRulesOf } from '../topics/topic-config.js';
 import type { TopicConfigs } from '../topics/topic-settings.js';
 import { findTopic } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { storedResources } from './collections.js';
+import { brokerErrorOf } from './errors.js';
+import { groupActions } from './groups.js';
+import { publishing } from './publish.js';
 
 /** The resources with the operations that change them. The configuration acts without a client, through `own`. */
-export function runningResources(own: Broker, { topics }: Shared): ConnectorResources {
+export function runningResources(
+  { ownBroker: own, clock }: ServerContext,
+  shared: Shared,
+): ConnectorResources {
+  const { topics, groups, config } = shared;
   const operations: ResourceOperations<TopicDefinition> = {
     schema: topicDefinition,
     idOf: ({ name }) => name,
@@ -37,20 +44,29 @@ export function runningResources(own: Broker, { topics }: Shared): ConnectorReso
       const topic = findTopic(own.registry, id);
       if (topic !== undefined) await topics.delete(client?.broker ?? own, topic);
     },
+    // Like DeleteRecords up to the end of each partition, but the records of open transactions stay.
+    async purge({ client }, { id, channel, partitions }) {
+      client?.require('log', 'write', channel);
+      if (!topicRulesOf(findTopic(own.registry, id)?.configs ?? {}, config).isDeleting)
+        throw new BrokerError(
+          'precondition',
+          `Cannot purge Kafka topic '${id}': its cleanup.policy does not include delete.`,
+        );
+      const { batches } = client?.broker ?? own;
+      const counts = (partitions?.() ?? []).map(async (log) => {
+        const { start, stable } = (await batches.describe({ channel: log })).offsets;
+        return stable > start ? (await batches.trim({ channel: log, before: stable })).start - start : 0;
+      });
+      return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
+    },
   };
-  return withOperations(storedResources(own.registry), brokerErrorOf, { 'kafka-topic': { operations } });
+  return withOperations(storedResources(own.registry), brokerErrorOf, {
+    'kafka-topic': { operations, ...publishing(shared, clock) },
+    'kafka-group': groupActions(groups),
+  });
 }
 
 /** In a definition, an empty value returns a setting to its default. */
 function withoutEmpty(configs: TopicConfigs, given = configs): TopicConfigs {
   return Object.fromEntries(Object.entries(configs).filter(([name]) => given[name] !== ''));
-}
-
-function brokerErrorOf(caught: unknown): BrokerError {
-  if (!(caught instanceof KafkaError)) return BrokerError.from(caught);
-  if (caught.code === ErrorCode.TOPIC_ALREADY_EXISTS)
-    return new BrokerError('already-exists', caught.message);
-  if (caught.code === ErrorCode.POLICY_VIOLATION) return new BrokerError('limit', caught.message);
-  const isMissing = caught.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  return new BrokerError(isMissing ? 'not-found' : 'invalid-argument', caught.message);
 }

@@ -4,7 +4,7 @@ export interface KindDescription {
   readonly protocolName: string;
   /** Such as `SQS queue`. */
   readonly type: string;
-  readonly role: 'topic' | 'queue' | 'route';
+  readonly role: 'topic' | 'queue' | 'route' | 'reader';
   /** The kinds that its resources can link to. */
   readonly linksTo: readonly string[];
   /** Set for a kind that only joins its source to its target, and is therefore an edge of the topology: the edge's relation. */
@@ -13,6 +13,7 @@ export interface KindDescription {
   readonly hasFullNames?: boolean;
   /** The structures of its definition that the protocol's update replaces as a whole, although a form edits their fields singly. */
   readonly replacedStructures?: readonly string[];
+  /** Empty for a kind that only clients create. */
   readonly fields: readonly DefinitionField[];
 }
 

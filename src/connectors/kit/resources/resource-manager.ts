@@ -146,6 +146,14 @@ export class ResourceManager {
     await this.#change(key.kind, (operations) => operations.delete(actor, this.get(actor.client, key)));
   }
 
+  /** Deletes the stored messages of a topic, and returns their number. */
+  purge(actor: Actor, resource: Resource): Promise<number> {
+    return this.#change(resource.kind, async (operations) => {
+      if (operations.purge !== undefined) return operations.purge(actor, resource);
+      throw notPurgeable(resource);
+    });
+  }
+
   /** Throws unless the client can publish to the resource through this node. */
   publisherOf(client: Client, resource: Resource): NonNullable<ResourceCollection['publish']> {
     client.require(resource.usesLog ? 'log' : 'queue', 'write', resource.channel);
@@ -178,6 +186,15 @@ export class ResourceManager {
       throw connector?.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
     }
   }
+}
+
+export function notPurgeable(resource: Resource): BrokerError {
+  return new BrokerError('invalid-argument', `Cannot purge ${labelOf(resource)}: it is not a queue.`);
+}
+
+/** Whether the admin API's routes for queues and logs know the resource by its `channel`. */
+export function showsChannel({ role }: { readonly role: string }): boolean {
+  return role !== 'route' && role !== 'reader';
 }
 
 export function cannotPublish(resource: Resource, cause: BrokerError): BrokerError {

@@ -5,6 +5,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
 import type { MessageFormat } from './message-format.js';
+import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
 import { readPage } from './listing.js';
 import { nameOfKey } from '../access/namespaces.js';
@@ -54,6 +55,10 @@ export interface ResourceCollection {
   readonly takesDelay?: boolean;
   /** How its queues show and redrive messages. Absent: as native queues do. */
   readonly format?: MessageFormat;
+  /** Of a kind whose resources have `partitions`. */
+  readonly records?: RecordFormat;
+  /** Of a kind with the role `reader`. Absent while the connector is not running on this node. */
+  readonly readers?: ReaderOperations | undefined;
 }
 
 export interface Resource {
@@ -64,15 +69,22 @@ export interface Resource {
   readonly type: string;
   /** The name that the protocol's clients use. */
   readonly name: string;
-  /** Its name in access rules and, unless it is a `route`, in the admin API. */
+  /** Its name in access rules and, unless it is a `route` or a `reader`, in the admin API. */
   readonly channel: ChannelName;
   /**
    * A `topic` is published to, a `queue` is sent to, and an `internal` queue holds the connector's own state. A `route`, such as an
-   * exchange or a binding, only passes messages on and has no channel of its own.
+   * exchange or a binding, only passes messages on and has no channel of its own. A `reader`, such as a consumer group, keeps
+   * offsets in the partitions of topics, and has no channel either.
    */
-  readonly role: 'topic' | 'queue' | 'internal' | 'route';
+  readonly role: 'topic' | 'queue' | 'internal' | 'route' | 'reader';
   /** The resource is stored in the log of this name. */
   readonly usesLog: boolean;
+  /** Of a topic that is divided into batch logs: their names, by partition. The first is `channel`. */
+  readonly partitions?: () => readonly ChannelName[];
+  /** Set by `find` for the name of a further partition, which need not exist. A publish then goes to that partition. */
+  readonly partition?: number;
+  /** Of a reader. */
+  readonly progress?: () => ReaderProgress;
   /** Of a topic: its messages can carry the native API's metadata. */
   readonly keepsMetadata?: boolean;
   /** Present when the resource depends on the queue of this name: a sentence that says how to delete the resource. */
@@ -157,6 +169,8 @@ export interface ResourceOperations<D extends Definition = Definition> {
    */
   update?(actor: Actor, id: string, definition: D): Promise<unknown>;
   delete(actor: Actor, resource: Resource): Promise<unknown>;
+  /** Of a topic: deletes its stored messages, and returns their number. Queues are purged without their connector. */
+  purge?(actor: Actor, resource: Resource): Promise<number>;
 }
 
 /** A message for a resource, in no particular protocol's form. */
@@ -311,7 +325,7 @@ export function withOperations(
   stored: ConnectorResources,
   brokerErrorOf: ConnectorResources['brokerErrorOf'],
   byKind: Readonly<
-    Record<string, Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay'>>
+    Record<string, Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay' | 'readers'>>
   >,
 ): ConnectorResources {
   const collections = stored.collections.map((one) => ({ ...one, ...byKind[one.kind] }));

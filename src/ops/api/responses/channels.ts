@@ -107,6 +107,16 @@ export const ChannelDescription = object({
   isQueue: boolean(),
   isLog: boolean(),
   resources: list(object({ kind: text(), id: text(), type: text(), name: text(), role: text() })),
+  topic: v.optional(
+    object(
+      {
+        kind: text(),
+        id: text(),
+        partition: v.optional(integer('Present for the name of a further partition.')),
+      },
+      'Present if the name is that of a topic with partitions, or of one of them.',
+    ),
+  ),
   warnings: v.optional(list(text("A native channel has the name of another protocol's resource."))),
 });
 

@@ -31,7 +31,7 @@ const formRules = object({
 
 const kindPresentation = object({
   kind: text(),
-  list: choice(['queues', 'topics', 'routing']),
+  list: choice(['queues', 'topics', 'routing', 'groups']),
   tab: text('The title of its tab in that list.'),
   title: v.optional(text("Shown in place of its resources' type.")),
   shortTitle: v.optional(text('Shown on the topology map.')),

@@ -16,15 +16,15 @@ import {
 import { Receiver } from './waiting.js';
 
 const ROLE = choice(
-  ['queue', 'topic', 'route'],
-  'A route is an exchange, a binding, an SNS subscription or an alias.',
+  ['queue', 'topic', 'route', 'reader'],
+  'A route is an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group.',
 );
-const ACTIONS = list(choice(['create', 'update', 'delete', 'purge', 'publish']));
+const ACTIONS = list(choice(['create', 'update', 'delete', 'purge', 'publish', 'reset-offsets']));
 const RELATIONS = ['source', 'target', 'dead-letter', 'alternate'] as const;
 const KEY = { kind: text(), id: text() };
 const NAMES = { type: text("The protocol's term, such as `SQS queue`."), name: text() };
 const CHANNEL = {
-  channel: v.optional(text('Its name in the queue, log and trace routes. A route has none.')),
+  channel: v.optional(text('Its name in the queue, log and trace routes. A route or a reader has none.')),
 };
 const MISSING = { missing: v.optional(boolean('Something links to it, but it does not exist.')) };
 const LABEL = { label: v.optional(text('The filter or binding key.')) };
@@ -43,9 +43,15 @@ export const ResourceStats = object(
     inFlight: v.optional(integer()),
     events: v.optional(integer('The events that a log keeps.')),
     bytes: v.optional(integer()),
-    consumers: v.optional(integer('Consumers and waiting receives.')),
+    partitions: v.optional(integer('Of a topic that has partitions. Its other figures are sums over them.')),
+    lag: v.optional(
+      integer('Of a reader: the offsets that it is behind, over the partitions where it has committed.'),
+    ),
+    consumers: v.optional(integer('Consumers and waiting receives, or the members of a reader.')),
     oldestAgeMs: v.optional(number('The age of the oldest ready or in-flight message; 0 if there is none.')),
-    idleMs: v.optional(number('The time since the last receive. Absent if there was none since the start.')),
+    idleMs: v.optional(
+      number('The time since the last receive or commit. Absent if there was none since the start.'),
+    ),
     inRate: v.optional(number()),
     outRate: v.optional(number('Acknowledged messages.')),
     deadLetterRate: v.optional(number('Messages that left the queue as dead letters.')),
@@ -84,6 +90,55 @@ const SUMMARY = {
   subscriptions: v.optional(integer('Of a topic or exchange: the number of its subscriptions or bindings.')),
 };
 
+const PARTITION = object({
+  partition: integer(),
+  channel: text('Its name in the log routes.'),
+  start: integer('The offset of its first record.'),
+  end: integer('The offset that its next record gets.'),
+  bytes: integer(),
+  openTransactionAt: v.optional(integer('The first offset of its oldest open transaction.')),
+});
+
+const READER_OFFSET = object({
+  kind: text("The topic's kind."),
+  topic: text("The topic's id."),
+  partition: integer(),
+  committed: v.optional(integer('The next offset to read. Absent before the first commit.')),
+  committedAt: v.optional(time()),
+  end: integer('The end of the committed records.'),
+  lag: v.optional(integer()),
+  member: v.optional(text('The id of the member that reads it.')),
+});
+
+const READER_MEMBER = object({
+  id: text(),
+  clientId: text(),
+  host: text(),
+  instanceId: v.optional(text('The name that it keeps across restarts.')),
+  assignment: list(object({ topic: text(), partitions: list(integer()) })),
+});
+
+const PARTITION_DETAILS = {
+  partitions: v.optional(list(PARTITION, 'Of a topic that has partitions.')),
+  readers: v.optional(
+    list(
+      object({
+        ...KEY,
+        ...NAMES,
+        lag: v.optional(integer('In this topic.')),
+        consumers: integer('Its members.'),
+      }),
+      'Of such a topic: the readers that have offsets or assignments in it.',
+    ),
+  ),
+  state: v.optional(text("Of a reader whose connector runs: its state, in the protocol's words.")),
+  members: v.optional(list(READER_MEMBER, 'Of such a reader.')),
+  offsets: v.optional(
+    list(READER_OFFSET, 'Of a reader: the partitions that it has committed or is assigned.'),
+  ),
+  offsetsTotal: v.optional(integer('Their number before the list was cut.')),
+};
+
 export const ResourceDetail = object({
   ...SUMMARY,
   actions: ACTIONS,
@@ -102,6 +157,7 @@ export const ResourceDetail = object({
   consumers: list(object({ name: text('Empty if unknown.'), kind: choice(['consumer', 'receive']) })),
   receivers: v.optional(list(Receiver, "A queue's consumers and pollers. Absent if its node cannot say.")),
   problems: PROBLEMS,
+  ...PARTITION_DETAILS,
 });
 
 export const ResourceSummary = object(SUMMARY);
@@ -180,7 +236,7 @@ export const Topology = object({
       resourceId: v.optional(text('Its id in the resource routes.')),
       ...NAMES,
       protocol: text(),
-      role: choice(['queue', 'topic', 'route', 'endpoint']),
+      role: choice(['queue', 'topic', 'route', 'reader', 'endpoint']),
       ...CHANNEL,
       ...MISSING,
       stats: ResourceStats,

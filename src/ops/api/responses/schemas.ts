@@ -4,6 +4,7 @@ export * from './broker.js';
 export * from './channels.js';
 export * from './messages.js';
 export * from './protocols.js';
+export * from './records.js';
 export * from './resources.js';
 export * from './testing.js';
 export * from './traces.js';

@@ -65,6 +65,11 @@ export type ChannelDescription = {
     readonly name: string;
     readonly role: string;
   }>;
+  /** Present if the name is that of a topic with partitions, or of one of them. */ readonly topic?: {
+    readonly kind: string;
+    readonly id: string;
+    /** Present for the name of a further partition. */ readonly partition?: number;
+  };
   readonly warnings?: ReadonlyArray<string>;
 };
 export type ChannelList = {
@@ -331,6 +336,16 @@ export type MoveResult = {
   readonly moved: number;
   /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
 };
+export type OffsetReset = {
+  /** Nothing was changed. */ readonly dryRun: boolean;
+  readonly offsets: ReadonlyArray<{
+    readonly topic: string;
+    readonly partition: number;
+    /** Absent if the reader had no offset there. */ readonly before?: number;
+    readonly after: number;
+    /** After the reset. */ readonly lag: number;
+  }>;
+};
 export type Overview = {
   readonly version: string;
   readonly uptimeSeconds: number;
@@ -371,7 +386,7 @@ export type Protocols = {
     /** The setting that gives a queue a dead-letter queue. */ readonly deadLetterSetting?: string;
     /** Its kinds of resources. */ readonly kinds: ReadonlyArray<{
       readonly kind: string;
-      readonly list: "queues" | "topics" | "routing";
+      readonly list: "queues" | "topics" | "routing" | "groups";
       /** The title of its tab in that list. */ readonly tab: string;
       /** Shown in place of its resources' type. */ readonly title?: string;
       /** Shown on the topology map. */ readonly shortTitle?: string;
@@ -491,6 +506,13 @@ export type Receiver = {
   /** Unix time in milliseconds. */ readonly lastPollAt?: number;
   /** Why it takes no messages at the moment. */ readonly paused?: string;
 };
+export type RecordPage = {
+  readonly records: ReadonlyArray<TopicRecord>;
+  /** The number of records that this step looked at. */ readonly examined: number;
+  /** Further records may follow now. A step can end before it has found `max` records. */ readonly more: boolean;
+  /** Pass it with the same `order` to continue. */ readonly cursor: string;
+  /** Pass it with the order `oldest` to get the records that arrive after this request began. */ readonly endCursor: string;
+};
 /** The numbers of messages that were removed. */ export type RemovedMessages = {
   readonly ready: number;
   readonly delayed: number;
@@ -502,7 +524,7 @@ export type ResourceCursorPage = {
     readonly id: string;
     /** The protocol's term, such as `SQS queue`. */ readonly type: string;
     readonly name: string;
-    /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+    /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
     readonly definition: Definition;
     readonly addresses?: {
       readonly url?: string;
@@ -522,7 +544,7 @@ export type ResourceDetail = {
   readonly id: string;
   /** The protocol's term, such as `SQS queue`. */ readonly type: string;
   readonly name: string;
-  /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+  /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
   readonly definition: Definition;
   readonly addresses?: {
     readonly url?: string;
@@ -535,10 +557,10 @@ export type ResourceDetail = {
     readonly id: string;
   }>;
   readonly protocol: string;
-  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  /** A route is an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   readonly stats: ResourceStats;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
-  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish">;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
   readonly related: ReadonlyArray<{
     readonly relation: "source" | "target" | "dead-letter" | "alternate" | "alias";
     /** `in` when the other resource links to this one. */ readonly direction: "out" | "in";
@@ -557,15 +579,53 @@ export type ResourceDetail = {
   }>;
   /** A queue's consumers and pollers. Absent if its node cannot say. */ readonly receivers?: ReadonlyArray<Receiver>;
   /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
+  /** Of a topic that has partitions. */ readonly partitions?: ReadonlyArray<{
+    readonly partition: number;
+    /** Its name in the log routes. */ readonly channel: string;
+    /** The offset of its first record. */ readonly start: number;
+    /** The offset that its next record gets. */ readonly end: number;
+    readonly bytes: number;
+    /** The first offset of its oldest open transaction. */ readonly openTransactionAt?: number;
+  }>;
+  /** Of such a topic: the readers that have offsets or assignments in it. */ readonly readers?: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** In this topic. */ readonly lag?: number;
+    /** Its members. */ readonly consumers: number;
+  }>;
+  /** Of a reader whose connector runs: its state, in the protocol's words. */ readonly state?: string;
+  /** Of such a reader. */ readonly members?: ReadonlyArray<{
+    readonly id: string;
+    readonly clientId: string;
+    readonly host: string;
+    /** The name that it keeps across restarts. */ readonly instanceId?: string;
+    readonly assignment: ReadonlyArray<{
+      readonly topic: string;
+      readonly partitions: ReadonlyArray<number>;
+    }>;
+  }>;
+  /** Of a reader: the partitions that it has committed or is assigned. */ readonly offsets?: ReadonlyArray<{
+    /** The topic's kind. */ readonly kind: string;
+    /** The topic's id. */ readonly topic: string;
+    readonly partition: number;
+    /** The next offset to read. Absent before the first commit. */ readonly committed?: number;
+    /** Unix time in milliseconds. */ readonly committedAt?: number;
+    /** The end of the committed records. */ readonly end: number;
+    readonly lag?: number;
+    /** The id of the member that reads it. */ readonly member?: string;
+  }>;
+  /** Their number before the list was cut. */ readonly offsetsTotal?: number;
 };
 export type ResourceKind = {
   readonly kind: string;
   readonly protocol: string;
   readonly protocolName: string;
   /** The protocol's term, such as `SQS queue`. */ readonly type: string;
-  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  /** A route is an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   /** Its connector is on. */ readonly enabled: boolean;
-  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish">;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
   readonly fields: ReadonlyArray<{
     /** Where it is in the definition. */ readonly path: ReadonlyArray<string>;
     readonly type: "text" | "number" | "boolean" | "choice" | "json" | "map";
@@ -619,9 +679,11 @@ export type ResourceSearchPage = {
   readonly inFlight?: number;
   /** The events that a log keeps. */ readonly events?: number;
   readonly bytes?: number;
-  /** Consumers and waiting receives. */ readonly consumers?: number;
+  /** Of a topic that has partitions. Its other figures are sums over them. */ readonly partitions?: number;
+  /** Of a reader: the offsets that it is behind, over the partitions where it has committed. */ readonly lag?: number;
+  /** Consumers and waiting receives, or the members of a reader. */ readonly consumers?: number;
   /** The age of the oldest ready or in-flight message; 0 if there is none. */ readonly oldestAgeMs?: number;
-  /** The time since the last receive. Absent if there was none since the start. */ readonly idleMs?: number;
+  /** The time since the last receive or commit. Absent if there was none since the start. */ readonly idleMs?: number;
   readonly inRate?: number;
   /** Acknowledged messages. */ readonly outRate?: number;
   /** Messages that left the queue as dead letters. */ readonly deadLetterRate?: number;
@@ -631,7 +693,7 @@ export type ResourceSummary = {
   readonly id: string;
   /** The protocol's term, such as `SQS queue`. */ readonly type: string;
   readonly name: string;
-  /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+  /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
   readonly definition: Definition;
   readonly addresses?: {
     readonly url?: string;
@@ -644,7 +706,7 @@ export type ResourceSummary = {
     readonly id: string;
   }>;
   readonly protocol: string;
-  /** A route is an exchange, a binding, an SNS subscription or an alias. */ readonly role: "queue" | "topic" | "route";
+  /** A route is an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   readonly stats: ResourceStats;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
 };
@@ -686,6 +748,28 @@ export type SendResults = {
 export type SettleResult = {
   readonly refused: ReadonlyArray<string>;
 };
+export type TopicRecord = {
+  /** Its id in traces. */ readonly messageId: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** The record's own timestamp. Unix time in milliseconds. */ readonly timestamp: number;
+  /** Absent for a null key. */ readonly key?: string;
+  /** `base64` when the bytes are not valid UTF-8. */ readonly keyEncoding?: "text" | "base64";
+  /** Its value is null, and `body` is empty. */ readonly tombstone?: boolean;
+  readonly body: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+  /** The size of the whole body. */ readonly bytes: number;
+  /** `body` is only the beginning. */ readonly truncated?: boolean;
+  readonly decoded?: DecodedBody;
+  /** In order. Names may repeat. */ readonly headers: ReadonlyArray<{
+    readonly name: string;
+    /** Absent for null. */ readonly value?: string;
+    /** `base64` when the bytes are not valid UTF-8. */ readonly encoding?: "text" | "base64";
+  }>;
+  /** The name of its connector. */ readonly protocol: string;
+  /** Its headers as a publish takes them. */ readonly attributes: Readonly<Record<string, string>>;
+  /** The properties with which a publish sends a copy. */ readonly properties: Readonly<Record<string, string>>;
+};
 export type Topology = {
   readonly nodes: ReadonlyArray<{
     readonly id: string;
@@ -694,8 +778,8 @@ export type Topology = {
     /** The protocol's term, such as `SQS queue`. */ readonly type: string;
     readonly name: string;
     readonly protocol: string;
-    readonly role: "queue" | "topic" | "route" | "endpoint";
-    /** Its name in the queue, log and trace routes. A route has none. */ readonly channel?: string;
+    readonly role: "queue" | "topic" | "route" | "reader" | "endpoint";
+    /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
     /** Something links to it, but it does not exist. */ readonly missing?: boolean;
     readonly stats: ResourceStats;
     /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;

@@ -1,4 +1,4 @@
-import { creationError, resourceExists } from '../../errors.js';
+import { creationError, precondition, resourceExists } from '../../errors.js';
 import { runChecks } from '../../extensions.js';
 import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
 import { checkTopic, logRetentionMs } from '../../registry/topic-rules.js';
@@ -20,6 +20,10 @@ export async function createTopic(services: GcpServices, request: Topic): Promis
   noteProject(services, request.name, 'topics');
   checkTopic(request);
   if (catalog.topic(id) !== undefined) throw resourceExists(id);
+  if (broker.logStats(topicChannel(id))?.settings.batchFormat !== undefined)
+    throw precondition(
+      `'${topicChannel(id)}' is an alias of a partition, whose records would not reach subscriptions. Remove the alias first.`,
+    );
   await runChecks(extensions.topicChecks, request, undefined);
   const topic: Topic = { ...request, state: Topic_State.ACTIVE };
   const createdAt = catalog.creationTimes.of(TOPIC_KIND, id, clock.now());

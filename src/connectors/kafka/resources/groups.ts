@@ -1,0 +1,145 @@
+// Consumer groups as resources. Their offsets and links are read from the store, and their members' state from the coordinator.
+import type { Client } from '../../../core/access/gatekeeper.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import * as v from 'valibot';
+import type { ReaderOperations } from '../../kit/resources/partitions.js';
+import type { Resource, ResourceCollection, ResourceOperations } from '../../kit/resources/resources.js';
+import { CONSUMER, type StoredMember } from '../groups/classic/member.js';
+import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup } from '../groups/offsets.js';
+import type { GroupOperations } from '../groups/operations.js';
+import { GROUP_KIND, storedGroup, storedGroupIds, type StoredGroup } from '../groups/stored-groups.js';
+import { groupChannelOf } from '../session/rights.js';
+import { channelOf } from '../topics/names.js';
+import { findTopic } from '../topics/topics.js';
+import { decodeAssignment } from '../wire/consumer-protocol.js';
+import { brokerErrorOf } from './errors.js';
+
+const KIND = 'kafka-group';
+const TYPE = 'Kafka consumer group';
+const SOURCE = 'kafka-topic';
+
+export function groupCollection(registry: RegistryView): ResourceCollection {
+  const exists = (id: string): boolean => {
+    const [offset] = registry.scan(OFFSETS_KIND, '', keyPrefixOf(id));
+    return offset !== undefined || registry.get(GROUP_KIND, id) !== undefined;
+  };
+  return {
+    kind: KIND,
+    description: { protocolName: 'Apache Kafka', type: TYPE, role: 'reader', linksTo: [SOURCE], fields: [] },
+    // The group with the empty id cannot be named in a path.
+    list: (from) =>
+      storedGroupIds(registry)
+        .filter((id) => id !== '' && id >= from)
+        .map((id) => resourceOf(registry, id)),
+    get: (id) => (id !== '' && exists(id) ? resourceOf(registry, id) : undefined),
+  };
+}
+
+function resourceOf(registry: RegistryView, id: string): Resource {
+  const channel = groupChannelOf(id);
+  return {
+    kind: KIND,
+    id,
+    type: TYPE,
+    name: id,
+    channel,
+    role: 'reader',
+    usesLog: false,
+    isVisibleTo: (client) => client.sees('log', channel),
+    // The links are not part of the details, which would name topics that the client may not see.
+    describe() {
+      const { type, protocolType, protocol } = storedGroup(registry, id).record;
+      return { definition: { name: id, type, protocolType, assignor: protocol }, links: [] };
+    },
+    routing() {
+      const committed = offsetsOfGroup(registry, id).map(({ topic }) => topic);
+      const topics = [...new Set([...committed, ...assignedTopics(storedGroup(registry, id))])];
+      const existing = topics.filter((topic) => findTopic(registry, topic) !== undefined).sort();
+      return { links: existing.map((topic) => ({ relation: 'source', kind: SOURCE, id: topic })) };
+    },
+    progress: () => ({
+      memberCount: storedGroup(registry, id).members.length,
+      offsets: offsetsOfGroup(registry, id).map(({ topic, partition, offset, committedAt }) => ({
+        kind: SOURCE,
+        id: topic,
+        partition,
+        log: channelOf(topic, partition),
+        offset,
+        committedAt,
+      })),
+    }),
+  };
+}
+
+/** The topics of a classic group that has not committed yet. */
+function assignedTopics({ record, members }: StoredGroup): string[] {
+  if (record.type !== 'classic' || record.protocolType !== CONSUMER) return [];
+  return (members as readonly StoredMember[]).flatMap(({ assignment }) => {
+    try {
+      return decodeAssignment(Buffer.from(assignment, 'base64')).assignedPartitions.map(({ topic }) => topic);
+    } catch {
+      // Clients may put any bytes there.
+      return [];
+    }
+  });
+}
+
+/** As for Kafka's own requests, changing a group needs Read for the group, and for each topic whose offsets change. */
+export function groupActions(groups: GroupOperations): {
+  operations: ResourceOperations;
+  readers: ReaderOperations;
+} {
+  const requireRead = (client: Client | undefined, { channel }: Resource): void =>
+    client?.require('log', 'read', channel);
+  const converted = (caught: unknown): never => {
+    throw brokerErrorOf(caught);
+  };
+  const inspect: ReaderOperations['inspect'] = async ({ id: groupId }) => {
+    const { state = 'Empty', members = [] } = (await groups.describe({ groupId }).catch(converted)) ?? {};
+    return {
+      state,
+      members: members.map(({ memberId, clientId, host, instanceId, assignment }) => ({
+        id: memberId,
+        clientId,
+        host: host.replace(/^\//, ''),
+        instanceId: instanceId ?? undefined,
+        assignment: assignment.flatMap(({ topic, partitions }) =>
+          partitions.map((partition) => ({ kind: SOURCE, id: topic, partition })),
+        ),
+      })),
+    };
+  };
+  return {
+    operations: {
+      schema: v.looseObject({}),
+      idOf: () => undefined,
+      create: () =>
+        Promise.reject(
+          new BrokerError(
+            'invalid-argument',
+            `A ${TYPE} cannot be created here. It begins when a consumer joins it or commits an offset.`,
+          ),
+        ),
+      async delete({ client }, group) {
+        requireRead(client, group);
+        await groups.delete({ groupId: group.id });
+      },
+    },
+    readers: {
+      inspect,
+      async setOffsets({ client }, group, { offsets, dryRun }) {
+        requireRead(client, group);
+        for (const { id } of offsets) client?.require('log', 'read', channelOf(id));
+        const { length } = (await inspect(group)).members;
+        if (length > 0)
+          throw new BrokerError(
+            'precondition',
+            `Cannot reset the offsets of ${TYPE} '${group.id}': it has ${length === 1 ? '1 member' : `${length} members`}, whose next commit would undo the reset. Stop its consumers first.`,
+          );
+        const wanted = offsets.map(({ id: topic, partition, offset }) => ({ topic, partition, offset }));
+        if (!dryRun) await groups.setOffsets({ groupId: group.id, offsets: wanted }).catch(converted);
+      },
+    },
+  };
+}

@@ -1,0 +1,86 @@
+// The contract of protocols whose topics are divided into batch logs, and whose readers store how far they have read.
+import type { BatchLogs } from '../../../core/batch-types.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { LogEvent, LogStats } from '../../../core/log-types.js';
+import type { Tags } from '../../../core/message.js';
+import type { Actor, Resource, ResourceLink } from './resources.js';
+
+/** How the records of a kind with `Resource.partitions` are shown. It needs no running connector. */
+export interface RecordFormat {
+  /** The name of its connector. */
+  readonly protocol: string;
+  show(event: LogEvent, partition: number): ShownRecord;
+  /** The offset of the first record whose timestamp is at least `time`. Undefined if there is none. */
+  offsetAt(batches: BatchLogs, log: ChannelName, time: number): Promise<number | undefined>;
+}
+
+/** A record as the clients of its protocol see it. */
+export interface ShownRecord {
+  readonly messageId: string;
+  readonly timestamp: number;
+  readonly key: Uint8Array | null;
+  /** Null for a tombstone. */
+  readonly value: Uint8Array | null;
+  /** In order. Names may repeat. */
+  readonly headers: readonly { readonly name: string; readonly value: Uint8Array | null }[];
+  /** With these attributes and properties, `publish` sends a copy of it. */
+  readonly attributes: Tags;
+  readonly properties: Readonly<Record<string, string>>;
+}
+
+export interface TopicPartition extends Pick<ResourceLink, 'kind' | 'id'> {
+  readonly partition: number;
+}
+
+/** A reader's stored position in one partition. */
+export interface ReaderOffset extends TopicPartition {
+  readonly log: ChannelName;
+  /** The next record to read. */
+  readonly offset: number;
+  /** In message time. */
+  readonly committedAt: number;
+}
+
+/** What the store knows of a reader. Its `source` links name the topics that it reads. */
+export interface ReaderProgress {
+  readonly offsets: readonly ReaderOffset[];
+  readonly memberCount: number;
+}
+
+export interface ReaderMember {
+  readonly id: string;
+  readonly clientId: string;
+  readonly host: string;
+  /** The name that it keeps across restarts, if it has one. */
+  readonly instanceId?: string | undefined;
+  readonly assignment: readonly TopicPartition[];
+}
+
+export interface ReaderState {
+  /** In the protocol's words. */
+  readonly state: string;
+  readonly members: readonly ReaderMember[];
+}
+
+/** What a running connector can do with its readers, on any node. The methods reject with BrokerError. */
+export interface ReaderOperations {
+  /** Checks no permissions. */
+  inspect(reader: Resource): Promise<ReaderState>;
+  /** Rejects with `precondition` while the reader has members. A dry run makes the same checks and changes nothing. */
+  setOffsets(
+    actor: Actor,
+    reader: Resource,
+    change: {
+      readonly offsets: readonly (TopicPartition & { readonly offset: number })[];
+      readonly dryRun: boolean;
+    },
+  ): Promise<void>;
+}
+
+/** The offsets between a reader and the end of a log's committed records. Records that were deleted do not count. */
+export function lagOf(
+  offset: number,
+  log: Pick<LogStats, 'firstSequence' | 'lastSequence'> | undefined,
+): number {
+  return log === undefined ? 0 : Math.max(0, log.lastSequence - Math.max(offset, log.firstSequence - 1));
+}

@@ -1,0 +1,99 @@
+// The details of topics with partitions, and of their readers.
+import { lagOf, type ReaderMember, type TopicPartition } from '../../connectors/kit/resources/partitions.js';
+import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { Json } from '../api/responses/json.js';
+import type { ResourceView } from './view.js';
+
+/** Most partitions in the details of a reader. Those with the most lag are kept. */
+const READER_OFFSETS_MAX = 5_000;
+
+type Detail = Json<'ResourceDetail'>;
+type OffsetJson = NonNullable<Detail['offsets']>[number];
+
+/** The view must have refreshed the topic. */
+export async function partitionDetails(
+  view: ResourceView,
+  topic: Resource,
+  readers: readonly Resource[],
+): Promise<Pick<Detail, 'partitions' | 'readers'>> {
+  const { broker } = view.parts;
+  const partitions = (topic.partitions?.() ?? []).map(async (channel, partition) => {
+    const { offsets, bytes } = await broker.batches.describe({ channel });
+    const { start, stable, end } = offsets;
+    return { partition, channel, start, end, bytes, openTransactionAt: stable < end ? stable : undefined };
+  });
+  return {
+    partitions: await Promise.all(partitions),
+    readers: readers.map((reader) => {
+      const { kind, id, type, name } = reader;
+      const { offsets = [], memberCount = 0 } = reader.progress?.() ?? {};
+      const lags = offsets
+        .filter((one) => one.kind === topic.kind && one.id === topic.id)
+        .map(({ offset, log }) => lagOf(offset, broker.logStats(log)));
+      const lag = lags.length === 0 ? undefined : lags.reduce((sum, one) => sum + one);
+      return { kind, id, type, name, lag, consumers: memberCount };
+    }),
+  };
+}
+
+/** Topics that the caller may not see are left out. Without a running connector, there is no state and there are no members. */
+export async function readerDetails(
+  view: ResourceView,
+  reader: Resource,
+): Promise<Pick<Detail, 'state' | 'members' | 'offsets' | 'offsetsTotal'>> {
+  const { manager, client, parts } = view;
+  const { state, members } = (await manager.collection(reader.kind).readers?.inspect(reader)) ?? {};
+  const known = new Map<string, readonly ChannelName[]>();
+  const logOf = ({ kind, id, partition }: TopicPartition): ChannelName | undefined => {
+    const key = `${kind}:${id}`;
+    if (!known.has(key)) {
+      const topic = manager.collection(kind).get(id);
+      known.set(key, (topic !== undefined && isVisible(topic, client) && topic.partitions?.()) || []);
+    }
+    return known.get(key)?.[partition];
+  };
+  const rows = new Map<
+    ChannelName,
+    TopicPartition & Pick<OffsetJson, 'committed' | 'committedAt' | 'member'>
+  >();
+  for (const { log, offset: committed, ...rest } of view.offsetsOf(reader))
+    rows.set(log, { ...rest, committed });
+  for (const { id: member, assignment } of members ?? [])
+    for (const one of assignment) {
+      const log = logOf(one);
+      if (log !== undefined) rows.set(log, { ...one, ...rows.get(log), member });
+    }
+  await parts.broker.refresh([...rows.keys()]);
+  const offsets = [...rows].map(([log, { kind, id: topic, ...row }]): OffsetJson => {
+    const stats = parts.broker.logStats(log);
+    const lag = row.committed === undefined ? undefined : lagOf(row.committed, stats);
+    return { kind, topic, ...row, end: stats?.lastSequence ?? 0, lag };
+  });
+  return {
+    state,
+    members: members?.map((member) => memberJson(member, (one) => logOf(one) !== undefined)),
+    offsets: offsets
+      .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
+      .slice(0, READER_OFFSETS_MAX)
+      .sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1)),
+    offsetsTotal: offsets.length,
+  };
+}
+
+function memberJson(
+  { assignment, ...member }: ReaderMember,
+  isShown: (partition: TopicPartition) => boolean,
+): NonNullable<Detail['members']>[number] {
+  const byTopic = new Map<string, number[]>();
+  for (const { id, partition } of assignment.filter(isShown)) {
+    if (!byTopic.has(id)) byTopic.set(id, []);
+    byTopic.get(id)?.push(partition);
+  }
+  const sorted = [...byTopic].map(([topic, partitions]) => ({
+    topic,
+    partitions: partitions.sort((a, b) => a - b),
+  }));
+  return { ...member, assignment: sorted };
+}
