@@ -109,6 +109,14 @@ groups:
             Run `polymq cluster status`. Check that NATS has a quorum, that the nodes can reach it, and that at least one running
             node is not a gateway.
 
+      - alert: PolymqConsumerLag
+        expr: polymq_kafka_group_lag > 1000 and deriv(polymq_kafka_group_lag[15m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The consumer group {{ $labels.group }} is falling behind.'
+          description: Run `polymq resources get kafka-group` with its name, and check its members and the partitions that lag.
+
       - alert: PolymqOverloaded
         expr: polymq_event_loop_delay_seconds{quantile="0.99"} > 0.1
         for: 10m

@@ -14,6 +14,7 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
     Resources: [
       ['queues', 'Queues', 'queue'],
       ['topics', 'Topics', 'topic'],
+      ['groups', 'Consumer groups', 'group'],
       ['routing', 'Routing', 'link'],
     ],
     Messages: [

@@ -17,6 +17,12 @@ export interface Attachment extends Pick<Message, 'body' | 'bodyEncoding' | 'byt
   readonly name: string;
 }
 
+/** A whole message or record, of which the form can send a copy. */
+export type Original = Pick<
+  Message,
+  'body' | 'bodyEncoding' | 'bytes' | 'attributes' | 'attributeTypes' | 'properties' | 'groupId' | 'routingKey' | 'protocol' | 'encodedProperties'
+>;
+
 /** What the send form holds. */
 export interface Draft {
   readonly text: string;
@@ -30,7 +36,7 @@ export interface Draft {
   readonly options: Pairs;
   readonly properties: Pairs;
   /** The message that this one is a copy of. */
-  readonly original?: Message;
+  readonly original?: Original;
 }
 
 export const EMPTY_DRAFT: Draft = { text: '', attributes: [], options: {}, properties: {} };
@@ -48,7 +54,7 @@ export function propertiesOf({ kind }: Resource): NonNullable<KindPresentation['
 }
 
 /** The draft of a copy of a whole message. */
-export function copyOf(original: Message, target: Resource): Draft {
+export function copyOf(original: Original, target: Resource): Draft {
   const {
     body,
     bodyEncoding,
@@ -126,7 +132,7 @@ function checkedRows({ attributes: shown, hasEscapes, original }: Draft): readon
 }
 
 /** What the original has besides the fields of the form. The protocol restores it as it does for a saved message. */
-function hiddenFields(original: Message, { properties: shown, options }: Draft): object {
+function hiddenFields(original: Original, { properties: shown, options }: Draft): object {
   const { protocol, encodedProperties, routingKey } = original;
   const others = Object.entries(original.properties).filter(([name]) => !Object.hasOwn(shown, name));
   // The original's deduplication id is among these properties, and would take precedence over a new one.

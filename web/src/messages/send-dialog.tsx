@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.js';
 import type { PublishResult } from '../api/gen/responses.js';
-import type { Message, Resource } from '../api/types.js';
+import type { Resource } from '../api/types.js';
 import { nameOf } from '../lib/format.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
@@ -11,7 +11,7 @@ import { Icon } from '../ui/icon.js';
 import { TextField } from '../ui/inputs.js';
 import { notify } from '../ui/states.js';
 import { AttributesField, BodyField, PropertyFields } from './draft-fields.js';
-import { copyOf, EMPTY_DRAFT, optionsOf, propertiesOf, requestOf, type Draft } from './draft.js';
+import { copyOf, EMPTY_DRAFT, optionsOf, propertiesOf, requestOf, type Draft, type Original } from './draft.js';
 
 interface Destination {
   readonly target: string;
@@ -23,7 +23,7 @@ interface Destination {
 export function SendDialog(props: {
   readonly resource: Resource;
   /** The whole message that the form begins with. */
-  readonly original?: Message;
+  readonly original?: Original;
   readonly sent?: () => void;
   readonly close: () => void;
 }) {

@@ -60,6 +60,7 @@ export function DeleteDialog({ resource, close }: Props) {
         This deletes the {resource.type}
         {depth > 0 && ` and its ${plural(depth)}`}.{' '}
         {subscriptions > 0 && `${plural(subscriptions, 'subscription')} will get no more messages. `}
+        {resource.role === 'reader' && 'Its committed offsets are lost. '}
         It cannot be undone.
       </p>
     </FormDialog>

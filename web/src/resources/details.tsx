@@ -5,6 +5,7 @@ import { isRecord, textOf } from '../lib/json.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
+import { GroupTables, TopicTables } from '../partitions/tables.js';
 import { Chart, CHARTS } from '../ui/chart.js';
 import { Copyable, JsonText } from '../ui/code.js';
 import { Card, Facts, TypeMark } from '../ui/layout.js';
@@ -59,6 +60,7 @@ export function Details({
   readonly fields: readonly Field[];
 }) {
   const { addresses = {}, channel, stats } = resource;
+  const isGroup = resource.role === 'reader';
   const names = Object.entries({
     URL: addresses.url,
     ARN: addresses.arn,
@@ -68,7 +70,15 @@ export function Details({
   const settings = settingsOf(resource.definition).filter(([, value]) => value !== '' && value !== '[]');
   return (
     <>
-      {listOf(resource.kind)?.page !== 'routing' && <Figures resource={resource} />}
+      {isGroup ? (
+        <>
+          <Facts look="figures" entries={[['State', resource.state], ['Members', count(stats.consumers)], ['Lag', count(stats.lag)]]} />
+          <GroupTables resource={resource} />
+        </>
+      ) : (
+        listOf(resource.kind)?.page !== 'routing' && <Figures resource={resource} />
+      )}
+      <TopicTables resource={resource} />
       <div class="columns">
         <div class="stack">
           {names.some(([, text]) => text !== undefined) && (
@@ -114,7 +124,8 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
         ['Consumers', count(stats.consumers)],
       ]
     : [
-        [presentationOf(kind)?.subscribe?.countLabel ?? 'Subscriptions', count(subscriptions)],
+        ['Partitions', stats.partitions === undefined ? undefined : count(stats.partitions)],
+        [presentationOf(kind)?.subscribe?.countLabel ?? (stats.partitions === undefined ? 'Subscriptions' : 'Consumer groups'), count(subscriptions)],
         ['Published', rate(stats.inRate)],
         ['Stored messages', stats.events === undefined ? undefined : count(stats.events)],
       ];

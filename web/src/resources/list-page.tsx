@@ -52,9 +52,9 @@ export function ListPage({
   return (
     <>
       <PageHeader title={list.title} about={list.about}>
-        <button class="primary" disabled={creatable.length === 0} onClick={() => setCreating(true)}>
+        {list.page !== 'groups' && <button class="primary" disabled={creatable.length === 0} onClick={() => setCreating(true)}>
           <Icon name="plus" /> Create
-        </button>
+        </button>}
       </PageHeader>
       <Card>
         <div class="toolbar">
@@ -95,6 +95,12 @@ function Nothing({
   readonly counts: ResourceList['counts'];
 }) {
   if (search === '' && list.page === 'queues') return <FirstMessage title="No queues yet" />;
+  if (search === '' && list.page === 'groups')
+    return (
+      <Empty icon="group" title="No consumer groups yet">
+        <p>A group appears when a consumer joins it or commits an offset.</p>
+      </Empty>
+    );
   if (search === '')
     return (
       <Empty icon="topic" title="Nothing here yet">

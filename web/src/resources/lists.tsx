@@ -113,6 +113,12 @@ export const LISTS: readonly List[] = [
     ],
   },
   {
+    page: 'groups',
+    title: 'Consumer groups',
+    about: 'Groups that read the partitions of topics, and how far they are behind.',
+    columns: [NAME, TYPE, { ...CONSUMERS, title: 'Members' }, figure('Lag', 'lag', ({ lag }) => count(lag))],
+  },
+  {
     page: 'routing',
     title: 'Routing',
     about: 'Subscriptions, bindings, and aliases that share a queue between protocols.',

@@ -9,6 +9,8 @@ import { useApi } from '../lib/use-api.js';
 import { MessageBrowser } from '../messages/browser.js';
 import { StoredEvents } from '../messages/events.js';
 import { SendDialog } from '../messages/send-dialog.js';
+import { RecordBrowser } from '../partitions/record-browser.js';
+import { ResetDialog } from '../partitions/reset-dialog.js';
 import { RecentEvents } from '../trace/trace-page.js';
 import { Icon } from '../ui/icon.js';
 import { Card, PageHeader, Tabs, TypeMark } from '../ui/layout.js';
@@ -21,6 +23,7 @@ import { listOf } from './lists.js';
 const ACTIONS = [
   { action: 'update', title: 'Edit', Dialog: EditDialog },
   { action: 'move', title: 'Move', Dialog: MoveDialog },
+  { action: 'reset-offsets', title: 'Reset offsets', Dialog: ResetDialog },
   { action: 'purge', title: 'Purge', Dialog: PurgeDialog },
   { action: 'delete', title: 'Delete', Dialog: DeleteDialog },
 ];
@@ -147,7 +150,9 @@ function Views({
         }))}
       />
       {current === '' && <Details resource={resource} fields={fields} />}
+      {current === 'messages' && resource.partitions && <RecordBrowser key={revision} topic={resource} params={params} />}
       {current === 'messages' &&
+        !resource.partitions &&
         (stats.ready === undefined ? (
           <StoredEvents channel={channel} />
         ) : (

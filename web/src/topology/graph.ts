@@ -73,7 +73,8 @@ export function labelOf({ label, relation }: TopologyEdge): string {
 }
 
 /** A node's backlog and rate in a few characters. */
-export function figuresOf({ missing, stats: { ready, inRate = 0 } }: TopologyNode): string {
+export function figuresOf({ missing, stats: { ready, lag, inRate = 0 } }: TopologyNode): string {
+  if (lag !== undefined) return `lag ${compact(lag)}`;
   if (missing) return 'does not exist';
   return [ready !== undefined && `${compact(ready)} ready`, inRate > 0 && rate(inRate)]
     .filter(Boolean)

@@ -5,7 +5,7 @@ import { scaled, seedOr } from '../../../../test/support/harness/switches.js';
 import { SeededIds } from '../../../base/ids.js';
 import { EventIndex } from '../../../core/log/event-index.js';
 import { recordAtTime } from '../records/offsets.js';
-import { KEY_TAG } from '../records/translator.js';
+import { KEY_TAG } from '../records/tags.js';
 import { wireBatchOf } from '../records/wire-batches.js';
 import { channelOf } from '../topics/names.js';
 import { buildBatch, type NewRecord } from '../wire/batch/build.js';

@@ -1,0 +1,88 @@
+import { gzipSync } from 'node:zlib';
+import axe from 'axe-core';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { KafkaAdminApi, transact } from '../../interop/kafka/admin-support.js';
+import { batchOf, commit, produce, wireOf } from '../../interop/kafka/kafka-server.js';
+import { urlOf, useServer } from '../../support/broker/server.js';
+import { DESKTOP, showView } from '../../support/console/console-pages.js';
+import { program } from '../../support/harness/foreign.js';
+
+const found = program('chromium');
+const PATIENCE = { timeout: 60_000 };
+
+describe.skipIf(found === undefined)('topics with partitions and their groups in the console', () => {
+  const server = useServer({ connectors: ['kafka'], alone: true });
+  let browser: Browser;
+  let page: Page;
+  let api: KafkaAdminApi;
+
+  beforeAll(async () => {
+    api = new KafkaAdminApi(server());
+    browser = await chromium.launch({ executablePath: found ?? '', args: ['--no-sandbox'] });
+    page = await browser.newPage({ viewport: DESKTOP });
+    page.setDefaultTimeout(PATIENCE.timeout);
+    await page.goto(urlOf(server(), 'api'));
+    await page.evaluate(axe.source);
+  }, PATIENCE.timeout);
+  afterAll(() => browser.close());
+
+  const go = (hash: string): Promise<void> => showView(page, { name: '', hash, ready: 'td' });
+  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).last().click();
+  const column = (table: string, title: string) =>
+    expect.poll(() => page.locator(`table[aria-label="${table}"] td[data-title="${title}"]`).allTextContents(), PATIENCE);
+  const expectAccessible = async (): Promise<void> => {
+    const run = "axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)";
+    const serious = (await page.evaluate<axe.Result[]>(run)).filter(({ impact }) => impact === 'serious' || impact === 'critical');
+    expect(serious.map(({ id, nodes }) => `${id} at ${nodes[0]?.html}`)).toEqual([]);
+  };
+
+  /** Two records in partition 1, an open transaction in partition 0, and a group at the start of both. */
+  async function fill(name: string): Promise<void> {
+    await api.topic(name, 2);
+    const wire = await wireOf(server());
+    const common = { key: Buffer.from('order-7'), timestamp: Date.now() };
+    const headers = [{ name: 'colour', value: Buffer.from('red') }, { name: 'colour', value: null }];
+    await produce(wire, name, batchOf([{ ...common, value: gzipSync('{"total":42}'), headers }, common]), 1);
+    await transact(server(), name, ['open']);
+    await commit(wire, `${name}-readers`, name, [0, 0]);
+  }
+
+  it("shows a topic's partitions and groups, and resets a group after a preview", async () => {
+    await fill('orders');
+    await go('#/kafka-topic/orders');
+    await column('Partitions', 'End').toEqual(['1', '2']);
+    await column('Partitions', 'Open transaction at').toEqual(['0', '–']);
+    await column('Consumer groups', 'Lag').toEqual(['2']);
+    await expectAccessible();
+    await go('#/groups');
+    await column('Consumer groups', 'Lag').toEqual(['2']);
+    await page.getByRole('link', { name: 'orders-readers' }).click();
+    await column('Offsets', 'Lag').toEqual(['0', '2']);
+    await press('Reset offsets');
+    await page.getByLabel('Move to').selectOption('latest');
+    await column('New offsets', 'After').toEqual(['0', '2']);
+    await expectAccessible();
+    expect((await api.detail('group', 'orders-readers')).stats.lag).toBe(2);
+    await press('Reset offsets');
+    await column('Offsets', 'Lag').toEqual(['0', '0']);
+  });
+
+  it('browses records from the newest or from an offset, and sends an exact copy', async () => {
+    await fill('carts');
+    await go('#/kafka-topic/carts?tab=messages');
+    await column('Records', 'Value').toEqual(['tombstone', 'gzip{"total":42}']);
+    await page.getByLabel('Partition', { exact: true }).selectOption('1');
+    await page.getByLabel('From offset').fill('0');
+    await page.getByLabel('From offset').blur();
+    await column('Records', 'Offset').toEqual(['0', '1']);
+    await page.locator('button.preview').first().click();
+    expect(await page.getByRole('link', { name: 'Show trace' }).getAttribute('href')).toBe('#/trace/carts-1%400');
+    await expectAccessible();
+    await press('Send a copy');
+    await press('Send');
+    await column('Records', 'Offset').toEqual(['0', '1', '2']);
+    const [copy, , original] = (await api.records('carts')).records;
+    expect(copy).toMatchObject({ key: original?.key, body: original?.body, headers: original?.headers });
+  });
+});

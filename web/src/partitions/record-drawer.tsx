@@ -1,0 +1,76 @@
+import { useState } from 'preact/hooks';
+import { resourcePath } from '../api/client.js';
+import type { RecordPage, TopicRecord } from '../api/gen/responses.js';
+import type { ResourceDetail } from '../api/types.js';
+import { moment } from '../lib/format.js';
+import { linkTo } from '../lib/route.js';
+import { Body } from '../messages/body.js';
+import { SendDialog } from '../messages/send-dialog.js';
+import { Copyable, ShortValue } from '../ui/code.js';
+import { Dialog } from '../ui/dialog.js';
+import { Icon } from '../ui/icon.js';
+import { Facts } from '../ui/layout.js';
+import { Await } from '../ui/states.js';
+import { usePost } from './use-post.js';
+
+/** A key or a header's value. */
+function Bytes({ text, encoding }: { readonly text: string | undefined; readonly encoding: string | undefined }) {
+  if (text === undefined) return <span class="muted">null</span>;
+  return (
+    <>
+      <ShortValue text={text} /> {encoding === 'base64' && <span class="badge">base64</span>}
+    </>
+  );
+}
+
+/** One whole record, beside the list. */
+export function RecordDrawer(props: {
+  readonly topic: ResourceDetail;
+  readonly place: Pick<TopicRecord, 'partition' | 'offset'>;
+  readonly sent: () => void;
+  readonly close: () => void;
+}) {
+  const { topic, place: { partition, offset }, sent, close } = props;
+  const loaded = usePost<RecordPage>(`${resourcePath(topic)}/records`, { partition, offset, max: 1, whole: true });
+  const [isCopying, setCopying] = useState(false);
+  const record = loaded.data?.records.find((one) => one.offset === offset);
+  if (isCopying && record) return <SendDialog resource={topic} original={record} sent={sent} close={close} />;
+  return (
+    <Dialog title="Record" isDrawer close={close}>
+      <div class="dialog-body">
+        <Await of={loaded}>{() => (record ? <Content record={record} /> : <p>This record has been deleted.</p>)}</Await>
+      </div>
+      {record && (
+        <div class="dialog-footer">
+          <a class="button" href={linkTo('trace', record.messageId)}>
+            <Icon name="trace" /> Show trace
+          </a>
+          {topic.actions.includes('publish') && <button onClick={() => setCopying(true)}>Send a copy</button>}
+        </div>
+      )}
+    </Dialog>
+  );
+}
+
+function Content({ record }: { readonly record: TopicRecord }) {
+  return (
+    <>
+      <Facts
+        entries={[
+          ['Key', <Bytes text={record.key} encoding={record.keyEncoding} />],
+          ['Partition', record.partition],
+          ['Offset', record.offset],
+          ['Timestamp', `${moment(record.timestamp)} (${record.timestamp})`],
+          ['Message id', <Copyable text={record.messageId} what="the message id" />],
+        ]}
+      />
+      {record.tombstone ? <p>This record is a tombstone: its value is null.</p> : <Body message={record} />}
+      {record.headers.length > 0 && (
+        <section>
+          <h3>Headers</h3>
+          <Facts entries={record.headers.map(({ name, value, encoding }) => [name, <Bytes text={value} encoding={encoding} />])} />
+        </section>
+      )}
+    </>
+  );
+}

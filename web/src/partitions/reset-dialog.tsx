@@ -1,0 +1,88 @@
+import { useState } from 'preact/hooks';
+import { api, resourcePath } from '../api/client.js';
+import type { OffsetReset } from '../api/gen/responses.js';
+import type { ResourceDetail } from '../api/types.js';
+import { plural } from '../lib/format.js';
+import { FormDialog } from '../ui/dialog.js';
+import { Labelled, TextField } from '../ui/inputs.js';
+import { notify } from '../ui/states.js';
+import { Table } from '../ui/table.js';
+import { figure } from './tables.js';
+import { usePost } from './use-post.js';
+
+const TARGETS = { earliest: 'The start', latest: 'The end', offset: 'An offset', time: 'A time', shift: 'A shift from the current offsets' };
+
+function Choice(props: {
+  readonly label: string;
+  readonly options: readonly (readonly [value: string, title: string])[];
+  readonly value: string;
+  readonly set: (value: string) => void;
+}) {
+  return (
+    <Labelled label={props.label}>
+      {(control) => (
+        <select {...control} value={props.value} onChange={(event) => props.set(event.currentTarget.value)}>
+          {props.options.map(([value, title]) => (
+            <option key={value} value={value}>{title}</option>
+          ))}
+        </select>
+      )}
+    </Labelled>
+  );
+}
+
+/** Text that is no number is sent as it is, so that the broker refuses it. */
+function numberOf(text: string): number | string {
+  return /^-?\d+$/.test(text.trim()) ? Number(text) : text;
+}
+
+export function ResetDialog({ resource, close }: { readonly resource: ResourceDetail; readonly close: () => void }) {
+  const [form, setForm] = useState({ target: 'earliest', value: '', topic: '', partition: '' });
+  const { target, value, topic, partition } = form;
+  const isEnd = target === 'earliest' || target === 'latest';
+  const path = `${resourcePath(resource)}/reset-offsets`;
+  const body = {
+    ...(isEnd ? { to: target } : { [target]: target === 'time' ? Date.parse(value) : numberOf(value) }),
+    ...(topic !== '' && { topic }),
+    ...(partition !== '' && { partition: numberOf(partition) }),
+  };
+  const preview = usePost<OffsetReset>(path, { ...body, dryRun: true });
+  const reset = async (): Promise<void> => {
+    const { offsets } = await api<OffsetReset>(path, { body });
+    notify(`Reset ${plural(offsets.length, 'offset')}.`);
+  };
+  const topics = resource.related.map(({ id, name }) => [id, name] as const);
+  const setValue = (text: string): void => setForm({ ...form, value: text });
+  return (
+    <FormDialog title={`Reset the offsets of ${resource.name}`} isDrawer isDangerous button="Reset offsets" submit={reset} close={close}>
+      <Choice label="Move to" options={Object.entries(TARGETS)} value={target} set={(one) => setForm({ ...form, target: one, value: '' })} />
+      {target === 'time' && (
+        <Labelled label="Time" help="In your time zone.">
+          {(control) => <input {...control} type="datetime-local" step={1} required value={value} onInput={(event) => setValue(event.currentTarget.value)} />}
+        </Labelled>
+      )}
+      {target === 'offset' && <TextField label="Offset" required value={value} set={setValue} />}
+      {target === 'shift' && <TextField label="Shift" help="A negative number goes back." required value={value} set={setValue} />}
+      <Choice label="Topic" options={[['', 'All topics of the group'], ...topics]} value={topic} set={(one) => setForm({ ...form, topic: one })} />
+      <TextField label="Partition" help="Leave it empty for all." value={partition} set={(one) => setForm({ ...form, partition: one })} />
+      <section aria-live="polite">
+        <h3>What would change</h3>
+        {preview.error instanceof Error && <p class="muted">{isEnd || value !== '' ? preview.error.message : 'Enter a value to see the new offsets.'}</p>}
+        {preview.data && (
+          <Table
+            label="New offsets"
+            rows={preview.data.offsets}
+            keyOf={(_, index) => String(index)}
+            columns={[
+              { title: 'Topic', look: 'main', show: (row) => row.topic },
+              { title: 'Partition', look: 'number', show: (row) => row.partition },
+              figure('Before', (row) => row.before),
+              figure('After', (row) => row.after),
+              figure('Lag', (row) => row.lag),
+            ]}
+          />
+        )}
+      </section>
+    </FormDialog>
+  );
+}
