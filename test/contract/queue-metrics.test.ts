@@ -5,6 +5,7 @@ import { channelName } from '../../src/core/channel-name.js';
 import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
 import { QUEUES_WITH_ALERT_SERIES_MAX } from '../../src/ops/queue-metrics.js';
 import { createStandbyMetrics } from '../../src/ops/standby-metrics.js';
+import { autoCreate, commit, wireOf } from '../interop/kafka/kafka-server.js';
 import { byQueue, DASHBOARD_QUERIES, RULES, seriesOf, type Series } from '../support/deploy/monitoring.js';
 import { startServer, urlOf, type ServerOptions } from '../support/broker/server.js';
 
@@ -158,8 +159,11 @@ describe('a scrape of many queues', { timeout: 120_000 }, () => {
 
 describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () => {
   it('use only metrics, labels and label values that a broker exports', async () => {
-    const running = await start({ connectors: ['amqp'] });
+    const running = await start({ connectors: ['amqp', 'kafka'] });
     await send(running.broker, 'orders');
+    const wire = await wireOf(running);
+    await autoCreate(wire, 'clicks');
+    await commit(wire, 'counter', 'clicks', [0]);
     const partition = { partition: 0, channels: 1, owner: 'a', followers: [{ id: 'a', lag: 0 }] };
     const clusterNode = createStandbyMetrics({
       cluster: () => ({ node: 'a', members: [], partitions: [partition] }),

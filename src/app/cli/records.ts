@@ -18,7 +18,7 @@ export interface RecordOptions {
   readonly partition?: number;
   readonly offset?: number;
   readonly since?: number;
-  readonly key?: string;
+  readonly recordKey?: string;
   readonly json?: boolean;
 }
 
@@ -60,14 +60,14 @@ export function addRecordOptions(command: Command, terminal: Terminal): Command 
       'of such a topic: read on from this time, such as 2026-01-31T09:00Z or 15m',
       timeOption(terminal),
     )
-    .option('--key <key>', 'of such a topic: only records with this key');
+    .option('--record-key <key>', 'of such a topic: only records with this key');
 }
 
 /** For a channel that is no topic with partitions. */
-export function rejectRecordOptions(channel: string, { partition, offset, since, key }: RecordOptions): void {
-  if ((partition ?? offset ?? since ?? key) === undefined) return;
+export function rejectRecordOptions(channel: string, { partition, offset, since, recordKey }: RecordOptions): void {
+  if ((partition ?? offset ?? since ?? recordKey) === undefined) return;
   throw new CommandFailure(EXIT.usage, [
-    `--partition, --offset, --since and --key need a topic with partitions, and '${channel}' is not one.`,
+    `--partition, --offset, --since and --record-key need a topic with partitions, and '${channel}' is not one.`,
   ]);
 }
 
@@ -79,7 +79,7 @@ export function recordsPath({ kind, id }: NamedTopic): string {
 async function* pages(
   api: ApiClient,
   topic: NamedTopic,
-  { partition = topic.partition, offset, since: time, key, json }: RecordOptions,
+  { partition = topic.partition, offset, since: time, recordKey: key, json }: RecordOptions,
   request: {
     readonly max: number;
     readonly order?: string;
@@ -167,7 +167,7 @@ export async function tailRecords(
       await print(page.records);
       cursor = page.cursor;
     }
-  const { partition = topic.partition, key } = options;
+  const { partition = topic.partition, recordKey: key } = options;
   while (follow && signal?.aborted !== true) {
     const body = {
       partition,

@@ -223,6 +223,7 @@ describe('the records of a topic', () => {
     await filled('printed');
     expect((await cli(server(), 'peek kafka.printed -n 1')).out).toMatch(/2 +3 +1970\S+ +k1 +v11\n$/);
     expect((await cli(server(), 'search kafka.printed~1 v1')).out).toMatch(/v10\n.*v1\n$/);
+    expect((await cli(server(), 'search kafka.printed v1 --record-key k0')).out).toMatch(/VALUE\n.*v10\n$/);
     expect((await cli(server(), 'tail kafka.printed --since 1010')).out).toMatch(
       /^\S+ +1@3 +k0 +v10\n.*v11\n$/,
     );
@@ -369,7 +370,7 @@ describe('the access rules of topics and groups in the admin API', () => {
       ...rights,
     });
     const policyData = JSON.stringify([
-      rule('admin|test|', '.*', { Read: true, Write: true }),
+      rule('admin|test|wire-test', '.*', { Read: true, Write: true }),
       rule('reader', 'kafka.open|kafka.~group.team', { Read: true }),
       rule('writer', 'kafka.open|kafka.~group.team', { Write: true }),
     ]);

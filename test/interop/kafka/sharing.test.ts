@@ -63,7 +63,8 @@ describe('a Kafka topic and KubeMQ clients', () => {
       kafka_key_base64: 'AMg=',
       kafka_tombstone: 'true',
     });
-    await store(native, 'kafka.relayed', '', { Tags: event?.Tags });
+    // KubeMQ's API refuses an event without a body and metadata.
+    await api.call('POST', 'logs/kafka.relayed/events', { messages: [{ body: '', tags: event?.Tags }] });
     expect((await fetchFrom(wire, 'relayed', 0)).records).toMatchObject([record]);
   });
 
@@ -216,18 +217,18 @@ describe('a store in which Kafka is switched on or off', () => {
     expect(await admin.get('native-log', 'kafka.log')).toMatchObject({ stats: { events: 2 } });
   });
 
-  it('shows topics and their records without the connector', async () => {
+  it('lists topics without the connector, and refuses to read or publish their records', async () => {
     const start = await restarts();
     const first = new KafkaAdminApi(await start('kafka'));
     await first.topic('kept', 2);
     await first.publish('kept', 'v', { key: 'k', partition: '1' });
     const running = await start('native');
     const admin = new KafkaAdminApi(running);
-    expect((await admin.records('kept', { time: 0 })).records).toMatchObject([{ key: 'k', body: 'v' }]);
     expect(await admin.names('search=kept')).toEqual(['kept']);
-    expect(await nativeOf(running).subscribe({ Channel: 'kafka.kept~1' }).has(1)).toMatchObject([
-      { Tags: { kafka_key: 'k' } },
-    ]);
+    expect((await admin.detail('topic', 'kept')).stats).toMatchObject({ events: 1, partitions: 2 });
+    await expect(admin.records('kept')).rejects.toThrow(/^503 .*connector is not running/);
+    const { details } = await nativeOf(running).subscribe({ Channel: 'kafka.kept~1' }).ended;
+    expect(details).not.toBe('');
     await expect(admin.publish('kept', 'x')).rejects.toThrow('503');
   });
 });

@@ -57,6 +57,8 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqDamagedMessages', { 'polymq_damaged_messages_total{}': '1+0x30' }],
   ['PolymqClusterWithoutLeader', { 'polymq_partitions_without_leader{}': '1+0x30' }],
   ['PolymqClusterWithoutLeader', { 'polymq_cluster_controller_leader{}': '0+0x30' }],
+  [undefined, { 'polymq_kafka_group_lag{group="billing"}': '9000-100x30' }],
+  ['PolymqConsumerLag', { 'polymq_kafka_group_lag{group="billing"}': '0+100x30' }],
   ['PolymqOverloaded', { 'polymq_event_loop_delay_seconds{quantile="0.99"}': '0.5+0x30' }],
   ['PolymqDown', { 'up{}': '0+0x30' }],
 ];
@@ -133,7 +135,8 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await expect.poll(queuesWithAge, { timeout: 30_000 }).toEqual(names);
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
-    expect(used.filter((name) => !exported.includes(name))).toEqual([]);
+    // This cluster does not serve Kafka.
+    expect(used.filter((name) => !exported.includes(name) && !name.includes('_kafka_'))).toEqual([]);
     await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },
     });

@@ -5,7 +5,7 @@ import type { LogEvent, LogStats } from '../../../core/log-types.js';
 import type { Tags } from '../../../core/message.js';
 import type { Actor, Resource, ResourceLink } from './resources.js';
 
-/** How the records of a kind with `Resource.partitions` are shown. It needs no running connector. */
+/** How the records of a kind with `Resource.partitions` are shown. */
 export interface RecordFormat {
   /** The name of its connector. */
   readonly protocol: string;
