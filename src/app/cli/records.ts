@@ -64,7 +64,10 @@ export function addRecordOptions(command: Command, terminal: Terminal): Command 
 }
 
 /** For a channel that is no topic with partitions. */
-export function rejectRecordOptions(channel: string, { partition, offset, since, recordKey }: RecordOptions): void {
+export function rejectRecordOptions(
+  channel: string,
+  { partition, offset, since, recordKey }: RecordOptions,
+): void {
   if ((partition ?? offset ?? since ?? recordKey) === undefined) return;
   throw new CommandFailure(EXIT.usage, [
     `--partition, --offset, --since and --record-key need a topic with partitions, and '${channel}' is not one.`,

@@ -210,9 +210,9 @@ describe('a store in which Kafka is switched on or off', () => {
     const [native, wire, admin] = [nativeOf(running), await wireOf(running), new KafkaAdminApi(running)];
     for (const name of ['log', 'queue']) expect((await autoCreate(wire, name)).errorCode).not.toBe(0);
     await store(native, 'kafka.log', 'new');
-    expect(
-      (await native.subscribe({ Channel: 'kafka.log' }).has(2)).map(({ Body }) => String(Body)),
-    ).toEqual(['old', 'new']);
+    expect((await native.subscribe({ Channel: 'kafka.log' }).has(2)).map(({ Body }) => String(Body))).toEqual(
+      ['old', 'new'],
+    );
     expect(await admin.get('native-queue', 'kafka.queue')).toMatchObject({ stats: { ready: 1 } });
     expect(await admin.get('native-log', 'kafka.log')).toMatchObject({ stats: { events: 2 } });
   });

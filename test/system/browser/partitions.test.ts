@@ -28,12 +28,19 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
   afterAll(() => browser.close());
 
   const go = (hash: string): Promise<void> => showView(page, { name: '', hash, ready: 'td' });
-  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).last().click();
+  const press = (name: string): Promise<void> =>
+    page.getByRole('button', { name, exact: true }).last().click();
   const column = (table: string, title: string) =>
-    expect.poll(() => page.locator(`table[aria-label="${table}"] td[data-title="${title}"]`).allTextContents(), PATIENCE);
+    expect.poll(
+      () => page.locator(`table[aria-label="${table}"] td[data-title="${title}"]`).allTextContents(),
+      PATIENCE,
+    );
   const expectAccessible = async (): Promise<void> => {
-    const run = "axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)";
-    const serious = (await page.evaluate<axe.Result[]>(run)).filter(({ impact }) => impact === 'serious' || impact === 'critical');
+    const run =
+      "axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)";
+    const serious = (await page.evaluate<axe.Result[]>(run)).filter(
+      ({ impact }) => impact === 'serious' || impact === 'critical',
+    );
     expect(serious.map(({ id, nodes }) => `${id} at ${nodes[0]?.html}`)).toEqual([]);
   };
 
@@ -42,7 +49,10 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     await api.topic(name, 2);
     const wire = await wireOf(server());
     const common = { key: Buffer.from('order-7'), timestamp: Date.now() };
-    const headers = [{ name: 'colour', value: Buffer.from('red') }, { name: 'colour', value: null }];
+    const headers = [
+      { name: 'colour', value: Buffer.from('red') },
+      { name: 'colour', value: null },
+    ];
     await produce(wire, name, batchOf([{ ...common, value: gzipSync('{"total":42}'), headers }, common]), 1);
     await transact(server(), name, ['open']);
     await commit(wire, `${name}-readers`, name, [0, 0]);
@@ -77,7 +87,9 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     await page.getByLabel('From offset').blur();
     await column('Records', 'Offset').toEqual(['0', '1']);
     await page.locator('button.preview').first().click();
-    expect(await page.getByRole('link', { name: 'Show trace' }).getAttribute('href')).toBe('#/trace/carts-1%400');
+    expect(await page.getByRole('link', { name: 'Show trace' }).getAttribute('href')).toBe(
+      '#/trace/carts-1%400',
+    );
     await expectAccessible();
     await press('Send a copy');
     await press('Send');

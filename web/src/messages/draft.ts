@@ -20,7 +20,16 @@ export interface Attachment extends Pick<Message, 'body' | 'bodyEncoding' | 'byt
 /** A whole message or record, of which the form can send a copy. */
 export type Original = Pick<
   Message,
-  'body' | 'bodyEncoding' | 'bytes' | 'attributes' | 'attributeTypes' | 'properties' | 'groupId' | 'routingKey' | 'protocol' | 'encodedProperties'
+  | 'body'
+  | 'bodyEncoding'
+  | 'bytes'
+  | 'attributes'
+  | 'attributeTypes'
+  | 'properties'
+  | 'groupId'
+  | 'routingKey'
+  | 'protocol'
+  | 'encodedProperties'
 >;
 
 /** What the send form holds. */

@@ -11,7 +11,15 @@ import { Icon } from '../ui/icon.js';
 import { TextField } from '../ui/inputs.js';
 import { notify } from '../ui/states.js';
 import { AttributesField, BodyField, PropertyFields } from './draft-fields.js';
-import { copyOf, EMPTY_DRAFT, optionsOf, propertiesOf, requestOf, type Draft, type Original } from './draft.js';
+import {
+  copyOf,
+  EMPTY_DRAFT,
+  optionsOf,
+  propertiesOf,
+  requestOf,
+  type Draft,
+  type Original,
+} from './draft.js';
 
 interface Destination {
   readonly target: string;

@@ -46,11 +46,19 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
           <BodyButton body={record.body} decoded={record.decoded} open={() => open(record)} />
         ),
     },
-    { title: 'Key', show: ({ key }) => (key === undefined ? <span class="muted">null</span> : <code>{shorten(key, KEY_CHARACTERS)}</code>) },
+    {
+      title: 'Key',
+      show: ({ key }) =>
+        key === undefined ? <span class="muted">null</span> : <code>{shorten(key, KEY_CHARACTERS)}</code>,
+    },
     { title: 'Partition', look: 'number', show: ({ partition }) => partition },
     { title: 'Offset', look: 'number', show: ({ offset }) => offset },
     { title: 'Timestamp', show: ({ timestamp }) => (timestamp < 0 ? '' : moment(timestamp)) },
-    { title: 'Trace', look: 'control', show: ({ messageId }) => <a href={linkTo('trace', messageId)}>Trace</a> },
+    {
+      title: 'Trace',
+      look: 'control',
+      show: ({ messageId }) => <a href={linkTo('trace', messageId)}>Trace</a>,
+    },
   ];
 }
 
@@ -66,21 +74,40 @@ export function RecordBrowser({ topic, params }: Props) {
         {({ records, more, cursor, examined }) => (
           <>
             {records.length > 0 ? (
-              <Table label="Records" columns={columnsOf(setOpened)} rows={records} keyOf={(one) => `${one.partition} ${one.offset}`} />
+              <Table
+                label="Records"
+                columns={columnsOf(setOpened)}
+                rows={records}
+                keyOf={(one) => `${one.partition} ${one.offset}`}
+              />
             ) : (
               <Empty icon="search" title="No records">
-                <p>{examined > 0 ? `None of ${count(examined)} records matches.` : 'There is no committed record here.'}</p>
+                <p>
+                  {examined > 0
+                    ? `None of ${count(examined)} records matches.`
+                    : 'There is no committed record here.'}
+                </p>
               </Empty>
             )}
             <nav class="card-footer" aria-label="Pages">
               <span>{isForward ? 'Oldest first' : 'Newest first'}</span>
-              {params['page'] !== undefined && <a class="button" href={linkWith({ page: '' })}>First page</a>}
-              {more && <a class="button" href={linkWith({ page: cursor })}>{isForward ? 'Newer' : 'Older'}</a>}
+              {params['page'] !== undefined && (
+                <a class="button" href={linkWith({ page: '' })}>
+                  First page
+                </a>
+              )}
+              {more && (
+                <a class="button" href={linkWith({ page: cursor })}>
+                  {isForward ? 'Newer' : 'Older'}
+                </a>
+              )}
             </nav>
           </>
         )}
       </Await>
-      {opened && <RecordDrawer topic={topic} place={opened} sent={loaded.refresh} close={() => setOpened(undefined)} />}
+      {opened && (
+        <RecordDrawer topic={topic} place={opened} sent={loaded.refresh} close={() => setOpened(undefined)} />
+      )}
     </Card>
   );
 }
@@ -93,10 +120,16 @@ function Toolbar({ topic: { partitions = [] }, params, refresh }: Props & { read
     <div class="toolbar">
       <SearchBox label="Search keys, values and headers" value={search} />
       <div class="row record-place">
-        <select aria-label="Partition" value={partition} onChange={(event) => change({ partition: event.currentTarget.value, offset: '' })}>
+        <select
+          aria-label="Partition"
+          value={partition}
+          onChange={(event) => change({ partition: event.currentTarget.value, offset: '' })}
+        >
           <option value="">All partitions</option>
           {partitions.map((one) => (
-            <option key={one.partition} value={String(one.partition)}>Partition {one.partition}</option>
+            <option key={one.partition} value={String(one.partition)}>
+              Partition {one.partition}
+            </option>
           ))}
         </select>
         <input

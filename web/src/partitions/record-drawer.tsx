@@ -14,7 +14,13 @@ import { Await } from '../ui/states.js';
 import { usePost } from './use-post.js';
 
 /** A key or a header's value. */
-function Bytes({ text, encoding }: { readonly text: string | undefined; readonly encoding: string | undefined }) {
+function Bytes({
+  text,
+  encoding,
+}: {
+  readonly text: string | undefined;
+  readonly encoding: string | undefined;
+}) {
   if (text === undefined) return <span class="muted">null</span>;
   return (
     <>
@@ -30,15 +36,27 @@ export function RecordDrawer(props: {
   readonly sent: () => void;
   readonly close: () => void;
 }) {
-  const { topic, place: { partition, offset }, sent, close } = props;
-  const loaded = usePost<RecordPage>(`${resourcePath(topic)}/records`, { partition, offset, max: 1, whole: true });
+  const {
+    topic,
+    place: { partition, offset },
+    sent,
+    close,
+  } = props;
+  const loaded = usePost<RecordPage>(`${resourcePath(topic)}/records`, {
+    partition,
+    offset,
+    max: 1,
+    whole: true,
+  });
   const [isCopying, setCopying] = useState(false);
   const record = loaded.data?.records.find((one) => one.offset === offset);
   if (isCopying && record) return <SendDialog resource={topic} original={record} sent={sent} close={close} />;
   return (
     <Dialog title="Record" isDrawer close={close}>
       <div class="dialog-body">
-        <Await of={loaded}>{() => (record ? <Content record={record} /> : <p>This record has been deleted.</p>)}</Await>
+        <Await of={loaded}>
+          {() => (record ? <Content record={record} /> : <p>This record has been deleted.</p>)}
+        </Await>
       </div>
       {record && (
         <div class="dialog-footer">
@@ -68,7 +86,12 @@ function Content({ record }: { readonly record: TopicRecord }) {
       {record.headers.length > 0 && (
         <section>
           <h3>Headers</h3>
-          <Facts entries={record.headers.map(({ name, value, encoding }) => [name, <Bytes text={value} encoding={encoding} />])} />
+          <Facts
+            entries={record.headers.map(({ name, value, encoding }) => [
+              name,
+              <Bytes text={value} encoding={encoding} />,
+            ])}
+          />
         </section>
       )}
     </>

@@ -10,7 +10,13 @@ import { Table } from '../ui/table.js';
 import { figure } from './tables.js';
 import { usePost } from './use-post.js';
 
-const TARGETS = { earliest: 'The start', latest: 'The end', offset: 'An offset', time: 'A time', shift: 'A shift from the current offsets' };
+const TARGETS = {
+  earliest: 'The start',
+  latest: 'The end',
+  offset: 'An offset',
+  time: 'A time',
+  shift: 'A shift from the current offsets',
+};
 
 function Choice(props: {
   readonly label: string;
@@ -23,7 +29,9 @@ function Choice(props: {
       {(control) => (
         <select {...control} value={props.value} onChange={(event) => props.set(event.currentTarget.value)}>
           {props.options.map(([value, title]) => (
-            <option key={value} value={value}>{title}</option>
+            <option key={value} value={value}>
+              {title}
+            </option>
           ))}
         </select>
       )}
@@ -36,7 +44,13 @@ function numberOf(text: string): number | string {
   return /^-?\d+$/.test(text.trim()) ? Number(text) : text;
 }
 
-export function ResetDialog({ resource, close }: { readonly resource: ResourceDetail; readonly close: () => void }) {
+export function ResetDialog({
+  resource,
+  close,
+}: {
+  readonly resource: ResourceDetail;
+  readonly close: () => void;
+}) {
   const [form, setForm] = useState({ target: 'earliest', value: '', topic: '', partition: '' });
   const { target, value, topic, partition } = form;
   const isEnd = target === 'earliest' || target === 'latest';
@@ -54,20 +68,57 @@ export function ResetDialog({ resource, close }: { readonly resource: ResourceDe
   const topics = resource.related.map(({ id, name }) => [id, name] as const);
   const setValue = (text: string): void => setForm({ ...form, value: text });
   return (
-    <FormDialog title={`Reset the offsets of ${resource.name}`} isDrawer isDangerous button="Reset offsets" submit={reset} close={close}>
-      <Choice label="Move to" options={Object.entries(TARGETS)} value={target} set={(one) => setForm({ ...form, target: one, value: '' })} />
+    <FormDialog
+      title={`Reset the offsets of ${resource.name}`}
+      isDrawer
+      isDangerous
+      button="Reset offsets"
+      submit={reset}
+      close={close}
+    >
+      <Choice
+        label="Move to"
+        options={Object.entries(TARGETS)}
+        value={target}
+        set={(one) => setForm({ ...form, target: one, value: '' })}
+      />
       {target === 'time' && (
         <Labelled label="Time" help="In your time zone.">
-          {(control) => <input {...control} type="datetime-local" step={1} required value={value} onInput={(event) => setValue(event.currentTarget.value)} />}
+          {(control) => (
+            <input
+              {...control}
+              type="datetime-local"
+              step={1}
+              required
+              value={value}
+              onInput={(event) => setValue(event.currentTarget.value)}
+            />
+          )}
         </Labelled>
       )}
       {target === 'offset' && <TextField label="Offset" required value={value} set={setValue} />}
-      {target === 'shift' && <TextField label="Shift" help="A negative number goes back." required value={value} set={setValue} />}
-      <Choice label="Topic" options={[['', 'All topics of the group'], ...topics]} value={topic} set={(one) => setForm({ ...form, topic: one })} />
-      <TextField label="Partition" help="Leave it empty for all." value={partition} set={(one) => setForm({ ...form, partition: one })} />
+      {target === 'shift' && (
+        <TextField label="Shift" help="A negative number goes back." required value={value} set={setValue} />
+      )}
+      <Choice
+        label="Topic"
+        options={[['', 'All topics of the group'], ...topics]}
+        value={topic}
+        set={(one) => setForm({ ...form, topic: one })}
+      />
+      <TextField
+        label="Partition"
+        help="Leave it empty for all."
+        value={partition}
+        set={(one) => setForm({ ...form, partition: one })}
+      />
       <section aria-live="polite">
         <h3>What would change</h3>
-        {preview.error instanceof Error && <p class="muted">{isEnd || value !== '' ? preview.error.message : 'Enter a value to see the new offsets.'}</p>}
+        {preview.error instanceof Error && (
+          <p class="muted">
+            {isEnd || value !== '' ? preview.error.message : 'Enter a value to see the new offsets.'}
+          </p>
+        )}
         {preview.data && (
           <Table
             label="New offsets"

@@ -53,7 +53,9 @@ export function TopicTables({ resource: { kind, id, partitions, readers } }: Pro
           {
             title: 'Partition',
             look: 'main',
-            show: ({ partition }) => <a href={linkTo(kind, id, { tab: 'messages', partition })}>Partition {partition}</a>,
+            show: ({ partition }) => (
+              <a href={linkTo(kind, id, { tab: 'messages', partition })}>Partition {partition}</a>
+            ),
           },
           figure('Start', (row) => row.start),
           figure('End', (row) => row.end),
@@ -74,17 +76,34 @@ export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 
         rows={members}
         ifEmpty="No consumer has joined this group."
         columns={[
-          { title: 'Client id', look: 'main', show: (row) => <>{row.clientId} <small>{row.instanceId ?? row.id}</small></> },
+          {
+            title: 'Client id',
+            look: 'main',
+            show: (row) => (
+              <>
+                {row.clientId} <small>{row.instanceId ?? row.id}</small>
+              </>
+            ),
+          },
           { title: 'Host', show: (row) => row.host },
           {
             title: 'Assignment',
             look: 'text',
-            show: (row) => row.assignment.map(({ topic, partitions }) => <div key={topic}>{topic}: {partitions.join(', ')}</div>),
+            show: (row) =>
+              row.assignment.map(({ topic, partitions }) => (
+                <div key={topic}>
+                  {topic}: {partitions.join(', ')}
+                </div>
+              )),
           },
         ]}
       />
       <TableCard
-        title={offsetsTotal > offsets.length ? `Offsets (${count(offsets.length)} of ${count(offsetsTotal)})` : 'Offsets'}
+        title={
+          offsetsTotal > offsets.length
+            ? `Offsets (${count(offsets.length)} of ${count(offsetsTotal)})`
+            : 'Offsets'
+        }
         rows={offsets}
         ifEmpty="The group has not committed an offset."
         columns={[

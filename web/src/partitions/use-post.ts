@@ -5,7 +5,11 @@ import type { Loaded } from '../lib/use-api.js';
 /** Loads a POST route that changes nothing, whenever its body changes. The response to another body is never returned. */
 export function usePost<T>(path: string, body: object): Loaded<T> {
   const request = `${path} ${JSON.stringify(body)}`;
-  const [state, setState] = useState<{ readonly request?: string; readonly data?: T; readonly error?: unknown }>({});
+  const [state, setState] = useState<{
+    readonly request?: string;
+    readonly data?: T;
+    readonly error?: unknown;
+  }>({});
   const [round, setRound] = useState(0);
   useEffect(() => {
     const stop = new AbortController();

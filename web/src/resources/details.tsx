@@ -72,7 +72,14 @@ export function Details({
     <>
       {isGroup ? (
         <>
-          <Facts look="figures" entries={[['State', resource.state], ['Members', count(stats.consumers)], ['Lag', count(stats.lag)]]} />
+          <Facts
+            look="figures"
+            entries={[
+              ['State', resource.state],
+              ['Members', count(stats.consumers)],
+              ['Lag', count(stats.lag)],
+            ]}
+          />
           <GroupTables resource={resource} />
         </>
       ) : (
@@ -125,7 +132,11 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
       ]
     : [
         ['Partitions', stats.partitions === undefined ? undefined : count(stats.partitions)],
-        [presentationOf(kind)?.subscribe?.countLabel ?? (stats.partitions === undefined ? 'Subscriptions' : 'Consumer groups'), count(subscriptions)],
+        [
+          presentationOf(kind)?.subscribe?.countLabel ??
+            (stats.partitions === undefined ? 'Subscriptions' : 'Consumer groups'),
+          count(subscriptions),
+        ],
         ['Published', rate(stats.inRate)],
         ['Stored messages', stats.events === undefined ? undefined : count(stats.events)],
       ];

@@ -52,9 +52,11 @@ export function ListPage({
   return (
     <>
       <PageHeader title={list.title} about={list.about}>
-        {list.page !== 'groups' && <button class="primary" disabled={creatable.length === 0} onClick={() => setCreating(true)}>
-          <Icon name="plus" /> Create
-        </button>}
+        {list.page !== 'groups' && (
+          <button class="primary" disabled={creatable.length === 0} onClick={() => setCreating(true)}>
+            <Icon name="plus" /> Create
+          </button>
+        )}
       </PageHeader>
       <Card>
         <div class="toolbar">

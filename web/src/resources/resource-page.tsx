@@ -150,7 +150,9 @@ function Views({
         }))}
       />
       {current === '' && <Details resource={resource} fields={fields} />}
-      {current === 'messages' && resource.partitions && <RecordBrowser key={revision} topic={resource} params={params} />}
+      {current === 'messages' && resource.partitions && (
+        <RecordBrowser key={revision} topic={resource} params={params} />
+      )}
       {current === 'messages' &&
         !resource.partitions &&
         (stats.ready === undefined ? (

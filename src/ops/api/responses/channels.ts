@@ -83,6 +83,8 @@ export const LogStats = object({
       retentionMs: integer(),
       retentionCount: integer(),
       retentionBytes: integer(),
+      batchFormat: v.optional(text('Of a partition: the protocol whose batches it stores.')),
+      partOf: v.optional(text("Of a further partition: its topic's channel.")),
       inherited: v.optional(boolean("The log uses the broker's default retention.")),
     },
     '0 means no limit.',

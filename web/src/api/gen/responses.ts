@@ -274,6 +274,8 @@ export type LogStats = {
     readonly retentionMs: number;
     readonly retentionCount: number;
     readonly retentionBytes: number;
+    /** Of a partition: the protocol whose batches it stores. */ readonly batchFormat?: string;
+    /** Of a further partition: its topic's channel. */ readonly partOf?: string;
     /** The log uses the broker's default retention. */ readonly inherited?: boolean;
   };
   readonly firstSequence: number;
