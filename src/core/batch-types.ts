@@ -72,6 +72,9 @@ export type BatchOutcome =
     }
   | { readonly outcome: BatchRefusal };
 
+/** The outcome of a batch that was not refused. */
+export type BatchPlace = Extract<BatchOutcome, { readonly offset: number }>;
+
 export interface LogOffsets {
   /** Records before this offset were deleted. */
   readonly start: number;

@@ -17,7 +17,7 @@ export interface ProtocolTerms {
   readonly prefetchTerm: string;
 }
 
-/** What can keep a message in its queue. */
+/** What can keep a message in its queue, or from the readers of its log. */
 export const WAIT_CODES = [
   'in-flight',
   'ack-waits',
@@ -34,6 +34,9 @@ export const WAIT_CODES = [
   'seeking',
   'store-behind',
   'in-line',
+  'rebalancing',
+  'skipped',
+  'open-transaction',
   'unknown',
 ] as const;
 

@@ -9,7 +9,6 @@ import { isTable, readShape } from '../../connectors/kit/schemas/read.js';
 import { structure } from '../../connectors/kit/schemas/shapes.js';
 import { valuesSource } from '../../ops/config/source.js';
 import { yamlSource } from '../../ops/config/yaml-source.js';
-import { warningsOf } from '../../ops/trace/warnings.js';
 import { clientSetup, listenerUrls } from '../dev/client-setup.js';
 import { started } from '../instance.js';
 import { chooseProtocols } from '../protocol-choice.js';
@@ -25,8 +24,6 @@ const STOP_GRACE_MS = 1_000;
 const TEST_VARIABLES: Environment = Object.fromEntries(
   DESCRIPTORS.flatMap(({ testVariables = {} }) => Object.entries(testVariables)),
 );
-
-const TRUNCATED = 'The message has more events or copies than one trace can hold, so some are left out.';
 
 const optionsShape = structure({
   config: v.optional(
@@ -55,20 +52,8 @@ export async function startHostedBroker(options: unknown) {
       waitForMessage: (input: unknown) => api.waitForMessage(input),
       expectNoMessage: (input: unknown) => api.expectNoMessage(input),
       waitUntilIdle: (input: unknown) => api.waitUntilIdle(input),
-      trace: async (messageId: unknown) => {
-        if (typeof messageId !== 'string')
-          throw new TypeError('trace needs the id of a message, as a string.');
-        const trace = await root.traces.journey(messageId);
-        const warnings = [
-          ...warningsOf(trace, root.traces.tracer.rule),
-          ...(trace.truncated ? [TRUNCATED] : []),
-        ];
-        const events = trace.events.map(
-          ({ sequence: _sequence, resourceKind: _kind, clues: _clues, isMissedRoute: _isMissed, ...event }) =>
-            event,
-        );
-        return { events, ...(warnings.length > 0 && { warnings }) };
-      },
+      trace: async (query: unknown) =>
+        (await import('./trace-query.js')).traceOf(query, root.broker, root.traces),
       advance: (input: unknown) => api.advance(input).then(() => undefined),
       now: () => api.now().now,
       addFault: (input: unknown) => api.faults.addChecked(input),

@@ -24,7 +24,7 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
     waitForMessage: (query) => connection.call('waitForMessage', query),
     expectNoMessage: (query) => connection.call('expectNoMessage', query),
     waitUntilIdle: (query) => connection.call('waitUntilIdle', query),
-    trace: (messageId) => connection.call('trace', messageId),
+    trace: (query) => connection.call('trace', query),
     clock: {
       advance: (advanceMs) => connection.call('advance', { advanceMs }),
       now: () => connection.call('now'),

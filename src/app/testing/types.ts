@@ -97,10 +97,47 @@ export interface FoundMessage<Json = unknown> extends MessageEvent {
   };
 }
 
+/** All given conditions must hold. `channel` alone is not enough. */
+export interface TraceSearch {
+  /** Text in the body, an attribute or a property, in any case. */
+  readonly text?: string | undefined;
+  /** JSON fields by their paths, such as `order.id`. */
+  readonly fields?: MessageQuery['attributes'];
+  readonly attributes?: MessageQuery['attributes'];
+  /** Only messages that were refused, dropped or dead-lettered, or are stuck. */
+  readonly problems?: boolean | undefined;
+  readonly channel?: string | undefined;
+}
+
+export interface Trace {
+  /** Oldest first. Empty unless exactly one message was found. */
+  readonly events: readonly MessageEvent[];
+  /** Why the message, or each of its copies, waits. Absent if none does. */
+  readonly waiting?: readonly {
+    readonly resource: string;
+    readonly messageId: string;
+    /** Such as `no-consumer`. docs/tracing.md lists them. */
+    readonly code: string;
+    readonly sentence: string;
+    readonly consumer?: string;
+    /** It will probably stay until somebody acts. */
+    readonly isStuck: boolean;
+  }[];
+  /** What a search has found, newest first. Absent if that is nothing. */
+  readonly messages?: readonly {
+    readonly messageId: string;
+    readonly resource: string;
+    readonly preview?: { readonly text: string };
+    readonly outcome: { readonly state: string; readonly isProblem: boolean; readonly reason?: string };
+  }[];
+  /** Why events or messages may be missing. */
+  readonly warnings?: readonly string[];
+}
+
 export interface FaultInput {
   /** `*` matches any text. */
   readonly channel: string;
-  readonly kind: 'duplicate' | 'reorder' | 'delay' | 'error' | 'lose-response' | 'disconnect';
+  readonly kind: 'duplicate' | 'reorder' | 'delay' | 'error' | 'lose-response' | 'disconnect' | 'rebalance';
   /** With neither `count` nor `probability`, the fault applies every time. */
   readonly count?: number | undefined;
   readonly probability?: number | undefined;
@@ -124,6 +161,7 @@ export interface TestEnvironment extends Readonly<Record<string, string>> {
   readonly AWS_SECRET_ACCESS_KEY: string;
   readonly PUBSUB_EMULATOR_HOST: string;
   readonly AMQP_URL: string;
+  readonly KAFKA_BROKERS: string;
 }
 
 export interface TestBroker {
@@ -136,12 +174,10 @@ export interface TestBroker {
   waitForMessage<Json = unknown>(query?: MessageQuery): Promise<FoundMessage<Json>>;
   /** Rejects if an event has matched since the start or the last reset, or matches within `timeoutMs`. Also rejects if the trace cannot tell. */
   expectNoMessage(query?: MessageQuery): Promise<void>;
-  /** Resolves when no message is ready or in flight. A topic or exchange includes what it feeds. Delayed messages, and dead letters that nobody consumes, do not count. */
+  /** Resolves when no message is ready or in flight, and no running consumer group lags. A topic or exchange includes what it feeds. Delayed messages, and dead letters that nobody consumes, do not count. */
   waitUntilIdle(options?: Pick<MessageQuery, 'channel' | 'timeoutMs'>): Promise<void>;
-  /** What happened to a message and to all its copies, oldest first. `warnings` says why events may be missing. */
-  trace(
-    messageId: string,
-  ): Promise<{ readonly events: readonly MessageEvent[]; readonly warnings?: readonly string[] }>;
+  /** What happened to a message and to all its copies. A string is a message's id, or else text to search for. */
+  trace(query: string | TraceSearch): Promise<Trace>;
   readonly clock: {
     /** Moves message time forward, and resolves when everything that fell due has happened. */
     advance(ms: number): Promise<void>;

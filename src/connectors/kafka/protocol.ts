@@ -1,5 +1,4 @@
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
-import { PLAIN_VIEW } from '../../core/ports/observer.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { declarationsIn } from '../kit/resources/declarations.js';
@@ -17,20 +16,17 @@ import { runningResources } from './resources/operations.js';
 import { Users } from './sasl/users.js';
 import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
-import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
+import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js';
+import { Resets } from './testing/resets.js';
+import { channelOf, PREFIX, TOPIC_KIND } from './topics/names.js';
 import { Topics } from './topics/topics.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
 import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
+import { RecordTraces } from './tracing/record-traces.js';
 import { loadCodecs } from './wire/batch/compression/decompress.js';
 
-const HOOKS: Omit<CoreHooks, 'translators'> = {
-  channels: {
-    [PREFIX]: {
-      view: { ...PLAIN_VIEW, resourceOf: (channel) => channelOf(topicOfChannel(channel).topic) },
-      guaranteesOf: () => FIRST_IN_FIRST_OUT,
-    },
-  },
+const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
   routers: {},
 };
@@ -49,6 +45,12 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
   const transactions = new TransactionCoordinator(config, context, groups);
   const transactionService = onController(context, 'kafka.transactions', transactionOperations(transactions));
   const compactor = new Compactor(config, context);
+  const traces = new RecordTraces(context, groups, transactions);
+  const topicHooks = {
+    view: traces.view,
+    guaranteesOf: () => FIRST_IN_FIRST_OUT,
+    logFaultKinds: TOPIC_FAULT_KINDS,
+  };
   const shared: Shared = {
     config,
     counters: newCounters(),
@@ -57,10 +59,13 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     topics: new Topics(config, context),
     groups: groupService.operations,
     transactions: transactionService.operations,
+    traces,
+    faults: new InjectedFaults(context, groupService.operations, traces.reports),
+    resets: new Resets(context.ownBroker, groups),
     current: () => context.placement?.current(),
   };
   return {
-    hooks: { ...HOOKS, translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) } },
+    hooks: { ...HOOKS, channels: { [PREFIX]: topicHooks }, translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) } },
     resources: runningResources(context, shared),
     slowMetrics: () => lagMetrics(context),
     declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),
@@ -75,13 +80,17 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     async clear() {
       await transactions.clear();
       await groups.clear();
+      await shared.resets.note();
+      await traces.reports.settled();
     },
     async stop() {
       shared.topics.stop();
       groupService.stop();
       transactionService.stop();
       await Promise.all([compactor.stop(), transactions.stop()]);
+      shared.faults.stop();
       await groups.stop();
+      await traces.stop();
     },
   };
 }

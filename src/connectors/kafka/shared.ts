@@ -2,8 +2,11 @@ import type { KafkaConfig } from './config.js';
 import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
 import type { Users } from './sasl/users.js';
+import type { InjectedFaults } from './testing/injected-faults.js';
+import type { Resets } from './testing/resets.js';
 import type { Topics } from './topics/topics.js';
 import type { TransactionOperations } from './transactions/operations.js';
+import type { RecordTraces } from './tracing/record-traces.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -14,6 +17,9 @@ export interface Shared {
   readonly users: Users;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
+  readonly traces: RecordTraces;
+  readonly faults: InjectedFaults;
+  readonly resets: Resets;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
 }

@@ -2,7 +2,7 @@ import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Translator } from '../../core/message.js';
-import type { DeliveryGuarantees } from '../../core/ports/faults.js';
+import type { DeliveryGuarantees, FaultKind } from '../../core/ports/faults.js';
 import type { MessageEvents, ProtocolView } from '../../core/ports/observer.js';
 import type { DeadLetterRouter } from '../../core/queue-types.js';
 import { belongsTo, type ChannelPrefix } from './channel-prefixes.js';
@@ -24,6 +24,8 @@ export interface ChannelHooks {
   readonly view: ProtocolView;
   /** Whether a channel keeps its order and delivers once, which decides the faults that it can get. */
   readonly guaranteesOf: (name: string) => DeliveryGuarantees;
+  /** For batch logs, to which the connector applies faults itself: the kinds that it applies besides the faults on calls. */
+  readonly logFaultKinds?: readonly FaultKind[];
 }
 
 /** The parts of a broker that hooks are installed in. Connectors never get them in this form. */
@@ -55,8 +57,10 @@ export function installHooks(
     const owns = (name: string): boolean => belongsTo(one, broker.registry, name);
     events.describe(owns, described.view);
     // A pattern stands for any of the prefix's channels.
-    faults?.describe(one.prefix, (name) =>
-      name.includes('*') || owns(name) ? described.guaranteesOf(name) : undefined,
+    faults?.describe(
+      one.prefix,
+      (name) => (name.includes('*') || owns(name) ? described.guaranteesOf(name) : undefined),
+      described.logFaultKinds,
     );
   }
   for (const [kind, rule] of Object.entries(hooks.registryRules)) gate.describe(kind, rule);

@@ -138,7 +138,7 @@ export class CallFaults {
       BEFORE_THE_WORK,
     );
     if (fault !== undefined) throw this.report(fault, [subject]);
-    return this.#register({ subject, end });
+    return this.register({ subject, end });
   }
 
   /** Offers a new fault to the clients that are waiting for messages. */
@@ -159,7 +159,7 @@ export class CallFaults {
     const abort = (): void => poll.abort();
     if (request.signal?.aborted === true) abort();
     request.signal?.addEventListener('abort', abort);
-    const unregister = this.#register({
+    const unregister = this.register({
       subject: { resource: request.channel },
       end: (fault) => poll.abort(fault),
     });
@@ -173,7 +173,8 @@ export class CallFaults {
     }
   }
 
-  #register(listener: Listener): () => void {
+  /** Like `listen`, for a client whose call has already been offered to the faults. */
+  register(listener: Listener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }

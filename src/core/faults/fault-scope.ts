@@ -2,7 +2,13 @@ import { globMatcher } from '../../base/glob.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { FIRST_IN_FIRST_OUT, type DeliveryGuarantees, type FaultInput } from '../ports/faults.js';
+import {
+  CALL_FAULT_KINDS,
+  FIRST_IN_FIRST_OUT,
+  type DeliveryGuarantees,
+  type FaultInput,
+  type FaultKind,
+} from '../ports/faults.js';
 import type { Channels } from '../queue/state/channels.js';
 
 import type { FaultRule } from './fault-rules.js';
@@ -15,14 +21,17 @@ export class FaultScope {
   readonly #channels: Channels;
   readonly #core: CoreContext;
   readonly #describers = new Map<string, DescribeChannel>();
+  /** By prefix: the kinds that a connector applies to its logs itself. */
+  readonly #logFaultKinds = new Map<string, readonly FaultKind[]>();
 
   constructor(core: CoreContext, channels: Channels) {
     this.#core = core;
     this.#channels = channels;
   }
 
-  describe(prefix: string, describe: DescribeChannel): void {
+  describe(prefix: string, describe: DescribeChannel, logFaultKinds?: readonly FaultKind[]): void {
     this.#describers.set(prefix, describe);
+    if (logFaultKinds !== undefined) this.#logFaultKinds.set(prefix, logFaultKinds);
   }
 
   guaranteesOf(name: string): DeliveryGuarantees {
@@ -48,7 +57,22 @@ export class FaultScope {
     const refuse = (why: string): never => {
       throw new BrokerError('invalid-argument', `Cannot add a ${kind} fault for '${channel}': ${why}.`);
     };
-    const candidates = this.#candidates(channel);
+    const names = this.#candidates(channel);
+    const logKinds = names.map((name) => this.#logFaultKindsOf(name));
+    if (kind === 'rebalance' && !logKinds.some((kinds) => kinds?.includes(kind)))
+      refuse('it has no consumer groups that could rebalance');
+    if (logKinds.every((kinds) => kinds !== undefined)) {
+      const taken = [...new Set([...logKinds.flat(), ...CALL_FAULT_KINDS])];
+      if (!taken.includes(kind))
+        refuse(
+          `its readers get every message in the stored order and at once. It takes only ${taken.join(', ')}`,
+        );
+      const name = names[0] as ChannelName;
+      const whole = name.includes('*') ? name : this.#core.events.placeNamed(name)?.resource;
+      if (whole !== name) refuse(`a fault covers all partitions, so give ${whole ?? 'their topic'}`);
+      return;
+    }
+    const candidates = names.map((name) => this.guaranteesOf(name));
     if (kind === 'reorder' && candidates.every(({ ordered }) => ordered))
       refuse('it delivers in order. Only messages whose protocol promises no order can be reordered');
     if (kind === 'duplicate' && candidates.every(({ exactlyOnce }) => exactlyOnce))
@@ -61,16 +85,26 @@ export class FaultScope {
       );
   }
 
+  /** A name that does not exist yet will be the connector's, while a native channel keeps its name. */
+  #logFaultKindsOf(name: string): readonly FaultKind[] | undefined {
+    const channel = name as ChannelName;
+    const exists = this.#channels.logs?.has(channel) === true || this.#channels.find(channel) !== undefined;
+    for (const [prefix, kinds] of this.#logFaultKinds)
+      if (name.startsWith(prefix) && (!exists || this.#describers.get(prefix)?.(name) !== undefined))
+        return kinds;
+    return undefined;
+  }
+
   #isPlainLog(name: ChannelName): boolean {
     const real = this.realName(name);
     const isLog = this.#channels.logs?.has(real) === true && this.#channels.find(real) === undefined;
     return isLog && this.#core.events.placeNamed(real)?.view.hasTopics !== true;
   }
 
-  /** The guarantees of the kinds of channel that a pattern can match. */
-  #candidates(pattern: string): readonly DeliveryGuarantees[] {
+  /** A name or a pattern for each kind of channel that a pattern can match. */
+  #candidates(pattern: string): readonly string[] {
     const star = pattern.indexOf('*');
-    if (star < 0) return [this.guaranteesOf(this.realName(pattern as ChannelName))];
+    if (star < 0) return [this.realName(pattern as ChannelName)];
     const head = pattern.slice(0, star);
     const tail = pattern.slice(pattern.lastIndexOf('*'));
     const matches = globMatcher(pattern);
@@ -80,6 +114,6 @@ export class FaultScope {
         .filter((prefix) => prefix.startsWith(head))
         .map((prefix) => prefix + tail),
       ...this.#channels.aliases.list().flatMap(({ alias, channel }) => (matches(alias) ? [channel] : [])),
-    ].map((name) => this.guaranteesOf(name));
+    ];
   }
 }

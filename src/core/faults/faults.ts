@@ -1,7 +1,7 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
-import type { Fault, FaultInput } from '../ports/faults.js';
+import type { Fault, FaultInput, FaultKind } from '../ports/faults.js';
 
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { FaultHooks } from '../queue/fault-hooks.js';
@@ -12,7 +12,7 @@ import { ArrivalFaults } from './arrival-faults.js';
 import { CallFaults } from './call-faults.js';
 import { Duplicates } from './duplicates.js';
 import { FaultReports, type FaultSubject } from './fault-reports.js';
-import { FaultRules } from './fault-rules.js';
+import { FaultRules, type FaultRule } from './fault-rules.js';
 import { FaultScope, type DescribeChannel } from './fault-scope.js';
 import { MessageMarks, type Publication } from './message-marks.js';
 
@@ -31,6 +31,7 @@ export class Faults {
   readonly #duplicates: Duplicates;
   /** Reasons to report when a message with this body object is stored. */
   readonly #pendingReports = new WeakMap<Uint8Array, string>();
+  readonly #followers = new Set<(id: string) => Promise<void>>();
 
   constructor(core: CoreContext, queues: QueueService) {
     const rules = this.#rules;
@@ -61,6 +62,51 @@ export class Faults {
     return rule.view();
   }
 
+  /** Lets the connectors apply a new fault at once, and returns it as it is then. */
+  async announce(fault: Fault): Promise<Fault> {
+    for (const follower of this.#followers) await follower(fault.id);
+    return this.list().find(({ id }) => id === fault.id) ?? fault;
+  }
+
+  /** `follower` gets the id of each new fault, and must not reject. Returns the function that stops it. */
+  whenAdded(follower: (id: string) => Promise<void>): () => void {
+    this.#followers.add(follower);
+    return () => void this.#followers.delete(follower);
+  }
+
+  /** Whether a fault of this kind may still apply, to `channel` or to any. */
+  has(kind: FaultKind, channel?: ChannelName): boolean {
+    return this.#matching(kind, channel).length > 0;
+  }
+
+  /**
+   * For the kinds that a connector applies itself: lets the faults decide, or only that with `id`. If one applies, it returns the reason
+   * for the trace, and the caller has to carry the fault out and report it.
+   */
+  offer(offer: {
+    kind: FaultKind;
+    channel: ChannelName;
+    effect: string;
+    id?: string | undefined;
+  }): string | undefined {
+    return this.#matching(offer.kind, offer.channel)
+      .find((rule) => (offer.id ?? rule.id) === rule.id && rule.offer())
+      ?.describe(offer.effect);
+  }
+
+  report(subject: FaultSubject, reason: string): void {
+    this.#reports.report(subject, reason);
+  }
+
+  #matching(kind: FaultKind, channel: ChannelName | undefined): FaultRule[] {
+    return this.#rules.all.filter(
+      (rule) =>
+        rule.input.kind === kind &&
+        !rule.isSpent &&
+        (channel === undefined || this.#scope.covers(rule, channel)),
+    );
+  }
+
   list(): Fault[] {
     return this.#rules.all.map((rule) => rule.view());
   }
@@ -75,8 +121,8 @@ export class Faults {
   }
 
   /** Tells what the channels with a prefix guarantee. Without this, a channel keeps its order and may deliver twice. */
-  describe(prefix: string, describe: DescribeChannel): void {
-    this.#scope.describe(prefix, describe);
+  describe(prefix: string, describe: DescribeChannel, logFaultKinds?: readonly FaultKind[]): void {
+    this.#scope.describe(prefix, describe, logFaultKinds);
   }
 
   /** For a message that gets its id from the core: reports the fault on every message that is stored with this body object. */
@@ -120,11 +166,12 @@ export class Faults {
       dispatch: (...parts) => this.#duplicates.dispatch(...parts),
       settleDuplicate: (token, settlement) => this.#duplicates.settle(token, settlement),
       isHolding: (slot) => this.#arrivals.isHolding(slot),
-      refusalOfReceives: ({ base }) => this.#refusalOfReceives(base.name),
+      refusalOfReceives: ({ base }) => this.refusalOfReceives(base.name),
     };
   }
 
-  #refusalOfReceives(queue: ChannelName): string | undefined {
+  /** Names the fault because of which every receive from a channel fails, if there is one. */
+  refusalOfReceives(queue: ChannelName): string | undefined {
     const refusing = this.#rules.all.find((rule) => {
       const { kind, operation = 'receive', probability = 1 } = rule.input;
       const refuses = (kind === 'error' || kind === 'disconnect') && operation === 'receive';

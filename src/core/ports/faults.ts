@@ -2,13 +2,15 @@ import { BrokerError } from '../errors.js';
 import type { Delivery } from '../queue-types.js';
 
 /** Faults that act on a message in a queue. */
-export const MESSAGE_FAULT_KINDS = ['duplicate', 'reorder', 'delay'] as const;
+const MESSAGE_FAULT_KINDS = ['duplicate', 'reorder', 'delay'] as const;
 /** Faults that act on a client's call or connection. */
 export const CALL_FAULT_KINDS = ['error', 'lose-response', 'disconnect'] as const;
+/** A `rebalance` acts on a group of consumers that share a log's partitions. */
+export const FAULT_KINDS = [...MESSAGE_FAULT_KINDS, ...CALL_FAULT_KINDS, 'rebalance'] as const;
 export const FAULT_OPERATIONS = ['send', 'receive', 'ack'] as const;
 
 export type CallFaultKind = (typeof CALL_FAULT_KINDS)[number];
-export type FaultKind = (typeof MESSAGE_FAULT_KINDS)[number] | CallFaultKind;
+export type FaultKind = (typeof FAULT_KINDS)[number];
 export type FaultOperation = (typeof FAULT_OPERATIONS)[number];
 
 /** A fault to inject. Without `count` and `probability`, it applies every time until it is removed. */

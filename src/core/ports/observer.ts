@@ -1,5 +1,6 @@
 import { isInternal, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
+import type { LogReaders } from './log-readers.js';
 import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
 
 export const MESSAGE_EVENT_KINDS = [
@@ -71,7 +72,7 @@ export interface MessageEvent {
   /** Tells apart the messages in queues, whatever their ids. Another message may get the slot once this one has left. */
   readonly queueSlot?: number | undefined;
   /**
-   * Reads the message. Present on `published`, `enqueued` and `delivered`, and on `refused` if the message was read. It may be
+   * Reads the message. Present at least on `published`, `enqueued` and `delivered`, and on `refused` if the message was read. It may be
    * called only during `observe`, and an observer must copy what it keeps.
    */
   readonly content?: (() => MessageContent) | undefined;
@@ -174,6 +175,8 @@ export interface ProtocolView extends ProtocolTerms {
   readonly unsearchedProperties?: readonly string[];
   /** Its logs are topics, whose messages reach consumers only through fan-out. */
   readonly hasTopics: boolean;
+  /** Present if the connector stores the positions of its logs' readers. */
+  readonly readers?: LogReaders;
   /** The protocol's name for the limit on deliveries, as it stands in reasons. */
   readonly deliveryLimitTerm: string;
 }

@@ -8,6 +8,7 @@ import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { sampleRate } from '../config/trace.js';
+import { waitingInLogs } from '../trace/log-waits.js';
 import { TraceSearch, type SearchRequest } from '../trace/search/find.js';
 import { hasConditions } from '../trace/search/matches.js';
 import type { Place } from '../trace/search/question.js';
@@ -120,7 +121,15 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
   });
 }
 
-async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
+async function allWaitingOf(
+  events: readonly TracedEvent[],
+  client: Client,
+  { tracer }: Traces,
+): Promise<Json<'Waiting'>[]> {
+  return [...(await waitingOf(events, client)), ...(await waitingInLogs(events, client, tracer))];
+}
+
+export async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
   const trace = await traces.journey(messageId);
   const sends = splitBySend(trace.events).map((send) => readableInJourney(send, client));
   const shown = sends.filter((send) => send.length > 0);
@@ -130,22 +139,22 @@ async function journeyJson(messageId: string, client: Client, traces: Traces): P
       list.map((one) => (lists.length > 1 ? { ...one, instance: index + 1 } : one)),
     );
   const events = numbered(shown).sort((a, b) => (shown.length > 1 ? a.at - b.at : 0));
-  const waiting = numbered(waitsBySend(shown, await waitingOf(events, client)));
+  const waiting = numbered(waitsBySend(shown, await allWaitingOf(events, client, traces)));
   return {
     ...traceJson({ ...trace, events }, client, traces.tracer.rule),
     ...(waiting.length > 0 && { waiting }),
   };
 }
 
-async function searchJson(
+export async function searchJson(
   wanted: SearchRequest,
   client: Client,
-  { traces, gate }: TraceParts,
+  { traces, gate }: Pick<TraceParts, 'traces' | 'gate'>,
 ): Promise<Json<'Trace'>> {
   const search = new TraceSearch(traces, wanted, {
     mayRead: gate.enabled ? (place) => mayRead(client, place) : undefined,
     visibleOf: (journey) => readableInJourney(journey, client),
-    waitingOf: (events) => waitingOf(events, client),
+    waitingOf: (events) => allWaitingOf(events, client, traces),
   });
   const { found, truncated } = await search.run();
   const only = found.length === 1 && !truncated ? found[0] : undefined;
@@ -174,7 +183,7 @@ function pairsOf(parameter: string, given: string | readonly string[] = []): Rec
 }
 
 /** Events are reported under the channel behind an alias. */
-function realName(channel: string, client: Client): string {
+export function realName(channel: string, client: Client): string {
   return channelNameProblem(channel) === undefined ? client.broker.baseOf(channel as ChannelName) : channel;
 }
 

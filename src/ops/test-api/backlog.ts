@@ -20,6 +20,8 @@ export interface BusyQueue {
   readonly channel: string;
   readonly ready: number;
   readonly inFlight: number;
+  /** For a log: the reader that has `ready` messages left, as a sentence fragment. */
+  readonly lag?: string;
 }
 
 /** Knows which queues have work. It follows events by itself, because the trace store forgets them and may not get them all. */
@@ -91,6 +93,18 @@ export class Backlog {
         inFlight + consumers + waiters > 0 || (resource !== undefined && !this.#hasOnlyDeadLetters(resource));
       return isBusy ? [{ channel, ready, inFlight }] : [];
     });
+  }
+
+  /** The logs in which a running reader has messages left, once for each such reader. */
+  async busyLogs(isChannel: (name: string) => boolean): Promise<readonly BusyQueue[]> {
+    const all = new Set(this.#broker.logs('').flatMap((log) => this.#tracer.viewOf(log).readers ?? []));
+    const lags = await Promise.all([...all].map((readers) => readers.lags(isChannel)));
+    return lags.flat().map(({ resource, messages, sentence }) => ({
+      channel: resource,
+      ready: messages,
+      inFlight: 0,
+      lag: sentence,
+    }));
   }
 
   #hasOnlyDeadLetters(queue: string): boolean {

@@ -3,6 +3,7 @@ import type { Connector, SavedResources } from '../../connectors/kit/connector.j
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { LogSettings } from '../../core/log-types.js';
+import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 
@@ -88,6 +89,8 @@ export class Baseline {
   /** The value that a registry entry must have. Undefined: it must not exist. */
   #revised(kind: string, key: string, values: { saved: unknown; current: unknown }): unknown {
     const { current } = values;
+    // The journal still holds the records of a feature that has been used.
+    if (kind === STORE_FEATURE_KIND) return current;
     let { saved } = values;
     for (const one of this.#ofConnectors)
       if (one.revise !== undefined) saved = one.revise(kind, key, { saved, current });

@@ -142,10 +142,7 @@ export class ChannelMap {
     const { links, endpoints = [] } = routing;
     this.#names.add(channel);
     if (routing.isBuiltIn === true) this.#builtIn.add(channel);
-    this.#allow(
-      channel,
-      eventsAt(resource, routing, { manager, hasTopics: tracer.viewOf(channel).hasTopics }),
-    );
+    this.#allow(channel, eventsAt(resource, routing, { manager, view: tracer.viewOf(channel) }));
     if (description.edge === undefined && name !== channel)
       this.#prefixed.set(channel, { channel, name, kind });
     // A stream is a log that consumers read, and has the kind of a queue.

@@ -5,8 +5,8 @@ import { BrokerError } from '../../core/errors.js';
 import type { Faults } from '../../core/faults/faults.js';
 import {
   CALL_FAULT_KINDS,
+  FAULT_KINDS,
   FAULT_OPERATIONS,
-  MESSAGE_FAULT_KINDS,
   type Fault,
   type FaultInput,
 } from '../../core/ports/faults.js';
@@ -18,7 +18,7 @@ const PROBABILITY_RANGE = 'must be above 0 and at most 1';
 
 export const faultInput = structure({
   channel: v.string(),
-  kind: oneOf([...MESSAGE_FAULT_KINDS, ...CALL_FAULT_KINDS]),
+  kind: oneOf(FAULT_KINDS),
   count: v.optional(whole(1)),
   probability: v.optional(
     v.pipe(v.number(), v.gtValue(0, PROBABILITY_RANGE), v.maxValue(1, PROBABILITY_RANGE)),
@@ -46,7 +46,7 @@ export class FaultApi {
   async addChecked(given: unknown): Promise<Fault> {
     const input = readFault(given);
     await this.#requireChannel(input.channel);
-    return this.#faults.add(input);
+    return this.#faults.announce(this.#faults.add(input));
   }
 
   list(): Fault[] {

@@ -1,6 +1,6 @@
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceRouting } from '../../connectors/kit/resources/resources.js';
-import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.js';
+import { MESSAGE_EVENT_KINDS, type MessageEventKind, type ProtocolView } from '../../core/ports/observer.js';
 
 /* The events that a wait can find at each kind of channel. An event that has a target is found there too. */
 
@@ -21,11 +21,10 @@ export const LIVE_EVENTS = {
   queries: REQUEST_EVENTS,
 } as const satisfies Record<string, Events>;
 
-/** `hasTopics`: the logs of the resource's protocol are topics. */
 export function eventsAt(
   { kind, role, usesLog }: Resource,
   { links, endpoints = [] }: ResourceRouting,
-  { manager, hasTopics }: { readonly manager: ResourceManager; readonly hasTopics: boolean },
+  { manager, view }: { readonly manager: ResourceManager; readonly view: ProtocolView },
 ): Events {
   const { description } = manager.collection(kind);
   // The events of a subscription without a channel of its own are reported at its topic.
@@ -35,7 +34,8 @@ export function eventsAt(
   }
   if (role === 'route') return ROUTE_EVENTS;
   if (role !== 'queue') {
-    if (!usesLog || hasTopics) return TOPIC_EVENTS;
+    if (!usesLog || view.hasTopics) return TOPIC_EVENTS;
+    if (view.readers !== undefined) return [...LOG_EVENTS, 'dropped', 'acked', 'dead-lettered'];
     // A stream is a log that has the kind of a queue, and gets routed messages and dead letters as a queue does.
     return description.role === 'queue' ? [...LOG_EVENTS, 'dropped', 'dead-lettered'] : LOG_EVENTS;
   }

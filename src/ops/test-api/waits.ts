@@ -101,7 +101,7 @@ export class Waits {
       );
   }
 
-  /** Resolves when no message is in flight or ready, and no event has happened for a moment. Delayed messages and dead letters do not count. */
+  /** Resolves when no message is in flight or ready, no running reader of a log lags, and no event has happened for a moment. Delayed messages and dead letters do not count. */
   async untilIdle(query: IdleQuery, signal?: AbortSignal): Promise<void> {
     const pattern = this.#patternOf(query);
     const { isIdle, busy } = await this.#whileRunning(signal, (ended) =>
@@ -112,7 +112,10 @@ export class Waits {
       `The broker did not become idle within ${query.timeoutMs} ms.`,
       ...busy
         .slice(0, BUSY_LISTED_MAX)
-        .map(({ channel, ready, inFlight }) => `  ${channel}: ${ready} ready, ${inFlight} in flight`),
+        .map(
+          ({ channel, ready, inFlight, lag }) =>
+            `  ${channel}: ${lag ?? `${ready} ready, ${inFlight} in flight`}`,
+        ),
       busy.length === 0
         ? 'Messages are still moving.'
         : 'To wait for some queues only, give a channel pattern.',
@@ -197,7 +200,8 @@ export class Waits {
       const isLast = isLate || (quietPolls + 1) * IDLE_POLL_MS >= QUIET_MS;
       // The channel may have been created, or have got a subscription, during the wait.
       if (isLast && channels !== undefined) fed = (channels = await this.#channels()).fedBy(matches);
-      const busy = this.#backlog.busyQueues(isChannel);
+      const lagging = await this.#backlog.busyLogs(isChannel);
+      const busy = [...this.#backlog.busyQueues(isChannel), ...lagging];
       const isPushing = query.channel === undefined && this.#parts.clock.work.size > 0;
       quietPolls = busy.length > 0 || isPushing ? 0 : quietPolls + 1;
       // A slow machine may reach the timeout before it has polled often enough.

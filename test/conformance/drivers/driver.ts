@@ -18,6 +18,8 @@ export interface Driver {
   readonly entryOf?: (name: string) => string;
   /** Present if a send to a name that does not exist is not refused. */
   readonly createsOnSend?: Exception;
+  /** Settings for every broker of the suite that spare the client a wait. */
+  readonly settings?: Variables;
   /** Opens a real client that does not retry. */
   connect(target: Target): Client | Promise<Client>;
   /** The part of a configuration file that declares what `Client.create` creates. */

@@ -1,6 +1,7 @@
 import { amqpDriver } from './amqp.js';
 import { snsDriver, sqsDriver } from './aws.js';
 import type { Driver } from './driver.js';
+import { kafkaDriver } from './kafka.js';
 import { linesDriver, scrollsDriver } from './lines.js';
 import { nativeDriver } from './native.js';
 import { pubSubDriver } from './pubsub.js';
@@ -12,6 +13,7 @@ export const DRIVERS: readonly Driver[] = [
   snsDriver,
   pubSubDriver,
   amqpDriver,
+  kafkaDriver,
   linesDriver,
   scrollsDriver,
 ];

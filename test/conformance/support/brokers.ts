@@ -10,15 +10,17 @@ import { startPolymq, type RunningBroker, type StartOptions } from '../../../src
 import { SystemClock } from '../../../src/base/clock.js';
 import { spawnBroker, type BrokerProcess, type ProcessOptions } from '../../support/broker/process.js';
 import type { Variables } from '../drivers/driver.js';
+import { DRIVERS } from '../drivers/index.js';
 
 /* Brokers with every connector and the example. A test file imports this before anything of the product. */
 
 export { DESCRIPTORS };
 
-/** Every listener on a free loopback port. */
+/** Every listener on a free loopback port, and the drivers' own settings. */
 export const FREE_PORTS: Variables = {
   POLYMQ_HOST: '127.0.0.1',
   API_PORT: '0',
+  ...Object.fromEntries(DRIVERS.flatMap(({ settings = {} }) => Object.entries(settings))),
   ...Object.fromEntries(
     DESCRIPTORS.flatMap((one) => one.listeners(configFrom({}))).map(({ variable }) => [variable, '0']),
   ),

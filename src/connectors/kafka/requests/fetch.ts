@@ -37,7 +37,7 @@ export const fetch: Handler<'Fetch'> = {
   async handle(request, call) {
     if (request.sessionEpoch > 0) return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND };
     const topics = readingsOf(request, call);
-    await readUntilEnough(topics.flat(), request, call);
+    await readObserved(topics.flat(), request, call);
     const responses = request.topics.map(({ topic, topicId }, i) => ({
       topic,
       topicId,
@@ -59,11 +59,9 @@ function readingsOf({ topics }: FetchRequest, call: Call): Reading[][] {
             ? requireTopicById(client, 'read', topicId)
             : requireTopic(client, 'read', name);
         consumes.add(channelOf(topic.name));
-        return {
-          ...reading,
-          errorCode: 0,
-          position: { channel: partitionLog(topic, partition), offset: fetchOffset },
-        };
+        const channel = partitionLog(topic, partition);
+        const offset = call.shared.resets.fetchOffsetOf(topic, channel, fetchOffset);
+        return { ...reading, errorCode: 0, position: { channel, offset } };
       } catch (caught) {
         return { ...reading, errorCode: failureOf(caught, call).errorCode, position: undefined };
       }
@@ -71,6 +69,27 @@ function readingsOf({ topics }: FetchRequest, call: Call): Reading[][] {
   );
   connection.consumes = [...consumes];
   return readings;
+}
+
+/** Reads with the test API's faults, and reports the deliveries. */
+async function readObserved(readings: readonly Reading[], request: FetchRequest, call: Call): Promise<void> {
+  const { traces, faults } = call.shared;
+  const partitions = readings.flatMap((reading) => {
+    const { position, pages } = reading;
+    return position === undefined ? [] : { log: position.channel, from: position.offset, pages, reading };
+  });
+  await traces.fetching(partitions, call);
+  await faults.fetch(partitions, call, {
+    read: () => readUntilEnough(readings, request, call),
+    refuse: ({ reading }, fault) => fail(reading, fault, call),
+  });
+  await traces.fetched(partitions, call);
+}
+
+function fail(reading: Reading, caught: unknown, call: Call): void {
+  reading.errorCode = failureOf(caught, call).errorCode;
+  reading.position = undefined;
+  reading.pages.length = 0;
 }
 
 /** Reads until the response has `minBytes`, a partition has an error or is full, or the time is up. */
@@ -159,8 +178,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
       budget.used += batch.length;
     }
   } catch (caught) {
-    reading.errorCode = failureOf(caught, call).errorCode;
-    reading.position = undefined;
+    fail(reading, caught, call);
   }
 }
 

@@ -14,6 +14,7 @@ import {
   unknownTopic,
   type Topic,
 } from '../topics/topics.js';
+import { reportRefusedMetadata } from '../tracing/refusals.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { MetadataRequestTopic, MetadataResponseTopic } from '../wire/gen/messages.js';
 
@@ -39,6 +40,7 @@ export const metadata: Handler<'Metadata'> = {
       try {
         return withOperations(await topicOf(one, creations, call));
       } catch (caught) {
+        if (!isById(one)) reportRefusedMetadata(call, caught, one.name ?? '');
         const name = one.name ?? (version < 12 ? '' : null);
         return { errorCode: failureOf(caught, call, CODES).errorCode, name, topicId: one.topicId };
       }

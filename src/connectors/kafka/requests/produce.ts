@@ -1,10 +1,11 @@
-import { NO_PRODUCER, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
+import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
-import type { Handler } from '../session/handler.js';
+import type { Call, Handler } from '../session/handler.js';
 import { budgetOf, type ProduceCall } from '../session/produce-budget.js';
 import { requireTopic } from '../session/rights.js';
 import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
 import { partitionLog } from '../topics/topics.js';
+import { reportRefusedBatch } from '../tracing/refusals.js';
 import { setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
 import { RecordError, validateBatch } from '../wire/batch/validate.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
@@ -77,21 +78,12 @@ async function produceTo(
     const channel = partitionLog(topic, index);
     const rules = topicRulesOf(topic.configs, shared.config);
     const batch = { channel, ...checkedBatch(records, rules, call) };
-    const result = await (batch.kind === 'transactional'
-      ? appendInTransaction(
-          batch,
-          { transactionalId: request.transactionalId, topic: name, partition: index },
-          call,
-        )
-      : client.broker.batches.append(batch));
-    if (!('offset' in result)) throw new KafkaError(...REFUSALS[result.outcome]);
-    if (result.outcome === 'stored') {
-      shared.counters.produced_records_total += batch.count;
-      shared.counters.produced_bytes_total += batch.body.length;
-    }
+    const place = { transactionalId: request.transactionalId, topic: name, partition: index };
+    const result = await shared.faults.produce(batch, call, () => store(batch, place, call));
     const logAppendTimeMs = rules.usesLogAppendTime ? batch.maxTime : -1;
     return { index, baseOffset: result.offset, logAppendTimeMs, logStartOffset: result.startOffset };
   } catch (caught) {
+    reportRefusedBatch(call, caught, { name, index, records });
     const failure = failureOf(caught, call, CODES);
     // The client will send this batch again, and the later ones that it has sent meanwhile must not overtake it.
     if (failure.errorCode === CODES.unavailable) connection.isClosing = true;
@@ -101,6 +93,24 @@ async function produceTo(
         : [];
     return { index, baseOffset: -1, recordErrors, ...failure };
   }
+}
+
+async function store(
+  batch: NewBatch,
+  place: Parameters<typeof appendInTransaction>[1],
+  call: Call,
+): Promise<BatchPlace> {
+  const { client, shared } = call;
+  const result = await (batch.kind === 'transactional'
+    ? appendInTransaction(batch, place, call)
+    : client.broker.batches.append(batch));
+  if (!('offset' in result)) throw new KafkaError(...REFUSALS[result.outcome]);
+  if (result.outcome === 'stored') {
+    shared.counters.produced_records_total += batch.count;
+    shared.counters.produced_bytes_total += batch.body.length;
+  }
+  shared.traces.produced(batch, result);
+  return result;
 }
 
 function requireSupported({ acks }: ProduceRequest, version: number): void {

@@ -40,7 +40,7 @@ export class TransactionCoordinator {
   readonly groups: GroupCoordinator;
   /** Real time. */
   readonly clock: Clock;
-  /** Called once the end of a transaction is durable. It must not throw. */
+  /** Called once the markers of a transaction are durable. It must not throw. */
   onEnd: ((event: TransactionEnd) => void) | undefined;
   readonly #registry: RegistryView;
   /** The last operation in the queue of each id. These promises never reject. */
@@ -188,12 +188,12 @@ export class TransactionCoordinator {
       await markerTargets(ownBroker, places, transaction),
       outcome,
     );
+    this.onEnd?.({ transactionalId: id, producerId, producerEpoch, outcome, reason, partitions });
     const state = outcome === 'commit' ? 'CompleteCommit' : 'CompleteAbort';
     const value: Transaction = { ...transaction, state, topics: [], groups: [], updatedAt: this.clock.now() };
     const commits = outcome === 'commit' ? groups.filter(({ offsets }) => offsets.length > 0) : [];
     await this.groups.commit(commits, [{ do: 'put', kind: TRANSACTION_KIND, key: id, value }]);
     this.#isFailing = false;
-    this.onEnd?.({ transactionalId: id, producerId, producerEpoch, outcome, reason, partitions });
   }
 
   /** Offsets count from the moment in which their member was checked. Otherwise the partition's next owner could read the old ones. */

@@ -44,7 +44,8 @@ export async function readCommitted(
   return events;
 }
 
-function isCommitted(
+/** Whether a batch holds records that no listed transaction has aborted. */
+export function isCommitted(
   { kind, producerId, offset }: StoredBatch,
   aborted: readonly AbortedTransaction[],
 ): boolean {

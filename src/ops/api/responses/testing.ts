@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { CALL_FAULT_KINDS, FAULT_OPERATIONS, MESSAGE_FAULT_KINDS } from '../../../core/ports/faults.js';
+import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.js';
 import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
 import { MessageEvent } from './traces.js';
 
@@ -41,7 +41,14 @@ const NEAREST = list(
   }),
   'The messages that came closest, and what happened to them.',
 );
-const BUSY = list(object({ channel: text(), ready: integer(), inFlight: integer() }));
+const BUSY = list(
+  object({
+    channel: text(),
+    ready: integer(),
+    inFlight: integer(),
+    lag: v.optional(text('For a log: the consumer group that has `ready` records left, and its partition.')),
+  }),
+);
 
 export const WaitTimeout = object({ error: choice(['timeout']), message: text(), nearest: NEAREST });
 
@@ -56,7 +63,7 @@ export const UnexpectedMessage = object({
 export const Fault = object({
   id: text(),
   channel: text(),
-  kind: choice([...MESSAGE_FAULT_KINDS, ...CALL_FAULT_KINDS]),
+  kind: choice(FAULT_KINDS),
   count: v.optional(integer()),
   probability: v.optional(number()),
   seed: v.optional(integer()),

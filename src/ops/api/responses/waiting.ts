@@ -27,8 +27,8 @@ export const WaitReason = object(
 );
 
 export const Waiting = object(
-  { resource: text('The queue or subscription.'), messageId: text(), ...INSTANCE, ...WaitReason.entries },
-  'A message that is still in a queue, and why.',
+  { resource: text('The queue, subscription or log.'), messageId: text(), ...INSTANCE, ...WaitReason.entries },
+  'A message that is still in a queue, or that a consumer group has not committed, and why.',
 );
 
 export const Receiver = object({

@@ -35,7 +35,7 @@ export class NodeSearch {
       families.countPublish(entry);
       return undefined;
     });
-    if (question.find === 'suspects') return yield* suspectsIn(scan, families, question.max);
+    if (question.find === 'suspects') return yield* suspectsIn(scan, families, question.max, this.#tracer);
     return yield* new Matches(question, this.#tracer, families, this.#decoders).findIn(scan);
   }
 }

@@ -32,6 +32,7 @@ export interface Outcome {
 export interface CopyWait {
   readonly resource: string;
   readonly messageId: string;
+  readonly code?: string;
   readonly sentence: string;
   readonly isStuck: boolean;
 }
@@ -80,7 +81,9 @@ function outcomeOf(events: readonly TracedEvent[], waiting: readonly CopyWait[])
     ...[...lastOfCopies.values()].filter((event) => !isFailure(event)),
     ...events.filter(isAside),
   ];
-  const waits = waiting.map(({ resource, messageId, sentence, isStuck }): Outcome => {
+  // A reader that began after a message will never get it, which is no reason to call it waiting once another has.
+  const open = waiting.filter(({ code, isStuck }) => isStuck || code !== 'skipped');
+  const waits = open.map(({ resource, messageId, sentence, isStuck }): Outcome => {
     const isHeld = lastOfCopies.get(`${resource} ${messageId}`)?.event === 'delivered';
     const state = isStuck ? 'stuck' : isHeld ? 'delivered' : 'waiting';
     return { state, isProblem: isStuck, resource, reason: sentence };

@@ -1,4 +1,5 @@
 import type { Pausable } from '../../messages/json-scan.js';
+import type { Tracer } from '../tracer.js';
 import type { Families } from './families.js';
 import { isAside, isFailure, leavesInQueue } from './outcome.js';
 import type { Findings, Hit } from './question.js';
@@ -8,7 +9,12 @@ import type { Scan } from './scan.js';
  * The messages that may have a problem, as far as one node's events tell. Failures have a limit of their own, so that a backlog
  * cannot hide them. Of the others, those that have waited longest are the likeliest to be stuck.
  */
-export function* suspectsIn(scan: Scan, families: Families, max: number): Pausable<Findings> {
+export function* suspectsIn(
+  scan: Scan,
+  families: Families,
+  max: number,
+  tracer: Pick<Tracer, 'viewOf'>,
+): Pausable<Findings> {
   const failed = new Map<string, Hit>();
   const filtered = new Map<string, Hit>();
   const waiting = new Map<string, Hit>();
@@ -29,7 +35,9 @@ export function* suspectsIn(scan: Scan, families: Families, max: number): Pausab
     else if (event === 'filtered' || event === 'fault') add(filtered);
     else {
       arrived.add(family);
-      if (leavesInQueue(entry)) add(waiting);
+      const mayWaitInLog =
+        entry.resourceKind === 'log' && event !== 'acked' && tracer.viewOf(resource).readers !== undefined;
+      if (leavesInQueue(entry) || mayWaitInLog) add(waiting);
     }
     return undefined;
   });

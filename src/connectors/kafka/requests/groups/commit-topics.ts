@@ -44,7 +44,8 @@ export async function commitTopics(
     }
   };
   const results = topicResults(topics, check);
-  const errorCode = offsets.length === 0 ? ErrorCode.NONE : await commit(offsets);
+  const errorCode =
+    offsets.length === 0 ? ErrorCode.NONE : await call.shared.faults.commit(offsets, () => commit(offsets));
   for (const { partitions } of results) for (const result of partitions) result.errorCode ||= errorCode;
   return results;
 }

@@ -1,0 +1,66 @@
+import * as v from 'valibot';
+import { filledText, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
+import { OpenGate } from '../../core/access/gatekeeper.js';
+import type { Broker } from '../../core/broker-api.js';
+import { BrokerError } from '../../core/errors.js';
+import { readBody } from '../../ops/api/message-json.js';
+import type { Json } from '../../ops/api/responses/json.js';
+import { journeyJson, realName, searchJson } from '../../ops/api/trace.js';
+import { hasConditions } from '../../ops/trace/search/matches.js';
+import type { Traces } from '../../ops/trace/traces.js';
+
+/** Most messages that a search returns. */
+const FOUND_MAX = 100;
+const TRUNCATED = 'There are more messages, events or copies than one trace can hold, so some are left out.';
+
+const pairs = v.optional(
+  tableOf(v.pipe(v.union([v.string(), v.number(), v.bigint(), v.boolean()]), v.transform(String))),
+  {},
+);
+const searchShape = structure({
+  text: v.optional(filledText),
+  fields: pairs,
+  attributes: pairs,
+  problems: v.optional(v.boolean(), false),
+  channel: v.optional(filledText),
+});
+
+/** The test kit's `trace`. Like `polymq trace`, it takes a text for an id if a message has that id. */
+export async function traceOf(query: unknown, broker: Broker, traces: Traces): Promise<object> {
+  if (query === '' || (typeof query !== 'string' && (typeof query !== 'object' || query === null)))
+    throw new TypeError(
+      'trace needs the id of a message or a word from it, as a string, or the conditions of a search.',
+    );
+  const gate = new OpenGate(broker);
+  const client = gate.clientOf('');
+  const journey = typeof query === 'string' ? await journeyJson(query, client, traces) : undefined;
+  if (journey !== undefined && journey.events.length > 0) return resultOf(journey);
+  const { problems, channel, ...filter } = readBody(
+    searchShape,
+    journey ? { text: query } : query,
+    'the search',
+  );
+  if (!problems && !hasConditions(filter))
+    throw new BrokerError(
+      'invalid-argument',
+      'A search of the trace needs text, fields, attributes or problems: true.',
+    );
+  const wanted = {
+    filter,
+    onlyProblems: problems,
+    max: FOUND_MAX,
+    channel: channel && realName(channel, client),
+  };
+  const found = await searchJson(wanted, client, { traces, gate });
+  return resultOf(found);
+}
+
+function resultOf({ events, waiting, messages = [], truncated, warnings: own = [] }: Json<'Trace'>): object {
+  const warnings = truncated ? [...own, TRUNCATED] : own;
+  return {
+    events: events.map(({ resourceKind: _kind, ...event }) => event),
+    ...(waiting && { waiting }),
+    ...(messages.length > 0 && { messages }),
+    ...(warnings.length > 0 && { warnings }),
+  };
+}

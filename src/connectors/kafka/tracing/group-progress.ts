@@ -1,0 +1,160 @@
+import type { Broker } from '../../../core/broker-api.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { LogReaders, LogWait, ReaderLag } from '../../../core/ports/log-readers.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import type { GroupCoordinator } from '../groups/coordinator.js';
+import { topicsOf, type GroupDescription } from '../groups/group.js';
+import { committedOffset } from '../groups/offsets.js';
+import { channelOf, topicOfChannel } from '../topics/names.js';
+import { findTopic, type Topic } from '../topics/topics.js';
+import type { GroupStarts } from './group-starts.js';
+import { groupNameOf } from './record-events.js';
+import { RecordPlaces, type RecordPlace } from './record-places.js';
+import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
+
+/** Most groups that the reasons of one record name. */
+const GROUPS_NAMED_MAX = 5;
+/** The pages of markers and aborted records that are skipped before a lag is taken as it is. */
+const SKIPPED_PAGES_MAX = 64;
+
+type Reason = Omit<LogWait, 'messageId'>;
+
+/** A group that subscribes to a partition or has an offset in it. */
+interface Position {
+  readonly group: GroupDescription;
+  readonly isSubscribed: boolean;
+  readonly committed: number | undefined;
+  /** See `GroupStarts.startOf`. */
+  readonly start: number | undefined;
+}
+
+/** Compares the positions of the groups with the logs. It lives beside the coordinator. */
+export class GroupProgress implements LogReaders {
+  readonly #broker: Broker;
+  readonly #faults: ServerContext['faults'];
+  readonly #coordinator: GroupCoordinator;
+  readonly #starts: GroupStarts;
+
+  constructor({ ownBroker, faults }: ServerContext, coordinator: GroupCoordinator, starts: GroupStarts) {
+    this.#broker = ownBroker;
+    this.#faults = faults;
+    this.#coordinator = coordinator;
+    this.#starts = starts;
+  }
+
+  async explain({ resource, ids }: Parameters<LogReaders['explain']>[0]): Promise<LogWait[]> {
+    const topic = findTopic(this.#broker.registry, topicOfChannel(resource).topic);
+    if (topic === undefined) return [];
+    const places = new RecordPlaces(this.#broker.batches, topic);
+    await places.find(ids);
+    const groups = this.#coordinator.all().map((group) => group.describe());
+    const fault = this.#faults?.refusalOfReceives(resource);
+    const positions: Position[][] = [];
+    const waits = [...places.found].flatMap(([messageId, place]) => {
+      const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
+      return reasonsOf(place, all, fault).map((reason) => ({ messageId, ...reason }));
+    });
+    const sentence = 'it is not known whether it waits: it is beyond the limits of the search in its topic';
+    for (const messageId of places.unknown)
+      waits.push({ messageId, code: 'unknown', sentence, isStuck: false });
+    return waits;
+  }
+
+  async lags(isResource: (resource: ChannelName) => boolean): Promise<ReaderLag[]> {
+    const groups = this.#coordinator.all().map((group) => group.describe());
+    const lags: ReaderLag[] = [];
+    for (const name of new Set(groups.flatMap((group) => [...topicsOf(group)]))) {
+      const resource = channelOf(name);
+      const topic = findTopic(this.#broker.registry, name);
+      if (topic === undefined || !isResource(resource)) continue;
+      for (let partition = 0; partition < topic.partitions; partition++)
+        for (const { group, isSubscribed, committed, start } of this.#positions(groups, topic, partition)) {
+          const messages = isSubscribed
+            ? await this.#lagFrom(channelOf(name, partition), committed ?? start ?? 0)
+            : 0;
+          const sentence = `${groupNameOf(group.groupId)} has a lag of ${messages} in partition ${partition}`;
+          if (messages > 0) lags.push({ resource, messages, sentence });
+        }
+    }
+    return lags;
+  }
+
+  #positions(groups: readonly GroupDescription[], topic: Topic, partition: number): Position[] {
+    return groups.flatMap((group) => {
+      const { groupId } = group;
+      const isSubscribed = topicsOf(group).has(topic.name);
+      const committed = committedOffset(this.#broker.registry, groupId, {
+        topic: topic.name,
+        partition,
+      })?.offset;
+      const start = this.#starts.startOf(groupId, { topicId: topic.id, partition });
+      return isSubscribed || committed !== undefined ? { group, isSubscribed, committed, start } : [];
+    });
+  }
+
+  /** The offsets from the first record that a consumer would get up to the last stable one. Nobody has to commit past a marker. */
+  async #lagFrom(log: ChannelName, position: number): Promise<number> {
+    for (let [offset, pages] = [position, 0]; ; pages++) {
+      const page = await pageAt(this.#broker.batches, log, offset);
+      const { start, stable } = page.offsets;
+      const from = Math.max(offset, start);
+      if (from >= stable) return 0;
+      if (pages === SKIPPED_PAGES_MAX) return stable - from;
+      for (const batch of visibleBatchesOf(page))
+        for (const record of recordsOf(log, batch, from)) return stable - record.offset;
+      offset = page.next;
+    }
+  }
+}
+
+/** Once one group has committed a record, it is not stuck, and only the groups that are running have a reason. */
+function reasonsOf(place: RecordPlace, positions: readonly Position[], fault: string | undefined): Reason[] {
+  const { offset, stable } = place;
+  const others = positions.filter(({ committed = 0, start = 0 }) => committed <= offset || offset < start);
+  const isDone = others.length < positions.length;
+  if (offset >= stable && !isDone) {
+    const sentence = `the open transaction that began at offset ${stable} holds it back from read_committed consumers`;
+    return [{ code: 'open-transaction', sentence, isStuck: false }];
+  }
+  if (positions.length === 0)
+    return [{ code: 'no-consumer', sentence: 'no consumer group subscribes to the topic', isStuck: true }];
+  const reasons = others
+    .filter(({ isSubscribed }) => isSubscribed || !isDone)
+    .map((position) => ({
+      ...reasonOf(place, position, fault),
+      consumer: groupNameOf(position.group.groupId),
+    }));
+  const isStuck = !isDone && reasons.every((reason) => reason.isStuck);
+  return reasons
+    .sort((a, b) => Number(a.isStuck) - Number(b.isStuck))
+    .slice(0, GROUPS_NAMED_MAX)
+    .map((reason) => ({ ...reason, isStuck }));
+}
+
+function reasonOf({ partition, offset }: RecordPlace, position: Position, fault: string | undefined): Reason {
+  const { group, isSubscribed, committed, start } = position;
+  const name = groupNameOf(group.groupId);
+  if (start !== undefined && offset < start) {
+    const sentence = `${name} started after it, at offset ${start}, as a group without offsets does with auto.offset.reset=latest`;
+    return { code: 'skipped', sentence, isStuck: true };
+  }
+  if (!isSubscribed) {
+    const why = group.memberCount === 0 ? 'has no members' : 'has no member that subscribes to the topic';
+    return { code: 'no-consumer', sentence: `${name} ${why}`, isStuck: true };
+  }
+  if (group.state !== 'Stable')
+    return { code: 'rebalancing', sentence: `${name} is rebalancing`, isStuck: false };
+  if (fault !== undefined)
+    return { code: 'fault', sentence: `${name} cannot fetch it: ${fault}`, isStuck: true };
+  const from = committed ?? start;
+  if (from === undefined) {
+    const sentence = `${name} has not committed an offset in partition ${partition} yet`;
+    return { code: 'in-line', sentence, isStuck: false };
+  }
+  const ahead = offset - from;
+  const sentence =
+    ahead === 0
+      ? `it is the next record that ${name} has to commit in partition ${partition}`
+      : `${name} is ${ahead} ${ahead === 1 ? 'record' : 'records'} behind it in partition ${partition}`;
+  return { code: 'in-line', sentence, ahead, isStuck: false };
+}

@@ -1,0 +1,143 @@
+import { nextTurn } from '../../../base/turn.js';
+import type { BatchPlace, BatchPage, NewBatch } from '../../../core/batch-types.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { LogReaders } from '../../../core/ports/log-readers.js';
+import { PLAIN_VIEW, type MessageEvents, type ProtocolView } from '../../../core/ports/observer.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { connectionOf } from '../../kit/net/consumer-connection.js';
+import type { CommitEvent, GroupCoordinator } from '../groups/coordinator.js';
+import { GROUP_LIMITS } from '../groups/limits.js';
+import { onController, type ControllerService } from '../network/on-controller.js';
+import { hostOf } from '../requests/groups/group-call.js';
+import type { Connection } from '../session/connection.js';
+import type { Call } from '../session/handler.js';
+import { channelOf, topicOfChannel } from '../topics/names.js';
+import { findTopic } from '../topics/topics.js';
+import type { TransactionCoordinator } from '../transactions/coordinator.js';
+import { GroupProgress } from './group-progress.js';
+import { GroupStarts, type FirstFetch } from './group-starts.js';
+import { groupNameOf, RecordEvents, resourceOf } from './record-events.js';
+import { contentOfMessage } from './traced-records.js';
+
+/** The partitions that are remembered for one connection. */
+const PARTITIONS_MAX = 10_000;
+
+/** One partition of a Fetch. */
+export interface Fetched {
+  readonly log: ChannelName;
+  /** The offset that the client has asked for. */
+  readonly from: number;
+  readonly pages: readonly BatchPage[];
+}
+
+/** What is known of a connection that fetches a partition. */
+interface Fetcher {
+  readonly topicId: string;
+  readonly lowestOffset: number;
+  readonly groupId: string | undefined;
+}
+
+interface Operations {
+  readonly identify: (fetch: FirstFetch, signal?: AbortSignal) => Promise<(string | undefined)[]>;
+  readonly explain: LogReaders['explain'];
+}
+
+/** The connector's part in traces and waits. Its methods do nothing while events are not observed. */
+export class RecordTraces {
+  readonly view: ProtocolView;
+  readonly reports: RecordEvents;
+  readonly #events: MessageEvents;
+  readonly #starts: GroupStarts;
+  readonly #service: ControllerService<Operations>;
+  readonly #fetchers = new WeakMap<Connection, Map<ChannelName, Fetcher>>();
+
+  constructor(context: ServerContext, coordinator: GroupCoordinator, transactions: TransactionCoordinator) {
+    const starts = new GroupStarts(coordinator);
+    const progress = new GroupProgress(context, coordinator, starts);
+    this.reports = new RecordEvents(context);
+    this.#events = context.events;
+    this.#starts = starts;
+    this.#service = onController<Operations>(context.placement, 'kafka.traces', {
+      identify: async (fetch, signal) => starts.identify(fetch, signal),
+      explain: (request) => progress.explain(request),
+    });
+    coordinator.onCommit = (commit) => this.#committed(commit);
+    transactions.onEnd = (end) => {
+      if (this.#events.isObserved) this.reports.transactionEnded(end);
+    };
+    this.view = {
+      ...PLAIN_VIEW,
+      resourceOf,
+      contentOf: contentOfMessage,
+      unsearchedProperties: ['clientId', 'partition', 'offset', 'timestamp'],
+      // The test API, which alone asks for lags, runs only on a single node.
+      readers: { explain: this.#service.operations.explain, lags: (isResource) => progress.lags(isResource) },
+    };
+  }
+
+  produced(batch: NewBatch, outcome: BatchPlace): void {
+    if (this.#events.isObserved) this.reports.produced(batch, outcome);
+  }
+
+  /** Call it before a Fetch waits, because a group that starts at the end of a partition may wait for long. */
+  async fetching(partitions: readonly Fetched[], call: Call): Promise<void> {
+    if (!this.#events.isObserved) return;
+    const { connection, client } = call;
+    const earlier = this.#fetchers.get(connection);
+    const known =
+      earlier !== undefined && earlier.size < PARTITIONS_MAX ? earlier : new Map<ChannelName, Fetcher>();
+    this.#fetchers.set(connection, known);
+    const first = partitions.flatMap(({ log, from: offset }) => {
+      const { topic, partition } = topicOfChannel(log);
+      const topicId = findTopic(client.broker.registry, topic)?.id ?? '';
+      const fetcher = known.get(log);
+      return fetcher?.topicId === topicId && fetcher.lowestOffset <= offset
+        ? []
+        : { topic, topicId, partition, offset };
+    });
+    if (first.length === 0) return;
+    const clientId = call.clientId.slice(0, GROUP_LIMITS.labelCharsMax);
+    const fetch = {
+      connectionId: consumerOf(call)?.id ?? '',
+      clientId,
+      host: hostOf(call),
+      partitions: first,
+    };
+    // Without a coordinator, the next Fetch tries again.
+    const groups = await this.#service.operations.identify(fetch, connection.signal).catch(() => undefined);
+    if (groups === undefined) return;
+    for (const [i, { topic, topicId, partition, offset }] of first.entries())
+      known.set(channelOf(topic, partition), { topicId, lowestOffset: offset, groupId: groups[i] });
+  }
+
+  async fetched(partitions: readonly Fetched[], call: Call): Promise<void> {
+    if (!this.#events.isObserved) return;
+    const filled = partitions.filter(({ pages }) => pages.some(({ batches }) => batches.length > 0));
+    if (filled.length === 0) return;
+    // A waiting Fetch is woken before the Produce or the transaction that has woken it reports its records.
+    await nextTurn();
+    if (call.connection.socket.destroyed) return;
+    for (const one of filled) {
+      const groupId = this.#fetchers.get(call.connection)?.get(one.log)?.groupId;
+      const consumer = groupId === undefined ? call.client.clientId : groupNameOf(groupId);
+      await this.reports.delivered(one, one.pages, { consumer, connection: consumerOf(call) });
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#service.stop();
+    await this.reports.settled();
+  }
+
+  /** A group's first commit does not acknowledge the records before its start. */
+  #committed(commit: CommitEvent): void {
+    if (!this.#events.isObserved) return;
+    const { groupId, topic, partition, offset: to } = commit;
+    const from = Math.max(commit.previous ?? this.#starts.startOf(groupId, commit) ?? 0, 0);
+    if (from < to) this.reports.committed({ log: channelOf(topic, partition), from, to }, groupId);
+  }
+}
+
+function consumerOf({ connection }: Call): ReturnType<typeof connectionOf> {
+  return connectionOf(connection.socket, () => ({ name: connection.clientId, library: connection.library }));
+}

@@ -1,0 +1,97 @@
+// Records as traces show them. A batch is decompressed only when an observer asks for a record's content, or when compaction has left gaps in it.
+import type { BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { isCommitted } from '../../../core/log/batches/committed-records.js';
+import type { StoredMessage } from '../../../core/message.js';
+import { plainContentOf, type MessageContent } from '../../../core/ports/observer.js';
+import { KEY_TAG } from '../records/tags.js';
+import { recordOfMessage, type RecordContent } from '../records/translator.js';
+import { recordIdOf, topicOfChannel } from '../topics/names.js';
+import { readBatchHeader } from '../wire/batch/header.js';
+import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
+import { asBuffer } from '../wire/bytes.js';
+
+const PAGE_BYTES = 256 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+export interface TracedRecord {
+  readonly offset: number;
+  readonly id: string;
+  readonly content: () => MessageContent;
+}
+
+export type TracedBatch = Pick<StoredBatch, 'kind' | 'offset' | 'count' | 'body' | 'storedAt' | 'message'>;
+
+/** The attributes are those that other protocols see: the headers, and the key as `KEY_TAG`. */
+export function contentOfRecord(
+  { key, value, headers, timestamp }: RecordContent,
+  place: { readonly partition: number; readonly offset?: number },
+): MessageContent {
+  const textOf = (bytes: Uint8Array | null): string => asBuffer(bytes ?? NO_BYTES).toString();
+  const attributes = new Map(headers.map(({ name, value: bytes }) => [name, textOf(bytes)]));
+  const keyText = key === null ? undefined : textOf(key);
+  if (keyText !== undefined) attributes.set(KEY_TAG, keyText);
+  const readProperties: MessageContent['readProperties'] = () => ({
+    key: keyText,
+    partition: String(place.partition),
+    offset: place.offset?.toString(),
+    timestamp: String(timestamp),
+  });
+  return { body: value ?? NO_BYTES, attributes, readProperties };
+}
+
+/** For the events that the core reports, which do not know a message's partition and offset. */
+export function contentOfMessage(stored: StoredMessage): MessageContent {
+  const plain = plainContentOf(stored);
+  const readProperties: MessageContent['readProperties'] = () => ({
+    ...plain.readProperties?.(),
+    key: stored.tags.get(KEY_TAG),
+  });
+  return { ...plain, readProperties, stored };
+}
+
+/** The records of a batch from the offset `from` on. A marker has none. */
+export function* recordsOf(log: ChannelName, batch: TracedBatch, from = 0): Generator<TracedRecord> {
+  const { kind, body, message, storedAt } = batch;
+  if (kind === 'commit' || kind === 'abort') return;
+  const { topic, partition } = topicOfChannel(log);
+  const traced = (offset: number, id: string, read: () => RecordContent): TracedRecord => {
+    let content: MessageContent | undefined;
+    return { offset, id, content: () => (content ??= contentOfRecord(read(), { partition, offset })) };
+  };
+  if (message !== undefined) {
+    if (batch.offset >= from)
+      yield traced(batch.offset, message.id, () => recordOfMessage(message, body, storedAt));
+    return;
+  }
+  const { baseOffset, recordCount } = readBatchHeader(body);
+  const decoded: KafkaRecord[] = [];
+  const records = readRecords(body);
+  const recordAt = (index: number): KafkaRecord => {
+    while (decoded.length <= index) {
+      const next = records.next();
+      if (next.done === true) throw new Error(`A batch of '${log}' has fewer records than it declares`);
+      decoded.push(next.value);
+    }
+    return decoded[index] as KafkaRecord;
+  };
+  const hasGaps = recordCount !== batch.count;
+  for (let index = hasGaps ? 0 : Math.max(from - batch.offset, 0); index < recordCount; index++) {
+    const offset = batch.offset + (hasGaps ? recordAt(index).offset - baseOffset : index);
+    if (offset >= from) yield traced(offset, recordIdOf(topic, partition, offset), () => recordAt(index));
+  }
+}
+
+/** The batches of a page that a consumer passes on to its application. A page lists aborted transactions only for `read_committed`. */
+export function visibleBatchesOf({ batches, aborted }: BatchPage): StoredBatch[] {
+  return batches.filter((batch) => isCommitted(batch, aborted));
+}
+
+/** The page at an offset, or at the log's start. It lists the aborted transactions, unless it is behind an open one. */
+export async function pageAt(batches: BatchLogs, channel: ChannelName, offset: number): Promise<BatchPage> {
+  const request = { channel, offset, maxBytes: PAGE_BYTES, atLeastOne: true };
+  const page = await batches.read({ ...request, committedOnly: true });
+  if (offset < page.offsets.start) return pageAt(batches, channel, page.offsets.start);
+  const isBehindOpen = offset >= page.offsets.stable && offset < page.offsets.end;
+  return isBehindOpen ? batches.read({ ...request, committedOnly: false }) : page;
+}

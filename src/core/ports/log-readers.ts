@@ -1,0 +1,32 @@
+import type { ChannelName } from '../channel-name.js';
+import type { WaitCode } from '../waiting-types.js';
+
+/**
+ * For a protocol whose readers store their positions in its logs, as consumer groups do. Its logs also have the events `acked` and
+ * `dropped`. Neither method checks access rules.
+ */
+export interface LogReaders {
+  /** Why the readers have not got past these messages of a resource. A message may have a reason for each reader, or none. */
+  explain(request: { readonly resource: ChannelName; readonly ids: readonly string[] }): Promise<LogWait[]>;
+  /** For the test API: the running readers that have messages left, in the resources that `isResource` accepts. */
+  lags(isResource: (resource: ChannelName) => boolean): Promise<readonly ReaderLag[]>;
+}
+
+export interface LogWait {
+  readonly messageId: string;
+  readonly code: WaitCode;
+  /** A sentence fragment in the protocol's terms. */
+  readonly sentence: string;
+  /** The reader, as in message events. */
+  readonly consumer?: string | undefined;
+  readonly ahead?: number | undefined;
+  /** It will probably stay until somebody acts. */
+  readonly isStuck: boolean;
+}
+
+export interface ReaderLag {
+  readonly resource: ChannelName;
+  readonly messages: number;
+  /** Names the reader, its place and its lag, as a sentence fragment. */
+  readonly sentence: string;
+}

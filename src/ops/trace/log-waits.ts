@@ -1,0 +1,54 @@
+import type { Client } from '../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+import type { MessageEvent } from '../../core/ports/observer.js';
+import { INSPECTED_MAX } from '../../core/waiting-types.js';
+import type { Json } from '../api/responses/json.js';
+import type { Tracer } from './tracer.js';
+
+/** Most logs that one call asks about. The messages in further ones get the code `unknown`. */
+const LOGS_MAX = 200;
+
+type Event = Pick<MessageEvent, 'event' | 'resource' | 'resourceKind' | 'messageId'>;
+
+/** Like `waitingOf`, for the logs whose connector knows the positions of their readers. */
+export async function waitingInLogs(
+  events: readonly Event[],
+  client: Client,
+  tracer: Pick<Tracer, 'viewOf'>,
+): Promise<Json<'Waiting'>[]> {
+  const waiting: Json<'Waiting'>[] = [];
+  let logsLeft = LOGS_MAX;
+  for (const [resource, all] of idsByLog(events)) {
+    const { readers } = tracer.viewOf(resource);
+    if (readers === undefined || !client.may({ kind: 'log', access: 'read', channel: resource })) continue;
+    const doubt = (ids: readonly string[], why: string): void => {
+      const sentence = `it is not known whether it waits: ${why}`;
+      for (const messageId of ids)
+        waiting.push({ resource, messageId, code: 'unknown', sentence, isStuck: false });
+    };
+    if (logsLeft-- <= 0) {
+      doubt([...all], `only ${LOGS_MAX} logs are examined at a time`);
+      continue;
+    }
+    const ids = [...all].slice(-INSPECTED_MAX);
+    doubt(
+      [...all].slice(0, -INSPECTED_MAX),
+      `only ${INSPECTED_MAX} messages of a log are examined at a time`,
+    );
+    try {
+      for (const wait of await readers.explain({ resource, ids })) waiting.push({ resource, ...wait });
+    } catch (caught) {
+      doubt(ids, BrokerError.from(caught).message);
+    }
+  }
+  return waiting;
+}
+
+function idsByLog(events: readonly Event[]): Map<ChannelName, Set<string>> {
+  const logs = new Map<ChannelName, Set<string>>();
+  for (const { event, resource, resourceKind, messageId } of events)
+    if (resourceKind === 'log' && messageId !== '' && event !== 'refused')
+      logs.set(resource, (logs.get(resource) ?? new Set<string>()).add(messageId));
+  return logs;
+}
