@@ -57,7 +57,7 @@ export class RecordTraces {
     this.reports = new RecordEvents(context);
     this.#events = context.events;
     this.#starts = starts;
-    this.#service = onController<Operations>(context.placement, 'kafka.traces', {
+    this.#service = onController<Operations>(context, 'kafka.traces', {
       identify: async (fetch, signal) => starts.identify(fetch, signal),
       explain: (request) => progress.explain(request),
     });
