@@ -52,7 +52,7 @@ export async function traceOf(query: unknown, broker: Broker, traces: Traces): P
     channel: channel && realName(channel, client),
   };
   const found = await searchJson(wanted, client, { traces, gate });
-  return resultOf(found);
+  return resultOf(found.messages?.length === 0 && journey?.warnings !== undefined ? journey : found);
 }
 
 function resultOf({ events, waiting, messages = [], truncated, warnings: own = [] }: Json<'Trace'>): object {

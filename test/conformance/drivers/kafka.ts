@@ -68,7 +68,8 @@ export const kafkaDriver: Driver = {
     // Kafka closes the connection of a client that has not logged in.
     unauthenticated: /SASL PLAIN authentication failed|Closed connection/,
     forbidden: /Not authorized to access (topics|group)/,
-    unavailable: /Disk error|not the leader/,
+    // The connection closes behind a refused batch, which kafkajs may report instead when it asks for new metadata.
+    unavailable: /Disk error|not the leader|Closed connection|Connection error/,
     tooLarge: /larger than the max message size/,
   },
   tooLarge: { bytes: 2 ** 21 },
