@@ -7,11 +7,18 @@ process.env['KAFKAJS_NO_PARTITIONER_WARNING'] = '1';
 
 const NO_RETRY = { retries: 0, restartOnFailure: async () => false };
 
-function kafkaOf({ port, authority: ca, login }: Target): Kafka {
+function kafkaOf(
+  { port, authority: ca, login }: Target,
+  onError: (text: string) => void = () => undefined,
+): Kafka {
   return new Kafka({
     clientId: 'conformance',
     brokers: [`127.0.0.1:${port}`],
-    logLevel: logLevel.NOTHING,
+    logLevel: logLevel.ERROR,
+    logCreator:
+      () =>
+      ({ log }) =>
+        onError(String(log['error'] ?? log.message)),
     retry: NO_RETRY,
     connectionTimeout: 60_000,
     authenticationTimeout: 60_000,
@@ -21,8 +28,9 @@ function kafkaOf({ port, authority: ca, login }: Target): Kafka {
 }
 
 /** kafkajs reads only in a group, so each read has a group of its own, which commits nothing. */
-async function recordAt(kafka: Kafka, topic: string, offset: string): Promise<KafkaMessage> {
-  const consumer = kafka.consumer({
+async function recordAt(target: Target, topic: string, offset: string): Promise<KafkaMessage> {
+  let lastError = 'The fetch failed';
+  const consumer = kafkaOf(target, (text) => (lastError = text)).consumer({
     groupId: randomUUID(),
     maxWaitTimeInMs: 1,
     allowAutoTopicCreation: false,
@@ -33,6 +41,11 @@ async function recordAt(kafka: Kafka, topic: string, offset: string): Promise<Ka
     await consumer.subscribe({ topic, fromBeginning: true });
     return await new Promise((resolve, reject) => {
       consumer.on(consumer.events.CRASH, ({ payload }) => reject(payload.error));
+      // Even without retries, kafkajs goes on after a failed fetch. The first one would have returned the record.
+      let fetches = 0;
+      consumer.on(consumer.events.FETCH_START, () => {
+        if (++fetches > 1) reject(new Error(lastError));
+      });
       consumer
         .run({
           autoCommit: false,
@@ -103,7 +116,7 @@ export const kafkaDriver: Driver = {
         const { low, high } = (await admin.fetchTopicOffsets(topic))[0]!;
         const position = positions.get(topic) ?? low;
         if (position === high) return undefined;
-        const { value, headers = {}, offset } = await recordAt(kafka, topic, position);
+        const { value, headers = {}, offset } = await recordAt(target, topic, position);
         positions.set(topic, String(Number(offset) + 1));
         return {
           body: String(value),
