@@ -65,7 +65,11 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     current: () => context.placement?.current(),
   };
   return {
-    hooks: { ...HOOKS, channels: { [PREFIX]: topicHooks }, translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) } },
+    hooks: {
+      ...HOOKS,
+      channels: { [PREFIX]: topicHooks },
+      translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) },
+    },
     resources: runningResources(context, shared),
     slowMetrics: () => lagMetrics(context),
     declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),

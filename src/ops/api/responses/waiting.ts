@@ -27,7 +27,12 @@ export const WaitReason = object(
 );
 
 export const Waiting = object(
-  { resource: text('The queue, subscription or log.'), messageId: text(), ...INSTANCE, ...WaitReason.entries },
+  {
+    resource: text('The queue, subscription or log.'),
+    messageId: text(),
+    ...INSTANCE,
+    ...WaitReason.entries,
+  },
   'A message that is still in a queue, or that a consumer group has not committed, and why.',
 );
 

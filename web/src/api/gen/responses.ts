@@ -163,7 +163,7 @@ export type Error = {
 export type Fault = {
   readonly id: string;
   readonly channel: string;
-  readonly kind: "duplicate" | "reorder" | "delay" | "error" | "lose-response" | "disconnect";
+  readonly kind: "duplicate" | "reorder" | "delay" | "error" | "lose-response" | "disconnect" | "rebalance";
   readonly count?: number;
   readonly probability?: number;
   readonly seed?: number;
@@ -231,6 +231,7 @@ export type IdleTimeout = {
     readonly channel: string;
     readonly ready: number;
     readonly inFlight: number;
+    /** For a log: the consumer group that has `ready` records left, and its partition. */ readonly lag?: string;
   }>;
 };
 export type LiveEvent = {
@@ -842,7 +843,7 @@ export type UnexpectedMessage = {
   readonly found: FoundMessage;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;
@@ -862,11 +863,11 @@ export type WaitTimeout = {
     readonly events: ReadonlyArray<MessageEvent>;
   }>;
 };
-/** A message that is still in a queue, and why. */ export type Waiting = {
-  /** The queue or subscription. */ readonly resource: string;
+/** A message that is still in a queue, or that a consumer group has not committed, and why. */ export type Waiting = {
+  /** The queue, subscription or log. */ readonly resource: string;
   readonly messageId: string;
   /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;
