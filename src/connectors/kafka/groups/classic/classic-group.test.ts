@@ -105,6 +105,14 @@ describe('a classic group', () => {
     expect([a.assignment, b.assignment]).toEqual([a.memberId, b.memberId]);
   });
 
+  it('leaves a member with a rebalance time-out of 0 time to sync', async () => {
+    const world = new GroupWorld();
+    const client = new Client(world, { rebalanceTimeoutMs: 0 });
+    await client.join();
+    await world.pass(1_000);
+    expect(await client.sync()).toBe('ok');
+  });
+
   it('delays the first rebalance for as long as new members arrive', async () => {
     const world = new GroupWorld({ groupInitialRebalanceDelayMs: 3_000 });
     const [a, b] = [new Client(world), new Client(world)];

@@ -191,9 +191,10 @@ export class Rebalancer {
     }
     const joined = roster.all.filter(({ joining }) => joining !== undefined);
     const leader = joined.find(({ id }) => id === this.record.leaderId) ?? joined[0];
+    // A rebalance time-out may be 0, which would leave no time for a request.
+    const waitMs = Math.max(roster.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
     // Only absent static members are left. The next join or the end of their sessions moves the group on.
     if (leader === undefined) {
-      const waitMs = Math.max(roster.rebalanceTimeoutMs, this.#context.config.groupMinSessionTimeoutMs);
       this.#setDeadline(waitMs, () => this.#completeJoin());
       return;
     }
@@ -201,7 +202,7 @@ export class Rebalancer {
     this.record = { ...this.record, generation, protocol: roster.electProtocol(), leaderId: leader.id };
     this.#isStoringAssignment = false;
     this.#unsynced = new Set(roster.all);
-    this.#setDeadline(roster.rebalanceTimeoutMs, () => this.remove([...this.#unsynced]));
+    this.#setDeadline(waitMs, () => this.remove([...this.#unsynced]));
     for (const member of joined) {
       member.joining?.resolve(this.joinResultOf(member));
       member.joining = undefined;
