@@ -7,7 +7,7 @@ import { FormDialog } from '../ui/dialog.js';
 import { Labelled, TextField } from '../ui/inputs.js';
 import { notify } from '../ui/states.js';
 import { Table } from '../ui/table.js';
-import { figure } from './tables.js';
+import { countColumn } from './tables.js';
 import { usePost } from './use-post.js';
 
 const TARGETS = {
@@ -127,9 +127,9 @@ export function ResetDialog({
             columns={[
               { title: 'Topic', look: 'main', show: (row) => row.topic },
               { title: 'Partition', look: 'number', show: (row) => row.partition },
-              figure('Before', (row) => row.before),
-              figure('After', (row) => row.after),
-              figure('Lag', (row) => row.lag),
+              countColumn('Before', 'before'),
+              countColumn('After', 'after'),
+              countColumn('Lag', 'lag'),
             ]}
           />
         )}

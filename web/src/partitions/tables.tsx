@@ -9,8 +9,11 @@ interface Props {
   readonly resource: ResourceDetail;
 }
 
-export function figure<Row>(title: string, valueOf: (row: Row) => number | undefined): Column<Row> {
-  return { title, look: 'number', show: (row) => <Figure text={count(valueOf(row))} /> };
+export function countColumn<Key extends string>(
+  title: string,
+  key: Key,
+): Column<Partial<Record<Key, number | undefined>>> {
+  return { title, look: 'number', show: (row) => <Figure text={count(row[key])} /> };
 }
 
 function TableCard<Row>(props: {
@@ -41,8 +44,8 @@ export function TopicTables({ resource: { kind, id, partitions, readers } }: Pro
         ifEmpty="No group reads this topic."
         columns={[
           { title: 'Group', look: 'main', show: (row) => <a href={linkTo(row.kind, row.id)}>{row.name}</a> },
-          figure('Members', (row) => row.consumers),
-          figure('Lag', (row) => row.lag),
+          countColumn('Members', 'consumers'),
+          countColumn('Lag', 'lag'),
         ]}
       />
       <TableCard
@@ -57,10 +60,10 @@ export function TopicTables({ resource: { kind, id, partitions, readers } }: Pro
               <a href={linkTo(kind, id, { tab: 'messages', partition })}>Partition {partition}</a>
             ),
           },
-          figure('Start', (row) => row.start),
-          figure('End', (row) => row.end),
+          countColumn('Start', 'start'),
+          countColumn('End', 'end'),
           { title: 'Size', look: 'number', show: (row) => bytes(row.bytes) },
-          figure('Open transaction at', (row) => row.openTransactionAt),
+          countColumn('Open transaction at', 'openTransactionAt'),
         ]}
       />
     </>
@@ -115,9 +118,9 @@ export function GroupTables({ resource: { members, offsets = [], offsetsTotal = 
             ),
           },
           { title: 'Partition', look: 'number', show: (row) => row.partition },
-          figure('Committed', (row) => row.committed),
-          figure('End', (row) => row.end),
-          figure('Lag', (row) => row.lag),
+          countColumn('Committed', 'committed'),
+          countColumn('End', 'end'),
+          countColumn('Lag', 'lag'),
           { title: 'Last commit', look: 'minor', show: (row) => moment(row.committedAt) },
           { title: 'Member', look: 'minor', show: (row) => clientIds.get(row.member ?? '') },
         ]}
