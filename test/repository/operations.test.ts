@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { APPLICATION_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/applications.js';
 import { ENDPOINT_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/endpoints.js';
 import { SMS_OPERATIONS } from '../../src/connectors/aws/sns/sms/operations.js';
+import { HANDLERS } from '../../src/connectors/kafka/requests/index.js';
 import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.js';
 
 const root = join(import.meta.dirname, '../../src/connectors');
@@ -30,12 +31,21 @@ async function exportsOf(folder: string, file: string): Promise<Record<string, o
   return (await import(join(root, folder, file))) as Record<string, object>;
 }
 
-it('finds an operations folder in every connector', () => {
+it('finds an operations folder in every connector but Kafka, which calls them requests', () => {
   const connectors = readdirSync(root).filter(
     (name) => name !== 'kit' && paths.includes(join(name, 'descriptor.ts')),
   );
   expect(connectors).toEqual(expect.arrayContaining(['amqp', 'aws', 'gcp', 'native']));
-  expect(new Set(folders.map((folder) => folder.split(sep)[0]))).toEqual(new Set(connectors));
+  expect(new Set([...folders.map((folder) => folder.split(sep)[0]), 'kafka'])).toEqual(new Set(connectors));
+});
+
+it("has a file for each of Kafka's requests", () => {
+  const files = paths
+    .filter((path) => path.startsWith(join('kafka', 'requests')))
+    .map((path) => basename(path));
+  // The two ways to alter settings share a file.
+  const requests = Object.keys(HANDLERS).filter((name) => name !== 'IncrementalAlterConfigs');
+  expect(files).toEqual(expect.arrayContaining(requests.map(fileOf)));
 });
 
 describe.each(folders)('%s', (folder) => {
