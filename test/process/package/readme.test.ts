@@ -8,7 +8,7 @@ import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js
 
 const root = join(import.meta.dirname, '../../..');
 const readme = readFileSync(join(root, 'README.md'), 'utf8');
-const PORTS = { 4566: 'aws', 8085: 'gcp', 5672: 'amqp', 50000: 'native-grpc' };
+const PORTS = { 4566: 'aws', 8085: 'gcp', 5672: 'amqp', 9092: 'kafka', 50000: 'native-grpc' };
 
 /** Every code block after the install commands, which test/install runs. A comment at the end of a line gives the expected output. */
 const examples = [
@@ -28,7 +28,8 @@ describe("the README's examples", () => {
   let broker: BrokerProcess;
 
   beforeAll(async () => {
-    broker = await spawnBroker({ folder: store.path });
+    const environment = { CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0' };
+    broker = await spawnBroker({ folder: store.path, environment });
   });
   afterAll(async () => {
     await broker.kill('SIGTERM');
