@@ -87,10 +87,7 @@ async function produceTo(
     const failure = failureOf(caught, call, CODES);
     // The client will send this batch again, and the later ones that it has sent meanwhile must not overtake it.
     if (failure.errorCode === CODES.unavailable) connection.isClosing = true;
-    const recordErrors =
-      caught instanceof RecordError
-        ? [{ batchIndex: caught.batchIndex, batchIndexErrorMessage: caught.message }]
-        : [];
+    const recordErrors = caught instanceof RecordError ? caught.recordErrors : [];
     return { index, baseOffset: -1, recordErrors, ...failure };
   }
 }
@@ -131,6 +128,7 @@ function checkedBatch(
     batchBytesMax,
     requiresKeys,
     budget,
+    report: budget,
     ...timestampRangeOf(rules, connection.context.clock),
   });
   if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)

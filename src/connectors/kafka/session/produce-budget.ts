@@ -6,9 +6,10 @@ import type { Call } from './handler.js';
 /** A Produce request is checked and appended without a pause, to keep its order. These bound how long that takes. */
 const BATCHES_MAX = 20_000;
 const DECOMPRESSED_BYTES_MAX = 128 * 2 ** 20;
+const RECORD_ERRORS_MAX = 10_000;
 
 export interface ProduceCall extends Call {
-  readonly budget: { bytesLeft: number };
+  readonly budget: { bytesLeft: number; recordErrorsLeft: number };
 }
 
 /** The decompression that a request may cause. What it uses also counts towards its connection's turn. Throws MalformedRequest. */
@@ -20,6 +21,7 @@ export function budgetOf({ topicData }: ProduceRequest, connection: Connection):
 }
 
 class Budget {
+  recordErrorsLeft = RECORD_ERRORS_MAX;
   readonly #connection: Connection;
   #bytesLeft = DECOMPRESSED_BYTES_MAX;
 

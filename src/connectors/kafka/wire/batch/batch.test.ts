@@ -91,6 +91,10 @@ describe("the Java client's batches", () => {
 });
 
 describe('validation', () => {
+  const naming = (...indexes: number[]) =>
+    expect.objectContaining({
+      recordErrors: indexes.map((batchIndex): unknown => expect.objectContaining({ batchIndex })),
+    }) as Error;
   const rules = { requiresKeys: true, batchBytesMax: INVALID_BATCH_BYTES_MAX, timestampMax: SAMPLE_TIME };
 
   it.each(Object.entries(INVALID_BATCHES))('refuses a batch with %s', (_, [batch, error]) => {
@@ -100,7 +104,15 @@ describe('validation', () => {
   it('names the record that breaks a rule, and lets a record without a timestamp pass', () => {
     const validate = (): unknown => validateBatch(buildBatch([{}, { timestamp: 5 }]), { timestampMin: 6 });
     expect(validate).toThrow(RecordError);
-    expect(validate).toThrow(expect.objectContaining({ batchIndex: 1 }));
+    expect(validate).toThrow(naming(1));
+  });
+
+  it('names every invalid record, up to the limit of the response', () => {
+    const batch = buildBatch([{}, { key: Buffer.from('k') }, {}]);
+    const limited = { requiresKeys: true, report: { recordErrorsLeft: 3 } };
+    expect(() => validateBatch(batch, limited)).toThrow(naming(0, 2));
+    expect(() => validateBatch(batch, limited)).toThrow(naming(0));
+    expect(() => validateBatch(batch, limited)).toThrow(naming(0));
   });
 
   it("finds the real maximum timestamp when the header's is wrong", () => {

@@ -18,6 +18,8 @@ export interface BatchRules {
   readonly decompressedBytesMax?: number;
   /** The decompression that is left for a whole request. A batch that cannot be decompressed uses up all that it was allowed. */
   readonly budget?: { bytesLeft: number };
+  /** How many invalid records a whole response may still name. The first of each batch is always named. */
+  readonly report?: { recordErrorsLeft: number };
   /** True for a compacted topic. */
   readonly requiresKeys?: boolean;
   /** The range that the topic accepts for producers' timestamps. A record without a timestamp always passes. */
@@ -34,15 +36,15 @@ export interface ValidBatch {
   readonly decompressedBytes: number;
 }
 
-/** One record breaks a rule of the topic. A Produce response names it in `recordErrors`. */
+interface Offence {
+  readonly batchIndex: number;
+  readonly batchIndexErrorMessage: string;
+}
+
+/** Records break a rule of the topic. A Produce response names them, so that a client can tell them from the batch's valid records. */
 export class RecordError extends KafkaError {
   override readonly name = 'RecordError';
-  readonly batchIndex: number;
-
-  constructor(code: number, batchIndex: number, problem: string) {
-    super(code, `Record ${batchIndex} of the batch ${problem}.`);
-    this.batchIndex = batchIndex;
-  }
+  readonly recordErrors: Offence[] = [];
 }
 
 /** The checks are in Kafka's order, which decides the error when several fail. */
@@ -83,7 +85,6 @@ function checkHeader(batch: Uint8Array, header: BatchHeader, batchBytesMax: numb
  */
 export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}): ValidBatch {
   if (batch === null || batch.length === 0) throw invalidRecord("The partition's records hold no batch.");
-  const { requiresKeys = false, timestampMin = -Infinity, timestampMax = Infinity } = rules;
   const header = readBatchHeader(batch);
   checkHeader(batch, header, rules.batchBytesMax ?? Infinity);
   const payload = asBuffer(batch).subarray(BATCH_HEADER_BYTES);
@@ -94,23 +95,39 @@ export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}):
   const bytes = decompress(header.compression, payload, allowed, 'borrow');
   if (isCompressed) budget.bytesLeft += allowed - bytes.length;
   const cursor = new RecordCursor(bytes, header.recordCount);
+  return { header, ...checkRecords(cursor, header, rules), decompressedBytes: bytes.length };
+}
+
+function checkRecords(
+  cursor: RecordCursor,
+  { baseTimestamp }: BatchHeader,
+  rules: BatchRules,
+): Pick<ValidBatch, 'maxTimestamp' | 'maxTimestampOffsetDelta'> {
+  const { requiresKeys = false, timestampMin = -Infinity, timestampMax = Infinity } = rules;
+  const { report = { recordErrorsLeft: Infinity } } = rules;
   let maxTimestamp = NO_TIMESTAMP;
   let maxTimestampOffsetDelta = 0;
+  let error: RecordError | undefined;
   while (cursor.next()) {
     const { index } = cursor;
-    if (cursor.offsetDelta !== index)
-      throw new RecordError(ErrorCode.INVALID_RECORD, index, `has the offset delta ${cursor.offsetDelta}`);
-    if (requiresKeys && cursor.keyLength < 0)
-      throw new RecordError(ErrorCode.INVALID_RECORD, index, 'has no key, which a compacted topic requires');
-    const timestamp = header.baseTimestamp + cursor.timestampDelta;
-    if ((timestamp < timestampMin || timestamp > timestampMax) && timestamp !== NO_TIMESTAMP) {
-      const problem = `has the timestamp ${timestamp}, outside the topic's range of ${timestampMin} to ${timestampMax}`;
-      throw new RecordError(ErrorCode.INVALID_TIMESTAMP, index, problem);
-    }
+    const timestamp = baseTimestamp + cursor.timestampDelta;
     if (timestamp > maxTimestamp) {
       maxTimestamp = timestamp;
       maxTimestampOffsetDelta = index;
     }
+    let code: number = ErrorCode.INVALID_RECORD;
+    let problem: string;
+    if (cursor.offsetDelta !== index) problem = `has the offset delta ${cursor.offsetDelta}`;
+    else if (requiresKeys && cursor.keyLength < 0) problem = 'has no key, which a compacted topic requires';
+    else if ((timestamp < timestampMin || timestamp > timestampMax) && timestamp !== NO_TIMESTAMP) {
+      code = ErrorCode.INVALID_TIMESTAMP;
+      problem = `has the timestamp ${timestamp}, outside the topic's range of ${timestampMin} to ${timestampMax}`;
+    } else continue;
+    const message = `Record ${index} of the batch ${problem}.`;
+    error ??= new RecordError(code, message);
+    error.recordErrors.push({ batchIndex: index, batchIndexErrorMessage: message });
+    if (--report.recordErrorsLeft <= 0) break;
   }
-  return { header, maxTimestamp, maxTimestampOffsetDelta, decompressedBytes: bytes.length };
+  if (error !== undefined) throw error;
+  return { maxTimestamp, maxTimestampOffsetDelta };
 }
