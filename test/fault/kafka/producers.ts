@@ -95,6 +95,7 @@ const FENCED: ReadonlySet<number> = new Set([
   ErrorCode.PRODUCER_FENCED,
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.INVALID_TXN_STATE,
+  ErrorCode.TRANSACTION_ABORTABLE,
 ]);
 
 /** Each transaction writes to two partitions and commits its own number as a group's offset. Some are aborted, and some abandoned. */

@@ -98,7 +98,7 @@ describe('with kafkajs', () => {
 describe('the requests', () => {
   it('refuses a batch outside its transaction', async () => {
     const { wire, add, send, end } = await rawProducer('outside');
-    expect(await send()).toBe(ErrorCode.INVALID_TXN_STATE);
+    expect(await send()).toBe(ErrorCode.TRANSACTION_ABORTABLE);
     expect(await add([0, 9])).toEqual([
       ErrorCode.OPERATION_NOT_ATTEMPTED,
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -106,7 +106,7 @@ describe('the requests', () => {
     expect([await end(true), await add()]).toEqual([ErrorCode.INVALID_TXN_STATE, [0]]);
     expect(await send(null)).toBe(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
     expect(await send('other')).toBe(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
-    expect([await send(), await end(true), await send()]).toEqual([0, 0, ErrorCode.INVALID_TXN_STATE]);
+    expect([await send(), await end(true), await send()]).toEqual([0, 0, ErrorCode.TRANSACTION_ABORTABLE]);
     expect(await fetchFrom(wire, 'outside', 0)).toMatchObject({ highWatermark: 2, lastStableOffset: 2 });
   });
 

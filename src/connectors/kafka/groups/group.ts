@@ -54,6 +54,8 @@ export interface Membership {
   readonly generation: number;
 }
 
+export type Leaver = Pick<Membership, 'memberId' | 'instanceId'>;
+
 export interface GroupContext {
   readonly config: KafkaConfig;
   /** Message time. */
@@ -76,6 +78,8 @@ export interface Group {
   describe(): GroupDescription;
   /** Throws KafkaError unless this member may commit offsets now. */
   validateCommit(member: Membership, isTransactional: boolean): void;
+  /** Returns an error code for each. An administrator names a static member by its instance id alone. */
+  leave(leavers: readonly Leaver[]): Promise<number[]>;
   /** Makes the members give up their partitions and get them again. */
   rebalance(): void;
   /** For the test API's reset: removes the members whose connection has closed, and stores the group again. */

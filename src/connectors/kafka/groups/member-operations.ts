@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { ClassicGroup, type Leaver } from './classic/classic-group.js';
+import { ClassicGroup } from './classic/classic-group.js';
 import {
   CONSUMER,
   type JoinRequest,
@@ -15,7 +15,7 @@ import {
   type MatchRequest,
 } from './consumer/member.js';
 import type { GroupCoordinator } from './coordinator.js';
-import { notCoordinator, unknownMember, type Membership } from './group.js';
+import { notCoordinator, unknownMember, type Leaver, type Membership } from './group.js';
 import { requireGroupId } from './limits.js';
 import { NEW_GROUP, type GroupType } from './stored-groups.js';
 
@@ -58,10 +58,7 @@ export function memberOperations(coordinator: GroupCoordinator): MemberOperation
     heartbeat: async (request, signal) => classic(request).heartbeat(request, signal),
     async leave({ groupId, members }) {
       requireGroupId(groupId);
-      const group = coordinator.find(groupId);
-      return group instanceof ClassicGroup
-        ? group.leave(members)
-        : members.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
+      return coordinator.find(groupId)?.leave(members) ?? members.map(() => ErrorCode.UNKNOWN_MEMBER_ID);
     },
     async consumerHeartbeat(request, signal) {
       if (request.memberEpoch === JOINING) prepareGroup(coordinator, request.groupId, 'consumer');

@@ -134,6 +134,7 @@ function offsetOperations(
       });
     },
     async deleteOffsets({ groupId, partitions }) {
+      requireGroupId(groupId);
       const group = requireGroup(coordinator, groupId);
       // Only consumers say which topics they use.
       if (group.record.protocolType !== CONSUMER) requireEmpty(group);

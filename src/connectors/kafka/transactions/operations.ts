@@ -7,6 +7,7 @@ import { initProducer, type InitRequest } from './init-producer.js';
 import { abortIfOrphaned, type OpenRecords } from './orphans.js';
 import {
   requireHolder,
+  requireTransactionalId,
   TRANSACTION_LIMITS,
   type Producer,
   type TopicPartitions,
@@ -30,11 +31,15 @@ export interface TransactionOperations {
 }
 
 export function transactionOperations(coordinator: TransactionCoordinator): TransactionOperations {
-  const asHolder = (
+  const asHolder = async (
     producer: TransactionalProducer,
     work: (transaction: Transaction) => Promise<void>,
-  ): Promise<void> =>
-    coordinator.inTurn(producer.transactionalId, async (stored) => work(requireHolder(stored, producer)));
+  ): Promise<void> => {
+    requireTransactionalId(producer.transactionalId);
+    await coordinator.inTurn(producer.transactionalId, async (stored) =>
+      work(requireHolder(stored, producer)),
+    );
+  };
   const ongoing = (transaction: Transaction): Transaction =>
     transaction.state === 'Ongoing'
       ? transaction

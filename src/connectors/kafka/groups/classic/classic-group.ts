@@ -7,6 +7,7 @@ import {
   type GroupContext,
   type GroupDescription,
   type GroupSummary,
+  type Leaver,
   type Membership,
 } from '../group.js';
 import { groupIsFull } from '../limits.js';
@@ -28,8 +29,6 @@ import { rebalanceInProgress, Rebalancer } from './rebalancer.js';
 /** The versions of JoinGroup from which a new member must come back with its id, and a leader can be told not to assign. */
 const MEMBER_ID_REQUIRED_FROM = 4;
 const SKIP_ASSIGNMENT_FROM = 9;
-
-export type Leaver = Pick<Membership, 'memberId' | 'instanceId'>;
 
 /** A group whose leader, one of its clients, assigns the partitions. This class answers the members' requests. */
 export class ClassicGroup implements Group {
@@ -126,7 +125,6 @@ export class ClassicGroup implements Group {
     if (this.#machine.state === 'PreparingRebalance') throw rebalanceInProgress();
   }
 
-  /** Returns an error code for each. An administrator names a static member by its instance id alone. */
   async leave(leavers: readonly Leaver[]): Promise<number[]> {
     const { roster } = this.#machine;
     const leaving = new Set<Member>();

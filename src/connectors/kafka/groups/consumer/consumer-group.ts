@@ -8,6 +8,7 @@ import {
   type GroupContext,
   type GroupDescription,
   type GroupSummary,
+  type Leaver,
   type Membership,
 } from '../group.js';
 import type { GroupRecord, StoredGroup } from '../stored-groups.js';
@@ -115,6 +116,23 @@ export class ConsumerGroup implements Group {
     return result;
   }
 
+  async leave(leavers: readonly Leaver[]): Promise<number[]> {
+    const idsByInstance = new Map(this.#all.map(({ id, profile }) => [profile.instanceId, id]));
+    const leaving = new Set<Member>();
+    const codes = leavers.map(({ memberId, instanceId }) => {
+      const id = memberId === '' && instanceId !== null ? (idsByInstance.get(instanceId) ?? '') : memberId;
+      try {
+        leaving.add(this.#require({ memberId: id, instanceId }));
+        return ErrorCode.NONE;
+      } catch (caught) {
+        return (caught as KafkaError).code;
+      }
+    });
+    if (leaving.size > 0) this.#remove([...leaving]);
+    await this.#saved;
+    return codes;
+  }
+
   validateCommit(request: Membership, isTransactional: boolean): void {
     const { generation: epoch, memberId, instanceId } = request;
     if (epoch < 0 && (this.isUnused || (isTransactional && memberId === '' && instanceId === null))) return;
@@ -191,7 +209,7 @@ export class ConsumerGroup implements Group {
       this.#members.delete(member.id);
       member.id = request.memberId || Buffer.from(ids.bytes(16)).toString('base64url');
       member.epoch = JOINING;
-      member.commitEpochMin = this.record.generation;
+      member.commitEpochMin = this.record.generation + (isNewSubscription ? 1 : 0);
       this.#members.set(member.id, member);
     }
     this.#mustSaveAll ||= request.memberEpoch === JOINING || !isDeepStrictEqual(member.profile, profile);

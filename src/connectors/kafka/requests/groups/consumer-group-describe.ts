@@ -1,4 +1,5 @@
 import { groupNotFound, topicsOf, type GroupDescription, type TopicPartitions } from '../../groups/group.js';
+import { requireGroupId } from '../../groups/limits.js';
 import type { Call, Handler } from '../../session/handler.js';
 import { channelOf } from '../../topics/names.js';
 import { findTopic } from '../../topics/topics.js';
@@ -18,6 +19,7 @@ export const consumerGroupDescribe: Handler<'ConsumerGroupDescribe'> = {
     const groups = [];
     for (const groupId of new Set(groupIds)) {
       const result = await withGroup(call, 'describe', groupId, async () => {
+        requireGroupId(groupId);
         const group = await call.shared.groups.describe({ groupId });
         if (group === undefined) throw groupNotFound(groupId);
         // After this error, clients ask again with DescribeGroups.

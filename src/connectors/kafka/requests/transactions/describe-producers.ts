@@ -38,6 +38,7 @@ async function describe(
       producerEpoch: epoch,
       lastSequence,
       lastTimestamp: lastAt,
+      coordinatorEpoch: -1,
       currentTxnStartOffset: transactionStart,
     }));
     return { partitionIndex, activeProducers };

@@ -14,6 +14,9 @@ import {
 } from '../../transactions/transaction.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 
+/** The first version of Produce whose clients know TRANSACTION_ABORTABLE, after which they can abort and go on. */
+const ABORTABLE_FROM = 11;
+
 interface Destination extends TopicPartition {
   readonly transactionalId: string | null;
 }
@@ -34,7 +37,7 @@ export async function appendInTransaction(
   const before = requireProducer({ transactionalId, producerId, producerEpoch }, call);
   if (!isWritingTo(before, place))
     throw new KafkaError(
-      ErrorCode.INVALID_TXN_STATE,
+      call.version >= ABORTABLE_FROM ? ErrorCode.TRANSACTION_ABORTABLE : ErrorCode.INVALID_TXN_STATE,
       "The partition is not in its producer's ongoing transaction.",
     );
   const result = await broker.batches.append(batch);
