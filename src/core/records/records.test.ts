@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../base/bytes.js';
-import { writeBatch } from '../log/batches/batch-codec.js';
+import { writeBatch } from './batch-codec.js';
 import type { ChannelName } from '../channel-name.js';
 import { encodeMessage } from '../message-codec.js';
 import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';

@@ -1,6 +1,6 @@
 import type { ByteWriter } from '../../base/bytes.js';
 import { ByteReader } from '../../base/bytes.js';
-import { readBatch } from '../log/batches/batch-codec.js';
+import { readBatch } from './batch-codec.js';
 import { bodyBytesAt } from '../message-codec.js';
 
 /*

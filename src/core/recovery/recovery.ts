@@ -1,6 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import { isBatch, readBatch } from '../log/batches/batch-codec.js';
+import { isBatch, readBatch } from '../records/batch-codec.js';
 import { applyRewrite } from '../log/batches/batch-rewrites.js';
 import { EventLog, isBatchLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';

@@ -4,7 +4,7 @@ import { BrokerError } from '../../errors.js';
 import { RecordType } from '../../records/records.js';
 import type { AppendHost } from '../appends.js';
 import type { BatchLog } from '../event-log.js';
-import { BATCH_HEADER_BYTES, writeBatch } from './batch-codec.js';
+import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.js';
 import type { RecentBatch } from './producers.js';
 
 /** The part of a logAppend record that precedes its message. */

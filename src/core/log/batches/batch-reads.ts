@@ -12,7 +12,7 @@ import { DamagedBytes } from '../../ports/journal.js';
 import { readOrDamage } from '../../queue/state/damaged-bodies.js';
 import { setAsideEvent } from '../damaged-events.js';
 import type { BatchLog } from '../event-log.js';
-import { isBatch, messageAsBatch, readBatch } from './batch-codec.js';
+import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.js';
 
 /** Most batches in one page, which keeps a read of tiny batches short. */
 const PAGE_BATCHES_MAX = 5_000;

@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { RecordType, type BatchEdit } from '../../records/records.js';
 import type { BatchLog } from '../event-log.js';
-import { BATCH_HEADER_BYTES, writeBatch } from './batch-codec.js';
+import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.js';
 
 /** The index closes its gaps once more than this share of its events are removed ones. */
 const REMOVED_SHARE_MAX = 0.25;

@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage } from '../../message-codec.js';
 import type { EventLog } from '../event-log.js';
-import { messageAsBatch } from './batch-codec.js';
+import { messageAsBatch } from '../../records/batch-codec.js';
 
 /** Throws if the protocol of a batch log refuses one of these messages. It sees them as it will when they are read. */
 export function admitMessages(
