@@ -184,6 +184,16 @@ describe('classic consumer groups', () => {
 describe('the consumer protocol', () => {
   const joining = { memberId: 'm', rebalanceTimeoutMs: 60_000, topicPartitions: [] };
 
+  it('ignores an invalid topic name in a subscription', async () => {
+    const wire = await wireOf(server());
+    const { topicId } = await autoCreate(wire, 'valid');
+    const request = { groupId: 'invalid-name', ...joining, subscribedTopicNames: ['valid', 'not valid!'] };
+    expect(await wire.call('ConsumerGroupHeartbeat', 1, request)).toMatchObject({
+      errorCode: 0,
+      assignment: { topicPartitions: [{ topicId }] },
+    });
+  });
+
   it('follows the topics that match a regular expression, and describes the group', async () => {
     const wire = await wireOf(server());
     const [first] = [await autoCreate(wire, 're.1'), await autoCreate(wire, 'more.1')];

@@ -4,8 +4,7 @@ import { ASSIGNORS } from '../../groups/consumer/assignors.js';
 import { AWAY, JOINING, type HeartbeatRequest } from '../../groups/consumer/member.js';
 import { GROUP_LIMITS } from '../../groups/limits.js';
 import type { Call, Handler } from '../../session/handler.js';
-import { channelOf, TOPIC_KIND } from '../../topics/names.js';
-import { requireTopicName } from '../../topics/topics.js';
+import { channelOf, TOPIC_KIND, topicNameProblem } from '../../topics/names.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import { hostOf, withGroup } from './group-call.js';
 
@@ -22,7 +21,8 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
         rackId: fields.rackId?.slice(0, GROUP_LIMITS.labelCharsMax) ?? null,
         clientId: call.clientId.slice(0, GROUP_LIMITS.labelCharsMax),
         host: hostOf(call),
-        topicNames: subscribedTopicNames,
+        // No topic can have an invalid name, and an error would stop the consumer.
+        topicNames: subscribedTopicNames?.filter((name) => topicNameProblem(name) === undefined) ?? null,
         regex: subscribedTopicRegex,
         assignor: serverAssignor,
         owned: topicPartitions,
@@ -53,7 +53,6 @@ function requireValid(request: HeartbeatRequest, { version, client }: Call): voi
       `group.remote.assignor must be ${[...ASSIGNORS.keys()].join(' or ')}, not '${request.assignor}'.`,
     );
   for (const topic of request.topicNames ?? []) {
-    requireTopicName(topic);
     if (!client.sees('log', channelOf(topic)))
       throw new KafkaError(
         ErrorCode.TOPIC_AUTHORIZATION_FAILED,
