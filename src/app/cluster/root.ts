@@ -5,16 +5,14 @@ import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
 import { requireOnAllNodes } from '../../cluster/features.js';
 import { pause } from '../../cluster/held-calls.js';
-import { aboutEndpoints, layoutOf } from '../../cluster/layout.js';
+import { aboutEndpoints } from '../../cluster/layout.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { Opened } from '../../cluster/partitions/replica.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import { openBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
-import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Phase } from '../../ops/health.js';
 import { registerControllerTranslators, runsOnController } from '../serving/connectors.js';
@@ -32,6 +30,7 @@ import { withReleasedNames, type PublicBroker } from '../released-names.js';
 import { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { leaderSources, nodeSources } from './api-sources.js';
+import { clusterNodes } from './cluster-nodes.js';
 import { Membership, requirePartitions } from './membership.js';
 
 /** How often a starting node checks whether it can go on. */
@@ -83,7 +82,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     this.#serving = serving;
     this.#election = election;
     this.#membership = membership;
-    serving.nodes = this.#clusterNodes();
+    serving.nodes = clusterNodes(membership, election, () => this.#node);
 
     const phase = (): Phase => this.phase;
     const api = serving.apiStage(() =>
@@ -164,21 +163,6 @@ export class ClusterRoot implements Instance, RunningBroker {
 
   stop(graceMs = this.config.shutdown.graceMs): Promise<void> {
     return (this.#stopping ??= this.#stop(graceMs));
-  }
-
-  #clusterNodes(): ClusterNodes {
-    const election = this.#election;
-    return {
-      layoutOf: (listener) =>
-        layoutOf(
-          this.#membership.cluster.coordinator.members(),
-          listener,
-          (target) => this.#node?.access.catalog.partitionOf(target) ?? CONTROLLER,
-        ),
-      get leadsController() {
-        return election.leadership?.held === true;
-      },
-    };
   }
 
   /** A stopping node withdraws its addresses first, so that clients are told about the others when it closes their connections. */

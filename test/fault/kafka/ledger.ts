@@ -204,7 +204,7 @@ class Load {
       2 * PROGRESS_MS_MAX,
     );
     this.#over.signal.addEventListener('abort', () => clearTimeout(stuck));
-    await Promise.all(this.#actors.flatMap(({ isProducer, done }) => (isProducer && done) || []));
+    await Promise.all(this.#actors.filter(({ isProducer }) => isProducer).flatMap(({ done }) => done ?? []));
     for (const partition of PARTITIONS) {
       const { entries, end } = await readAll(this.#reader, partition);
       this.history.logs.push(entries);

@@ -250,6 +250,6 @@ function environmentOf({
   name,
   partitions,
 }: NatsSettings & { name: string }): Record<string, string> {
-  const nats = { NATS_URL: String(url), NATS_NAME: name, NATS_PARTITIONS: String(partitions) };
+  const nats = { NATS_URL: url, NATS_NAME: name, NATS_PARTITIONS: String(partitions) };
   return { ...nats, STORE_ENGINE: 'nats', NATS_REPLICAS: '1', NATS_LEASE_MS: '10000' };
 }

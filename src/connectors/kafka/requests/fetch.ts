@@ -134,7 +134,10 @@ interface Budget {
 /** Reads each partition once. A read may be a round trip to another node, so those whose limits fit into the budget together run at once. */
 async function readRound(readings: readonly Reading[], budget: Budget, call: Call): Promise<void> {
   for (let [next, sinceTurn] = [0, 0]; next < readings.length;) {
-    if (sinceTurn >= READS_AT_ONCE) sinceTurn = await nextTurn().then(() => 0);
+    if (sinceTurn >= READS_AT_ONCE) {
+      await nextTurn();
+      sinceTurn = 0;
+    }
     let left = budget.max - budget.used;
     const group = readings.slice(next, next + READS_AT_ONCE).filter(({ bytesLeft }, i) => {
       left -= Math.max(bytesLeft, 0);
@@ -143,7 +146,9 @@ async function readRound(readings: readonly Reading[], budget: Budget, call: Cal
     const wasEmpty = budget.used === 0;
     await Promise.all(group.map((reading) => readMore(reading, budget, call)));
     // The first batch of a response may exceed the limits, or its consumer could never move on.
-    const first = wasEmpty ? group.find(({ records, isCut }) => isCut || records.length > 0) : undefined;
+    const first = wasEmpty
+      ? group.find(({ records, isCut }) => isCut === true || records.length > 0)
+      : undefined;
     if (first?.records.length === 0) await readMore(first, budget, call, true);
     next += group.length;
     sinceTurn += group.length;
