@@ -50,6 +50,7 @@ export const SHORT_RUN = [
     'schemas',
     'streaming-pull',
   ]),
+  ...files('interop/kafka', ['groups', 'records']),
   ...files('interop/native', [
     'downstream',
     'events-store',
