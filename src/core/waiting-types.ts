@@ -110,3 +110,6 @@ export interface Inspection {
   readonly blocked: readonly (Wait & { readonly sequence: number })[];
   readonly receivers: readonly InspectedReceiver[];
 }
+
+/** A wait that has lasted this long counts as stuck. A shorter one may be a consumer's restart, or ordinary work. */
+export const STUCK_AFTER_MS = 30_000;

@@ -1,7 +1,4 @@
-import type { Inspection, Wait } from '../../core/waiting-types.js';
-
-/** A wait that has lasted this long counts as stuck. A shorter one may be a consumer's restart, or ordinary work. */
-const STUCK_AFTER_MS = 30_000;
+import { STUCK_AFTER_MS, type Inspection, type Wait } from '../../core/waiting-types.js';
 
 type Moment = Pick<Inspection, 'now' | 'terms'>;
 

@@ -70,7 +70,13 @@ describe("a record's trace", () => {
     for (let i = 0; i < 2; i++)
       await produce(wire, 'orders', batchOf(['once'], { producerId: 7, producerEpoch: 0, baseSequence: 0 }));
     await fetchFrom(wire, 'orders', 0);
-    expect((await mq.steps(FIRST)).sort()).toEqual(['delivered', 'dropped', 'enqueued', 'published', 'published']);
+    expect((await mq.steps(FIRST)).sort()).toEqual([
+      'delivered',
+      'dropped',
+      'enqueued',
+      'published',
+      'published',
+    ]);
     await mq.expectNoMessage({ channel: ORDERS, count: 2, timeoutMs: 1 });
   });
 
@@ -150,6 +156,9 @@ describe('a record that nobody has committed', () => {
     const send = await mq.producer();
     await send('early');
     expect(await mq.reasons(FIRST)).toEqual(['no-consumer: no consumer group subscribes to the topic']);
+    expect((await mq.trace(FIRST)).waiting).toMatchObject([{ isStuck: false }]);
+    await mq.advance({ advanceMs: 30_000 });
+    expect((await mq.trace(FIRST)).waiting).toMatchObject([{ isStuck: true }]);
     await mq.consumer('late', { fromBeginning: false });
     await mq.waitUntilIdle(PATIENT);
     await send('seen');

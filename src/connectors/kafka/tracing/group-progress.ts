@@ -1,6 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogReaders, LogWait, ReaderLag } from '../../../core/ports/log-readers.js';
+import { STUCK_AFTER_MS } from '../../../core/waiting-types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
 import { topicsOf, type GroupDescription } from '../groups/group.js';
@@ -31,12 +32,18 @@ interface Position {
 /** Compares the positions of the groups with the logs. It lives beside the coordinator. */
 export class GroupProgress implements LogReaders {
   readonly #broker: Broker;
+  readonly #clock: ServerContext['clock'];
   readonly #faults: ServerContext['faults'];
   readonly #coordinator: GroupCoordinator;
   readonly #starts: GroupStarts;
 
-  constructor({ ownBroker, faults }: ServerContext, coordinator: GroupCoordinator, starts: GroupStarts) {
+  constructor(
+    { ownBroker, clock, faults }: ServerContext,
+    coordinator: GroupCoordinator,
+    starts: GroupStarts,
+  ) {
     this.#broker = ownBroker;
+    this.#clock = clock;
     this.#faults = faults;
     this.#coordinator = coordinator;
     this.#starts = starts;
@@ -52,7 +59,12 @@ export class GroupProgress implements LogReaders {
     const positions: Position[][] = [];
     const waits = [...places.found].flatMap(([messageId, place]) => {
       const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
-      return reasonsOf(place, all, fault).map((reason) => ({ messageId, ...reason }));
+      const reasons = reasonsOf(place, all, fault);
+      // A consumer may be about to start.
+      const isEarly =
+        this.#clock.now() - place.storedAt < STUCK_AFTER_MS &&
+        reasons.some(({ code }) => code === 'no-consumer');
+      return reasons.map((reason) => ({ messageId, ...reason, isStuck: reason.isStuck && !isEarly }));
     });
     const sentence = 'it is not known whether it waits: it is beyond the limits of the search in its topic';
     for (const messageId of places.unknown)

@@ -12,6 +12,7 @@ const SEARCHED_RECORDS_MAX = 10_000;
 export interface RecordPlace {
   readonly partition: number;
   readonly offset: number;
+  readonly storedAt: number;
   /** The partition's last stable offset. */
   readonly stable: number;
 }
@@ -79,7 +80,7 @@ export class RecordPlaces {
     for (const batch of visibleBatchesOf(page)) {
       let left = SEARCHED_RECORDS_MAX;
       for (const { id, offset } of recordsOf(log, batch, Math.max(from, start))) {
-        if (wanted.has(id)) this.found.set(id, { partition, offset, stable });
+        if (wanted.has(id)) this.found.set(id, { partition, offset, storedAt: batch.storedAt, stable });
         if (--left === 0) return { ...page, next: offset + 1 };
       }
     }
