@@ -11,6 +11,7 @@ import { measureStart, START_MEASURES } from './harness/start.js';
 import { recordVersion } from './harness/versions.js';
 import { HEADLINE_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
 import { measureWire } from './harness/wires.js';
+import { KAFKA_MEASURES } from './kafka/measures.js';
 import { measureReal, REAL_MEASURES } from './real/measures.js';
 import { buildVersion } from './server/polymq.js';
 
@@ -43,6 +44,7 @@ const HEADLINE = [
   ...steps(HEADLINE_MEASURES, measureWire),
   ...steps(FLOOD_MEASURES, measureFlood),
   ...steps(REAL_MEASURES, measureReal),
+  ...steps(KAFKA_MEASURES, measureReal),
 ];
 const OTHERS = [
   ...steps(CORE_MEASURES, measureCore),
@@ -96,11 +98,12 @@ async function measureAll(options: BenchOptions): Promise<string> {
   await (options.quick ? sharingServers(runSteps) : runSteps());
   const file = writeResults(options, rows, details);
   console.log(`\n${table(rows)}\n\nWritten to ${file}`);
-  if (rows.some((row) => verdict(row) === 'NOT MET')) process.exitCode = 1;
+  if (rows.some((row) => verdict(row) === 'NOT MET' || row.note?.includes('FAILED'))) process.exitCode = 1;
   return file;
 }
 
-function progressLine({ measure, unit, ours, against, other }: Row): string {
+function progressLine({ measure, unit, ours, against, other, note }: Row): string {
+  if (ours === undefined && note !== undefined) return `${measure}: ${note}`;
   return `${measure}: ${formatNumber(ours)} ${unit}${against === '' ? '' : `, ${against} ${formatNumber(other)}`}`;
 }
 

@@ -62,18 +62,22 @@ export function runInstaller(
   throw new Error(`${command} failed: ${output.replaceAll(/\s+/g, ' ').trim().slice(-ERROR_CHARACTERS_MAX)}`);
 }
 
-/** A Maven artifact with its dependencies. `coordinates` is `group:artifact:version`. */
-export function mavenPackage(coordinates: string): Package {
-  const [group = '', artifact = '', version = ''] = coordinates.split(':');
+/** Each is `group:artifact:version`. */
+type Coordinates = readonly [string, ...string[]];
+
+/** Maven artifacts with their dependencies. The first one names the package. */
+export function mavenPackage(...coordinates: Coordinates): Package {
+  const dependencies = coordinates.map((one) => {
+    const [group = '', artifact = '', version = ''] = one.split(':');
+    return `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`;
+  });
   const project = `<project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>polymq</groupId><artifactId>bench</artifactId><version>1</version>
-  <dependencies>
-    <dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>
-  </dependencies>
+  <dependencies>${dependencies.join('')}</dependencies>
 </project>\n`;
   return {
-    id: `${artifact}-${version}`,
+    id: coordinates[0].split(':').slice(1).join('-'),
     needs: 'Java 17 or later and Maven',
     install: (folder) => {
       writeFileSync(join(folder, 'pom.xml'), project);
@@ -82,9 +86,9 @@ export function mavenPackage(coordinates: string): Package {
   };
 }
 
-/** Returns the Java class path of a Maven artifact, which is downloaded on first use. Throws if that fails. */
-export function mavenClassPath(coordinates: string): string {
-  const artifact = mavenPackage(coordinates);
+/** Returns the Java class path of Maven artifacts, which are downloaded on first use. Throws if that fails. */
+export function mavenClassPath(...coordinates: Coordinates): string {
+  const artifact = mavenPackage(...coordinates);
   const failure = ensureInstalled(artifact);
   if (failure !== undefined) throw new Error(failure);
   return join(folderOf(artifact), 'lib', '*');

@@ -13,6 +13,8 @@ export interface BenchOptions {
   readonly baseline: string | undefined;
   readonly seconds: number;
   readonly runs: number;
+  /** A factor for the number of records in the Kafka rows. */
+  readonly scale: number;
   readonly quick: boolean;
   readonly publish: boolean;
   /** Results files to publish without measuring. */
@@ -20,7 +22,7 @@ export interface BenchOptions {
   readonly help: boolean;
 }
 
-const PEERS = ['rabbitmq', 'fauxqs', 'fauxqs-sqlite', 'elasticmq', 'emulator', 'nats', 'nats-sync'];
+const PEERS = ['rabbitmq', 'fauxqs', 'fauxqs-sqlite', 'elasticmq', 'emulator', 'nats', 'nats-sync', 'kafka'];
 const OTHER_SETUPS = ['nats-r3', 'nats-r3-raw', 'cluster-owner', 'one-node', 'one-partition', 'untraced'];
 const ALL_PEERS = [...PEERS, ...OTHER_SETUPS];
 const DEFAULT_SECONDS = { full: '5', quick: '0.7' };
@@ -29,13 +31,14 @@ export const HELP = `npm run bench -- [options]
 
   --quick              only the headline table, with short runs (about five minutes)
   --only LIST          measurements to run, by id or by its first words: start, amqp, sqs, sqs-single, sns,
-                       pubsub, native, real, core, trace, cluster, memory, latency (default: all)
+                       pubsub, native, real, kafka, core, trace, cluster, memory, latency (default: all)
   --peers LIST         ${PEERS.join(', ')},
                        ${OTHER_SETUPS.join(', ')}, or none (default: all)
   --build DIR          measure the build in DIR/dist instead of this checkout
   --baseline DIR       also measure the build in DIR/dist; targets: 90 % of its throughput, half its start time
   --seconds N          length of a timed phase (default ${DEFAULT_SECONDS.full}; ${DEFAULT_SECONDS.quick} with --quick)
   --runs N             timed runs, of which the median counts (default 3)
+  --scale N            multiplies the number of records in the Kafka rows (default 1)
   --publish            merge the results into the table and chart of docs/performance.md
   --publish-from LIST  do that with these files from bench/results, without measuring
 `;
@@ -50,6 +53,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       baseline: { type: 'string' },
       seconds: { type: 'string' },
       runs: { type: 'string', default: '3' },
+      scale: { type: 'string', default: '1' },
       quick: { type: 'boolean', default: false },
       publish: { type: 'boolean', default: false },
       'publish-from': { type: 'string', default: '' },
@@ -63,6 +67,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
     baseline: builtCheckout('--baseline', values.baseline),
     seconds: positive('--seconds', values.seconds ?? DEFAULT_SECONDS[values.quick ? 'quick' : 'full']),
     runs: positive('--runs', values.runs),
+    scale: positive('--scale', values.scale),
     quick: values.quick,
     publish: values.publish,
     publishFrom: list(values['publish-from']),
@@ -76,7 +81,7 @@ export function selected(options: BenchOptions, id: string): boolean {
 }
 
 /** The command that repeats a run. Folders of this machine are replaced or left out. */
-export function commandOf({ quick, only, peers, seconds, runs, baseline }: BenchOptions): string {
+export function commandOf({ quick, only, peers, seconds, runs, scale, baseline }: BenchOptions): string {
   const usual = parseOptions(quick ? ['--quick'] : []);
   const flags = [
     quick && '--quick',
@@ -84,6 +89,7 @@ export function commandOf({ quick, only, peers, seconds, runs, baseline }: Bench
     peers.join() !== usual.peers.join() && `--peers ${peers.join() || 'none'}`,
     seconds !== usual.seconds && `--seconds ${String(seconds)}`,
     runs !== usual.runs && `--runs ${String(runs)}`,
+    scale !== usual.scale && `--scale ${String(scale)}`,
     baseline !== undefined && '--baseline ../baseline',
   ].filter((flag) => flag !== false);
   return ['npm run bench', ...(flags.length > 0 ? ['--', ...flags] : [])].join(' ');

@@ -15,6 +15,8 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   rabbitmq: 'RabbitMQ',
   elasticmq: 'ElasticMQ',
   emulator: 'Google’s emulator',
+  kafka: 'Kafka',
+  'kafka-sync': 'Kafka with sync',
   nats: 'NATS',
   'nats-sync': 'NATS with sync',
   'fauxqs-sqlite': 'fauxqs with SQLite',
@@ -65,7 +67,7 @@ function withoutBaseline(run: Results): Results {
 /** Real clients come first, because their figures are the ones that an application sees. */
 function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
   const rows = runs.flatMap(({ table }) => table);
-  const isReal = ({ id }: Row): boolean => id.startsWith('real-');
+  const isReal = ({ id }: Row): boolean => /^(real|kafka)-/.test(id);
   return [
     { title: 'With real clients', rows: rows.filter(isReal) },
     { title: 'With minimal clients', rows: rows.filter((row) => !isReal(row)) },

@@ -15,7 +15,7 @@ import { emulator } from '../server/emulator.js';
 import { bareSqs, http2Echo, httpEcho } from '../server/echo.js';
 import { fauxqs, fauxqsSqlite } from '../server/fauxqs.js';
 import { nats, natsSync } from '../server/nats.js';
-import { polymqDev, polymqSigned, polymqTraced, untraced } from '../server/polymq.js';
+import { polymqDev, polymqSigned, polymqTraced, polymqTracedContent, untraced } from '../server/polymq.js';
 import { rabbitmq } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
 import { NODE_SHARE } from './share.js';
@@ -47,15 +47,22 @@ export interface WireMeasure {
   readonly messagesMax?: number;
 }
 
-/** A load with every message traced, compared with the same load untraced. */
-function traced(load: string, wire: string, phases: readonly string[]): WireMeasure {
+const TRACED_RATIO_MIN = 0.75;
+
+/** A load with every message traced, compared with the same load untraced. Bodies are kept when they are sent, in the first phase. */
+function traced(load: string, wire: string, phases: readonly [string, ...string[]]): WireMeasure {
   return {
     id: `trace-${load}`,
     load,
     wire,
     ours: polymqTraced,
     phases: phases.map((phase) => `${phase}, traced`),
-    against: phases.map((_, phase) => ({ contender: untraced, phase })),
+    variant: {
+      contender: polymqTracedContent,
+      title: `${phases[0]}, traced with bodies`,
+      atLeast: TRACED_RATIO_MIN,
+    },
+    against: phases.map((_, phase) => ({ contender: untraced, phase, atLeast: TRACED_RATIO_MIN })),
   };
 }
 

@@ -37,9 +37,21 @@ export const polymqSigned = contender('polymq-signed', SERVE_ALL, {
   CONNECTORS_AWS_CREDENTIALS: `${ACCESS_KEY}=${SECRET_KEY}`,
 });
 export const polymqTraced = contender('polymq-traced', SERVE_ALL, { ...DURABLE, TRACE_ENABLE: 'true' });
+/** The trace also keeps bodies and attributes. */
+export const polymqTracedContent = contender('polymq-traced-content', SERVE_ALL, {
+  ...DURABLE,
+  TRACE_ENABLE: 'true',
+  TRACE_CONTENT: 'true',
+});
 /** What `polymqTraced` is compared with. */
 export const untraced: Contender = { ...polymq, name: 'untraced' };
 export const polymqAmqpOnly = contender('polymq-amqp', ['serve', '--connectors-amqp-enable'], DURABLE);
+/** A new group does not wait for further members, and neither does one of the Kafka that it is compared with. */
+export const KAFKA_SETTINGS: Settings = {
+  ...DURABLE,
+  CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
+};
+export const polymqKafka = contender('polymq', SERVE_ALL, KAFKA_SETTINGS);
 
 function contender(name: string, command: readonly string[], settings: Settings): Contender {
   return {

@@ -1,0 +1,67 @@
+import { createRequire } from 'node:module';
+import kafkajs, { type Admin, type Kafka } from 'kafkajs';
+import { recordVersion } from '../harness/versions.js';
+
+/** A server that is starting is asked again at once, for a minute. A growing pause would count as its start time. */
+const RETRY = { initialRetryTime: 20, maxRetryTime: 20, factor: 0, multiplier: 1, retries: 3000 };
+const FIRST_RECORD_MS_MAX = 60_000;
+const FETCH_WAIT_MS = 100;
+
+function clientOf(port: number): Kafka {
+  const { version } = createRequire(import.meta.url)('kafkajs/package.json') as { version: string };
+  recordVersion('kafkajs', version);
+  const brokers = [`127.0.0.1:${String(port)}`];
+  return new kafkajs.Kafka({ brokers, retry: RETRY, logLevel: kafkajs.logLevel.NOTHING });
+}
+
+async function withAdmin<T>(port: number, work: (admin: Admin) => Promise<T>): Promise<T> {
+  const admin = clientOf(port).admin();
+  await admin.connect();
+  return work(admin).finally(() => admin.disconnect());
+}
+
+export async function createTopic(
+  port: number,
+  topic: string,
+  numPartitions: number,
+  settings: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const configEntries = Object.entries(settings).map(([name, value]) => ({ name, value }));
+  const topics = [{ topic, numPartitions, replicationFactor: 1, configEntries }];
+  await withAdmin(port, (admin) => admin.createTopics({ topics, waitForLeaders: false }));
+}
+
+/** The number of records in all partitions of a topic. */
+export async function storedRecords(port: number, topic: string): Promise<number> {
+  const partitions = await withAdmin(port, (admin) => admin.fetchTopicOffsets(topic));
+  return partitions.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0);
+}
+
+/** Sends one record to a new topic. Resolves with the `performance.now()` at which a new group has received it. */
+export async function firstRecordConsumedAt(port: number): Promise<number> {
+  const [topic, value] = ['first', 'Hello'];
+  const client = clientOf(port);
+  const producer = client.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  const consumer = client.consumer({ groupId: topic, maxWaitTimeInMs: FETCH_WAIT_MS, retry: RETRY });
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    await producer.connect();
+    await producer.send({ topic, messages: [{ value }] });
+    await consumer.connect();
+    await consumer.subscribe({ topic, fromBeginning: true });
+    return await new Promise<number>((resolve, reject) => {
+      timer = setTimeout(() => reject(new Error('the record did not arrive')), FIRST_RECORD_MS_MAX);
+      consumer
+        .run({
+          eachMessage: ({ message }) => {
+            if (message.value?.toString() === value) resolve(performance.now());
+            return Promise.resolve();
+          },
+        })
+        .catch(reject);
+    });
+  } finally {
+    clearTimeout(timer);
+    await Promise.all([producer.disconnect(), consumer.disconnect()]);
+  }
+}

@@ -1,0 +1,85 @@
+import { residentMiB } from '../harness/cpu.js';
+import type { BenchOptions } from '../harness/options.js';
+import { productMain } from '../harness/paths.js';
+import { freePort, listening } from '../harness/process.js';
+import type { Row } from '../harness/report.js';
+import { median } from '../harness/stats.js';
+import type { RealMeasure } from '../real/measures.js';
+import { kafka, kafkaLaunch } from '../server/kafka.js';
+import { KAFKA_SETTINGS, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
+import { launch, type Contender } from '../server/server.js';
+import { firstRecordConsumedAt } from './light-client.js';
+import { measureRates, PLAIN, SMALL_LZ4 } from './rates.js';
+import { contendersOf } from './servers.js';
+import { produce } from './tools.js';
+
+const START_RATIO_MAX = 0.1;
+const STORED = { records: 10_000_000, recordBytes: 100, compression: 'none' } as const;
+
+/** Comparisons with Apache Kafka. */
+export const KAFKA_MEASURES: readonly RealMeasure[] = [
+  { id: 'kafka-rates', slow: true, run: (id, options) => measureRates(id, PLAIN, options) },
+  { id: 'kafka-lz4', slow: true, run: (id, options) => measureRates(id, SMALL_LZ4, options) },
+  { id: 'kafka-start', slow: true, run: measureFirstRecord },
+  { id: 'kafka-memory', slow: true, run: measureStoredMemory },
+];
+
+/** `figures` has Polymq's, and then Kafka's if it took part. */
+function comparison([ours, other]: readonly number[], ratioMax: number) {
+  const target: Row['target'] = other === undefined ? undefined : { kind: 'at-most', value: ratioMax };
+  return { ours, other, target, against: other === undefined ? '' : kafka.name };
+}
+
+async function measureFirstRecord(id: string, options: BenchOptions) {
+  const sides = contendersOf(options).map((contender) => ({ contender, timesMs: [] as number[] }));
+  for (let run = 0; run < options.runs; run++)
+    for (const { contender, timesMs } of sides) timesMs.push(await timeFirstRecord(contender));
+  const figures = sides.map(({ timesMs }) => median(timesMs));
+  const row: Row = {
+    id,
+    measure: 'Launch to the first record of a Kafka group',
+    unit: 'ms',
+    ...comparison(figures, START_RATIO_MAX),
+    note: sides
+      .map(({ contender, timesMs }) => `${contender.name}: ${timesMs.map(Math.round).join(' ')} ms`)
+      .join('; '),
+  };
+  return { rows: [row], details: sides };
+}
+
+async function timeFirstRecord(contender: Contender): Promise<number> {
+  const port = await freePort();
+  const usual =
+    contender === kafka
+      ? await kafkaLaunch(port)
+      : polymqLaunch(productMain(), SERVE_ALL, { ...KAFKA_SETTINGS, CONNECTORS_KAFKA_PORT: String(port) });
+  let ms = Number.NaN;
+  const server = await launch({
+    ...usual,
+    ready: async (child) => {
+      await listening(port, child);
+      ms = (await firstRecordConsumedAt(port)) - child.launchedAt;
+      return { kafka: port };
+    },
+  });
+  await server.stop();
+  return ms;
+}
+
+/** Resident memory right after a new server has stored the records. It leaves out the page cache, which both use. */
+async function measureStoredMemory(id: string, options: BenchOptions) {
+  const records = Math.ceil(STORED.records * options.scale);
+  const mebibytes: number[] = [];
+  for (const contender of contendersOf(options)) {
+    const server = await contender.start();
+    try {
+      await produce(server, 'stored', { ...STORED, records });
+      mebibytes.push(residentMiB(server.pid));
+    } finally {
+      await server.stop();
+    }
+  }
+  const measure = `Memory with ${records.toLocaleString('en-US')} Kafka records stored`;
+  const row: Row = { id, measure, unit: 'MiB', ...comparison(mebibytes, 1) };
+  return { rows: [row], details: { records, mebibytes } };
+}

@@ -1,0 +1,81 @@
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ensureInstalled, mavenClassPath, mavenPackage } from '../harness/install.js';
+import { workFolder } from '../harness/paths.js';
+import { freePort, SERVER_CORE } from '../harness/process.js';
+import { recordVersion } from '../harness/versions.js';
+import { launch, type Contender, type Launch } from './server.js';
+
+const VERSION = '4.4.0';
+const START_SECONDS_MAX = 300;
+const ARTIFACTS = [
+  `org.apache.kafka:kafka_2.13:${VERSION}`,
+  `org.apache.kafka:kafka-tools:${VERSION}`,
+  'org.slf4j:slf4j-simple:1.7.36',
+] as const;
+
+/** The heap and the collector that Kafka's start script chooses. */
+const BROKER_FLAGS = [
+  '-Xms1g',
+  '-Xmx1g',
+  '-XX:+UseG1GC',
+  '-XX:MaxGCPauseMillis=20',
+  '-XX:InitiatingHeapOccupancyPercent=35',
+  '-XX:+ExplicitGCInvokesConcurrent',
+];
+
+/** One process that is broker and controller. */
+export const kafka: Contender = {
+  name: 'kafka',
+  absent: () => ensureInstalled(mavenPackage(...ARTIFACTS)),
+  start: async () => launch(await kafkaLaunch(await freePort())),
+};
+
+/** The arguments of `java` for a class of Kafka's jars, which are downloaded on first use. Throws if that fails. */
+export function kafkaClass(name: string): string[] {
+  recordVersion('Kafka', VERSION);
+  return ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', mavenClassPath(...ARTIFACTS), name];
+}
+
+/** Formats a new data folder, and returns how to start Kafka on it. */
+export async function kafkaLaunch(port: number): Promise<Launch> {
+  const controller = `127.0.0.1:${String(await freePort())}`;
+  const listeners = `PLAINTEXT://127.0.0.1:${String(port)},CONTROLLER://${controller}`;
+  const cwd = workFolder('kafka');
+  const file = join(cwd, 'server.properties');
+  const lines = [
+    'process.roles=broker,controller',
+    'node.id=1',
+    `controller.quorum.voters=1@${controller}`,
+    'controller.listener.names=CONTROLLER',
+    `listeners=${listeners}`,
+    `advertised.listeners=${listeners}`,
+    `log.dirs=${join(cwd, 'data')}`,
+    'offsets.topic.replication.factor=1',
+    // With their defaults, these two would add seconds to Kafka's first group.
+    'offsets.topic.num.partitions=1',
+    'group.initial.rebalance.delay.ms=0',
+  ];
+  writeFileSync(file, lines.join('\n'));
+  const format = ['format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '--config', file];
+  const formatted = spawnSync(
+    'java',
+    ['-XX:TieredStopAtLevel=1', ...kafkaClass('kafka.tools.StorageTool'), ...format],
+    { encoding: 'utf8' },
+  );
+  if (formatted.status !== 0) {
+    rmSync(cwd, { recursive: true, force: true });
+    throw new Error(`cannot format Kafka's storage: ${formatted.error?.message ?? formatted.stderr}`);
+  }
+  const startLog = '-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info';
+  return {
+    name: 'kafka',
+    command: 'java',
+    args: [...BROKER_FLAGS, startLog, ...kafkaClass('kafka.Kafka'), file],
+    core: SERVER_CORE,
+    cwd,
+    ready: (child) => child.says(/Kafka Server started/, START_SECONDS_MAX).then(() => ({ kafka: port })),
+  };
+}
