@@ -1,6 +1,12 @@
 /** 2^32. Bitwise operators work on 32 bits, so larger integers are split arithmetically at this value. */
 const TWO_32 = 0x1_0000_0000;
 
+/** Sets the eight bytes that `ByteWriter.u64` would write. */
+export function setU64(view: DataView, at: number, value: number): void {
+  view.setUint32(at, value, true);
+  view.setUint32(at + 4, Math.floor(value / TWO_32), true);
+}
+
 /** Writes little-endian values one after the other into a buffer that grows. */
 export class ByteWriter {
   /** The bytes written so far are `buffer[0..length)`. Growing replaces the buffer, so callers must not keep it. */
@@ -19,6 +25,13 @@ export class ByteWriter {
     const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.buffer.length * 2));
     this.buffer.copy(grown, 0, 0, this.length);
     this.buffer = grown;
+  }
+
+  /** Appends `count` bytes, which the caller must fill before it writes on. For a large table, that is faster than a call for each value. */
+  table(count: number): DataView {
+    this.reserve(count);
+    this.length += count;
+    return new DataView(this.buffer.buffer, this.buffer.byteOffset + this.length - count, count);
   }
 
   u8(value: number): void {

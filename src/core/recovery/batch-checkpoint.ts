@@ -1,7 +1,10 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { setU64, type ByteReader, type ByteWriter } from '../../base/bytes.js';
 import type { SavedBatchState } from '../log/batches/batch-state.js';
 import { isBatchLog, type BatchLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
+
+/** A batch's end offset and latest timestamp. */
+const BATCH_BYTES = 16;
 
 /**
  * The last part of a checkpoint's description, which is absent if there are no batch logs. For each, it has the id, the state as JSON,
@@ -14,9 +17,10 @@ export function writeBatchLogs(w: ByteWriter, logs: LogService): void {
   for (const { id, index, batches } of batchLogs) {
     w.u32(id);
     w.text(JSON.stringify(batches.save()));
-    for (let s = index.first; s < index.end; s++) {
-      w.u64(index.endOffset(s));
-      w.u64(index.maxTime(s) + 1);
+    const offsets = w.table(index.size * BATCH_BYTES);
+    for (let s = index.first, at = 0; s < index.end; s++, at += BATCH_BYTES) {
+      setU64(offsets, at, index.endOffset(s));
+      setU64(offsets, at + 8, index.maxTime(s) + 1);
     }
   }
 }

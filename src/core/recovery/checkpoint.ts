@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { ByteReader, ByteWriter, setU64 } from '../../base/bytes.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -26,6 +26,8 @@ const MAGIC = 0x31435150;
 /** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and may add a last part to the description. */
 const VERSION = 3;
 const HEAD_BYTES = 16;
+/** An event's position, length and time. */
+const EVENT_BYTES = 20;
 const DESCRIPTION_SHARE_MAX = 1 / 8;
 
 export interface PartitionState {
@@ -148,10 +150,11 @@ function writeLogs(w: ByteWriter, logs: LogService): void {
     w.u64(log.lastStoredAt);
     w.u64(log.index.first);
     w.u64(log.index.end);
-    for (let s = log.index.first; s < log.index.end; s++) {
-      w.u64(log.index.position(s));
-      w.u32(log.index.length(s));
-      w.u64(log.index.storedAt(s));
+    const events = w.table(log.index.size * EVENT_BYTES);
+    for (let s = log.index.first, at = 0; s < log.index.end; s++, at += EVENT_BYTES) {
+      setU64(events, at, log.index.position(s));
+      events.setUint32(at + 8, log.index.length(s), true);
+      setU64(events, at + 12, log.index.storedAt(s));
     }
     w.varint(log.cursors.size);
     for (const [name, sequence] of log.cursors) {
