@@ -119,8 +119,11 @@ export interface Journal {
 
   /** The bytes at [position, position + length) when they are in memory, else undefined. The view is read-only. */
   peek(position: Position, length: number): Uint8Array | undefined;
-  /** Reads from the store, and reads ahead for `peek`. Never returns bytes that are known to be damaged. */
-  read(position: Position, length: number): Promise<Uint8Array>;
+  /**
+   * Reads from the store, and reads ahead for `peek`. Never returns bytes that are known to be damaged. With `isStreaming`, the
+   * caller will soon need a good part of the megabyte that follows.
+   */
+  read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array>;
   /** Announces the positions and lengths that an export will read next, in order. */
   readAhead?(bodies: Iterable<readonly [Position, number]>): void;
 

@@ -198,8 +198,8 @@ export class DiskJournal implements Journal {
     return this.#reader.peek(position, length);
   }
 
-  read(position: Position, length: number): Promise<Uint8Array> {
-    return this.#reader.read(position, length);
+  read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array> {
+    return this.#reader.read(position, length, isStreaming);
   }
 
   async flush(): Promise<void> {

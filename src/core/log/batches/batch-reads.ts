@@ -16,6 +16,8 @@ import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.js
 
 /** Most batches in one page, which keeps a read of tiny batches short. */
 const PAGE_BATCHES_MAX = 5_000;
+/** A page is read in large blocks where at least `bytesMin` of the journal's next `spanBytes` belong to it. */
+const DENSE = { spanBytes: 2 ** 20, bytesMin: 2 ** 17 };
 
 /** The events `[first, end)` of the index, their size, and the offset at which the next page starts. */
 interface Plan {
@@ -37,6 +39,19 @@ function plan({ index, committed }: BatchLog, request: BatchReadRequest, limit: 
     next = index.endOffset(end);
   }
   return { first, end, bytes, next: limit };
+}
+
+/** The journal cannot see this by itself, because the logs that share it are read at the same time, and each skips the others' batches. */
+function isDense({ index }: BatchLog, first: number, end: number): boolean {
+  let bytes = 0;
+  for (let sequence = first; sequence < end && bytes < DENSE.bytesMin; sequence++) {
+    const length = index.length(sequence);
+    if (length === 0) continue;
+    const distance = index.position(sequence) - index.position(first);
+    if (distance < 0 || distance >= DENSE.spanBytes) break;
+    bytes += length;
+  }
+  return bytes >= DENSE.bytesMin;
 }
 
 /** See `BatchLogs.read`. The bodies are copied, because the journal reuses its buffers. */
@@ -62,7 +77,7 @@ export async function readPage(
     const position = index.position(sequence);
     let payload: Uint8Array | DamagedBytes | undefined = core.journal.peek(position, length);
     if (payload === undefined) {
-      payload = await readOrDamage(core, position, length);
+      payload = await readOrDamage(core, position, length, isDense(log, sequence, end));
       if (log.deleted) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
       // The plan and the list of aborted transactions no longer fit the log.
       if (state.revision !== revision || sequence < index.first) {

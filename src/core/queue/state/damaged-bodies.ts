@@ -21,8 +21,9 @@ export function readOrDamage(
   core: Pick<CoreContext, 'journal' | 'leadership'>,
   position: Position,
   length: number,
+  isStreaming?: boolean,
 ): Promise<Uint8Array | DamagedBytes> {
-  return readStored(core, position, length).catch((caught: unknown) => {
+  return readStored(core, position, length, isStreaming).catch((caught: unknown) => {
     if (caught instanceof DamagedBytes) return caught;
     throw caught;
   });

@@ -7,8 +7,9 @@ export function readStored(
   { journal, leadership }: Pick<CoreContext, 'journal' | 'leadership'>,
   position: Position,
   length: number,
+  isStreaming?: boolean,
 ): Promise<Uint8Array> {
-  return journal.read(position, length).catch((caught: unknown) => {
+  return journal.read(position, length, isStreaming).catch((caught: unknown) => {
     throw leadership.held ? caught : notLeader();
   });
 }

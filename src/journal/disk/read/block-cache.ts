@@ -51,6 +51,11 @@ export class BlockCache {
     this.#options = options;
   }
 
+  /** The number of blocks that are being read. */
+  get loads(): number {
+    return this.#loading.size;
+  }
+
   numberOf(position: Position): number {
     return Math.floor(position / this.#options.blockBytes);
   }

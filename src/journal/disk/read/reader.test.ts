@@ -111,6 +111,27 @@ describe("the reader's cache", () => {
     expect(misses).toBeLessThan(5 * places);
   });
 
+  it('reads large blocks for a streaming caller that skips entries', async () => {
+    let misses = 0;
+    reads.length = 0;
+    for (const position of positions.filter((_, index) => index % 200 < 40)) {
+      if (journal.peek(position, ENTRY_BYTES) !== undefined) continue;
+      misses++;
+      await journal.read(position, ENTRY_BYTES, true);
+    }
+    expect(misses).toBeLessThan(20);
+    expect(reads.length).toBeLessThan(30);
+  });
+
+  it('limits the large blocks that streaming callers make it read at once', async () => {
+    reads.length = 0;
+    const apart = positions.filter((_, index) => index % 1050 === 0);
+    const results = apart.map((position) => journal.read(position, ENTRY_BYTES, true));
+    await Promise.all(results);
+    const small = (await Promise.all(reads)).filter((bytes) => bytes > 64 << 10 && bytes < 128 << 10);
+    expect(small).toHaveLength(apart.length - 8);
+  });
+
   it('prefetches large blocks for a single sequential reader', async () => {
     let misses = 0;
     for (const position of positions) {

@@ -13,6 +13,8 @@ const STREAM_OVERLAP_BYTES = 64 << 10;
 const STREAM_BLOCKS_MAX = 32;
 /** Blocks prefetched for a sequential reader. */
 const AHEAD = 3;
+/** While this many large blocks are being read, further readers that ask for one get small blocks. */
+const STREAM_LOADS_MAX = STREAM_BLOCKS_MAX / (1 + AHEAD);
 /** Block size for scattered reads, as when many queues were filled and are drained concurrently. */
 const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
@@ -60,7 +62,7 @@ export class Reader {
     return this.#cached(position, length);
   }
 
-  async read(position: Position, length: number): Promise<Uint8Array> {
+  async read(position: Position, length: number, isStreaming = false): Promise<Uint8Array> {
     const found = this.peek(position, length);
     if (found !== undefined) return found;
     const segment = this.#source.at(position);
@@ -75,7 +77,10 @@ export class Reader {
     const stream = this.#streams.numberOf(position);
     this.#stepTo(chunk);
     const walks =
-      this.#run >= RUN_MIN || this.#streams.has(stream) || (this.#last?.number ?? -2) + 1 === stream;
+      (isStreaming && this.#streams.loads < STREAM_LOADS_MAX) ||
+      this.#run >= RUN_MIN ||
+      this.#streams.has(stream) ||
+      (this.#last?.number ?? -2) + 1 === stream;
     const cache = walks ? this.#streams : this.#chunks;
     if (!cache.canProvide(position, length)) return this.#source.read(segment, position, length);
     const block = await cache.load(walks ? stream : chunk, segment);
