@@ -1,6 +1,5 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.js';
-import { loadCodecs } from '../../src/connectors/kafka/wire/batch/compression/decompress.js';
 import {
   AT,
   BATCH_HEADER_BYTES,
@@ -24,8 +23,6 @@ import { attempt, type FuzzCase, type Mutator } from './mutator.js';
 const DECOMPRESSED_BYTES_MAX = 2 ** 18;
 const FEW_RECORDS = sampleRecords(8);
 const MANY_RECORDS = sampleRecords(44);
-
-await loadCodecs();
 
 /** Overwrites, inserts and removes bytes anywhere. Most of an overwritten message keeps its structure. */
 function damaged(m: Mutator, input: Buffer): Buffer {

@@ -24,7 +24,6 @@ import { TransactionCoordinator } from './transactions/coordinator.js';
 import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { RecordTraces } from './tracing/record-traces.js';
-import { loadCodecs } from './wire/batch/compression/decompress.js';
 
 const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
@@ -32,7 +31,6 @@ const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
 };
 
 export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<Shared>> {
-  await loadCodecs();
   return {
     createServer: (context) => createServer(config, context),
     openSession: (context, shared) => new KafkaSession(context, shared, HANDLERS),

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { compress } from '@bokuweb/zstd-wasm';
+import { compress, init } from '@bokuweb/zstd-wasm';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   INVALID_BATCH_BYTES_MAX,
@@ -12,7 +12,7 @@ import {
 } from '../../../../../test/support/kafka/batches.js';
 import { errorName, KafkaError } from '../errors.js';
 import { buildBatch } from './build.js';
-import { decompress, DECOMPRESSED_BYTES_MAX, isCodecLoaded, loadCodecs } from './compression/decompress.js';
+import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
 import { buildControlBatch, readTransactionOutcome } from './control.js';
 import { crc32c } from './crc32c.js';
 import {
@@ -47,12 +47,11 @@ function outcomeOf(action: () => unknown): string {
   }
 }
 
-beforeAll(loadCodecs);
+beforeAll(init);
 
 describe("the Java client's batches", () => {
   it.each(CODECS)('are valid and readable with %s', (compression) => {
     const batch = javaBytes(compression);
-    expect(isCodecLoaded(compression)).toBe(true);
     const valid = validateBatch(batch);
     expect(valid).toMatchObject({
       header: { ...SAMPLE_PRODUCER, compression, baseSequence: 17, recordCount: 44, isTransactional: true },

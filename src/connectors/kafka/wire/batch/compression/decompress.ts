@@ -3,19 +3,10 @@ import type { Compression } from '../header.js';
 import { decompressLz4 } from './lz4.js';
 import { tooLarge, undecodable } from './output.js';
 import { decompressSnappy } from './snappy.js';
-import { decompressZstd, isZstdLoaded, loadZstd } from './zstd.js';
+import { decompressZstd } from './zstd.js';
 
 /** The records of one batch after decompression. A caller may set a lower limit. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 2 ** 20;
-
-/** Only zstd needs loading. Await this once, or before the first batch for which `isCodecLoaded` is false. */
-export function loadCodecs(): Promise<void> {
-  return loadZstd();
-}
-
-export function isCodecLoaded(compression: Compression): boolean {
-  return compression !== 'zstd' || isZstdLoaded();
-}
 
 function decompressGzip(input: Buffer, bytesMax: number): Buffer {
   try {

@@ -1,3 +1,6 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import type * as ZstdLibrary from '@bokuweb/zstd-wasm';
 import { asBuffer } from '../../bytes.js';
 import { tooLarge, undecodable } from './output.js';
@@ -10,30 +13,40 @@ const EMPTY_FRAME = Buffer.from('28b52ffd0000010000', 'hex');
 /** The end of the library's message for `ZSTD_error_dstSize_tooSmall`. */
 const OUTPUT_FULL = 'code -70';
 
-let library: typeof ZstdLibrary | undefined;
-let loading: Promise<void> | undefined;
+/** TypeScript declares this global only together with the DOM. */
+declare const WebAssembly: {
+  Module: new (bytes: Uint8Array) => object;
+  Instance: new (code: object, imports: object) => object;
+};
 
-async function load(): Promise<void> {
-  const loaded = await import('@bokuweb/zstd-wasm');
+/** The part of Emscripten's interface with which a caller instantiates the WebAssembly module. */
+interface Emscripten {
+  instantiateWasm?: (imports: object, receive: (instance: object) => void) => void;
+  init(): void;
+}
+
+let library: typeof ZstdLibrary | undefined;
+
+/** The library takes 6 MiB, so the first zstd batch loads it. Its own `init` is asynchronous, and later batches would overtake that one. */
+function load(): typeof ZstdLibrary {
+  const require = createRequire(import.meta.url);
+  const loaded = require('@bokuweb/zstd-wasm') as typeof ZstdLibrary;
   try {
     loaded.decompress(EMPTY_FRAME, { defaultHeapSize: 1 });
   } catch {
     // The library is one instance for the whole thread, and must not be initialized twice.
-    await loaded.init();
+    const folder = dirname(require.resolve('@bokuweb/zstd-wasm'));
+    const { Module: emscripten } = require(join(folder, 'module.js')) as { Module: Emscripten };
+    const code = new WebAssembly.Module(readFileSync(join(folder, 'zstd.wasm')));
+    emscripten.instantiateWasm = (imports, receive) => receive(new WebAssembly.Instance(code, imports));
+    emscripten.init();
+    delete emscripten.instantiateWasm;
   }
-  library = loaded;
-}
-
-export function loadZstd(): Promise<void> {
-  return (loading ??= load());
-}
-
-export function isZstdLoaded(): boolean {
-  return library !== undefined;
+  return loaded;
 }
 
 export function decompressZstd(input: Buffer, bytesMax: number): Buffer {
-  if (library === undefined) throw new Error('Cannot decompress zstd before loadCodecs() has finished');
+  library ??= load();
   if (input.length === 0) throw undecodable('zstd', 'it is empty');
   try {
     return asBuffer(library.decompress(Buffer.concat([EMPTY_FRAME, input]), { defaultHeapSize: bytesMax }));
