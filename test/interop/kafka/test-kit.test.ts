@@ -134,6 +134,19 @@ describe('a fault on a topic', () => {
       .toEqual([expect.stringMatching(/^fault: group billing cannot fetch it/)]);
   });
 
+  it('error refuses the records of a Fetch that was waiting when the fault was added', async () => {
+    const mq = await startKafkaKit();
+    const [wire, send] = [await mq.wire(), await mq.producer()];
+    await fetchFrom(wire, 'orders', 0);
+    const waiting = fetchFrom(wire, 'orders', 0, { maxWaitMs: 300_000 });
+    await fetchFrom(await mq.wire(), 'orders', 0);
+    await mq.addFault({ channel: ORDERS, kind: 'error', operation: 'receive', count: 1 });
+    await send('held');
+    expect(await waiting).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, values: [] });
+    expect(await mq.steps('orders-0@0')).not.toContain('delivered');
+    expect((await fetchFrom(wire, 'orders', 0)).values).toEqual(['0:held']);
+  });
+
   it('duplicate stores a record again, with its key and headers, in the trace of the original', async () => {
     const mq = await startKafkaKit();
     await mq.addFault({ channel: ORDERS, kind: 'duplicate', count: 1 });

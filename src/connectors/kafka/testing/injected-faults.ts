@@ -2,7 +2,12 @@ import { NO_PRODUCER, type BatchPlace, type NewBatch } from '../../../core/batch
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { FaultSubject } from '../../../core/faults/fault-reports.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import { dropsConnection, InjectedFault, type FaultKind } from '../../../core/ports/faults.js';
+import {
+  dropsConnection,
+  InjectedFault,
+  type CallFaultKind,
+  type FaultKind,
+} from '../../../core/ports/faults.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { NewOffset } from '../groups/offsets.js';
 import type { GroupOperations } from '../groups/operations.js';
@@ -26,6 +31,7 @@ export class InjectedFaults {
   readonly #reports: RecordEvents;
   /** All partitions of a topic in one request share one decision. */
   readonly #decisions = new WeakMap<Call, Map<ChannelName, InjectedFault | undefined>>();
+  #faultsAdded = 0;
   readonly stop: () => void;
 
   constructor({ faults, log }: ServerContext, groups: GroupOperations, reports: RecordEvents) {
@@ -33,7 +39,11 @@ export class InjectedFaults {
     this.#log = log;
     this.#groups = groups;
     this.#reports = reports;
-    this.stop = faults?.whenAdded((id) => this.#rebalance({ id })) ?? ((): void => undefined);
+    const follow = (id: string): Promise<void> => {
+      this.#faultsAdded++;
+      return this.#rebalance({ id });
+    };
+    this.stop = faults?.whenAdded(follow) ?? ((): void => undefined);
   }
 
   get #active(): Faults | undefined {
@@ -79,13 +89,17 @@ export class InjectedFaults {
     if (faults === undefined) return read();
     const { calls } = faults;
     const subjects = subjectsOfTopics(partitions.map(({ log }) => log));
-    for (const subject of subjects) {
-      const fault = calls.choose({ operation: 'receive', subjects: [subject] }, ['error', 'disconnect']);
-      if (fault === undefined) continue;
-      calls.report(fault, [subject]);
-      if (fault.faultKind === 'disconnect') throw fault;
-      for (const one of partitions) if (resourceOf(one.log) === subject.resource) refuse(one, fault);
-    }
+    const offer = (topics: readonly FaultSubject[], kinds: readonly CallFaultKind[]): void => {
+      for (const subject of topics) {
+        const fault = calls.choose({ operation: 'receive', subjects: [subject] }, kinds);
+        if (fault === undefined) continue;
+        calls.report(fault, [subject]);
+        if (fault.faultKind === 'disconnect') throw fault;
+        for (const one of partitions) if (resourceOf(one.log) === subject.resource) refuse(one, fault);
+      }
+    };
+    offer(subjects, ['error', 'disconnect']);
+    const addedBefore = this.#faultsAdded;
     const stopListening = (): void => stops.forEach((stop) => stop());
     const end = (): void => {
       stopListening();
@@ -94,7 +108,12 @@ export class InjectedFaults {
     const stops = subjects.map((subject) => calls.register({ subject, end }));
     await read().finally(stopListening);
     if (!faults.isActive || connection.socket.destroyed) return;
-    const sent = partitions.flatMap(({ log, pages, from }) => subjectsOf(log, recordsIn(log, pages, from)));
+    const recordsRead = (): FaultSubject[] =>
+      partitions.flatMap(({ log, pages, from }) => subjectsOf(log, recordsIn(log, pages, from)));
+    // A running consumer nearly always has a Fetch waiting, which would get the next records in spite of a new fault.
+    if (this.#faultsAdded !== addedBefore)
+      offer(subjectsOfTopics(recordsRead().map(({ resource }) => resource)), ['error']);
+    const sent = recordsRead();
     if (sent.length === 0) return;
     const lost = calls.choose({ operation: 'receive', subjects: sent }, ['lose-response']);
     if (lost !== undefined) throw calls.report(lost, sent);
