@@ -119,12 +119,19 @@ export class Resources {
 
   /** Warns if a native channel takes the name that a resource of a running connector would have. */
   #blockingWarnings(channel: ChannelName, stored: string): readonly string[] {
-    const { manager } = this;
-    const claimed = manager.prefixes.find(({ prefix }) => channel.startsWith(prefix));
-    if (claimed === undefined || manager.collection(claimed.kind).operations === undefined) return [];
+    const claimed = this.#claimOf(channel);
+    if (claimed === undefined) return [];
     return [
-      `No ${claimed.type} exists for this name. ${stored}. A ${claimed.type} of this name cannot be created until you delete that channel.`,
+      `No ${claimed.type} exists for this name. ${stored}. A ${claimed.type} of this name cannot be created until you delete that channel.${this.#suggestion(channel)}`,
     ];
+  }
+
+  /** The prefix of a running connector that the name starts with, even if no resource has the name yet. */
+  #claimOf(channel: ChannelName): ChannelPrefix | undefined {
+    const { manager } = this;
+    return manager.prefixes.find(
+      ({ prefix, kind }) => channel.startsWith(prefix) && manager.collection(kind).operations !== undefined,
+    );
   }
 
   #topic(channel: ChannelName): Resource | undefined {
@@ -168,7 +175,7 @@ export class Resources {
 
   /** A sentence that names the nearest resource which the client may see, with a leading space. Empty if none is near. */
   #suggestion(channel: ChannelName): string {
-    const namespace = this.#namespaceOf(channel);
+    const namespace = this.#namespaceOf(channel) ?? this.#claimOf(channel);
     if (namespace === undefined) return this.#namesakeAdvice(channel);
     const bareName = channel.slice(namespace.prefix.length);
     let edits = Math.min(SUGGESTION_EDITS_MAX, Math.ceil(bareName.length / 2)) + 1;

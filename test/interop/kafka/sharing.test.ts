@@ -127,6 +127,15 @@ describe('a Kafka topic and KubeMQ clients', () => {
     expect(await api.values('confused')).toEqual(['hello']);
   });
 
+  it('suggests the topic that a mistyped name is near to', async () => {
+    await api.topic('invoices');
+    const hint = "Did you mean 'kafka.invoices'?";
+    await expect(api.call('GET', 'queues/kafka.invoces')).rejects.toThrow(hint);
+    expect(await api.call('POST', 'logs/kafka.invoces/events', { messages: [{ body: 'x' }] })).toMatchObject({
+      warnings: [expect.stringContaining(hint)],
+    });
+  });
+
   it('warns that a plain log blocks the topic of its name, until it is deleted', async () => {
     expect(await api.call('POST', 'logs/kafka.early/events', { messages: [{ body: 'x' }] })).toMatchObject({
       warnings: [expect.stringContaining('cannot be created until you delete that channel')],
