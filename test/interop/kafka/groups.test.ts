@@ -131,6 +131,14 @@ describe('classic consumer groups', () => {
     },
   );
 
+  it('names the coordinator without an error message', async () => {
+    const wire = await wireOf(server());
+    expect(await wire.call('FindCoordinator', 2, { key: 'g' })).toMatchObject({
+      errorCode: 0,
+      errorMessage: null,
+    });
+  });
+
   it('answers each partition of a commit and of a deletion', async () => {
     const wire = await wireOf(server());
     for (const topic of ['used', 'unused']) await autoCreate(wire, topic);
