@@ -30,7 +30,7 @@ async function readCommitted(
   const aborting = new Set<number>();
   const entries: Entry[] = [];
   let to = from;
-  for (const batch of splitBatches(records as Uint8Array)) {
+  for (const batch of splitBatches(records)) {
     const { baseOffset, lastOffsetDelta, producerId, isControl, isTransactional } = readBatchHeader(batch);
     to = baseOffset + lastOffsetDelta + 1;
     while ((upcoming[0]?.firstOffset ?? Infinity) < to) aborting.add(upcoming.shift()!.producerId);

@@ -169,7 +169,10 @@ class Load {
   }
 
   async #run(actor: Running): Promise<void> {
-    for (; this.#isProducing || !actor.isProducer; actor.steps++) await actor.step();
+    while (this.#isProducing || !actor.isProducer) {
+      await actor.step();
+      actor.steps++;
+    }
   }
 
   async progress(): Promise<void> {
@@ -182,14 +185,12 @@ class Load {
 
   /** Rejects at once if a client has failed. */
   async until<T>(find: () => T | undefined | Promise<T | undefined>, what: string): Promise<T> {
-    for (
-      const deadline = performance.now() + PROGRESS_MS_MAX;
-      performance.now() < deadline;
-      await setTimeout(10)
-    ) {
+    const deadline = performance.now() + PROGRESS_MS_MAX;
+    while (performance.now() < deadline) {
       this.#over.signal.throwIfAborted();
       const found = await find();
       if (found !== undefined) return found;
+      await setTimeout(10);
     }
     throw new Error(
       `Timed out waiting for ${what}. Their steps: ${this.#actors.map(({ steps }) => steps).join(', ')}`,

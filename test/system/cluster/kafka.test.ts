@@ -118,7 +118,9 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
       await KafkaWireClient.connect(balancer.port),
       await KafkaWireClient.connect(balancer.port),
     ];
-    onTestFinished(async () => void (await Promise.all(wires.map((wire) => wire.close()))));
+    onTestFinished(async () => {
+      await Promise.all(wires.map((wire) => wire.close()));
+    });
     // Both nodes create the store's first topic at once.
     expect(await Promise.all(wires.map((wire) => autoCreate(wire, 'orders')))).toMatchObject([
       { errorCode: 0 },
@@ -136,7 +138,9 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
     const leader = await startKafkaNode(cluster);
     const environment = { ...environmentOf(cluster), CONNECTORS_KAFKA_ADVERTISED_HOST: '127.0.0.1' };
     const standby = await spawnBroker({ folder: '', environment, line: 'standby' });
-    onTestFinished(async () => void (await standby.kill()));
+    onTestFinished(async () => {
+      await standby.kill();
+    });
     const wire = await KafkaWireClient.connect(standby.port('kafka'));
     onTestFinished(() => wire.close());
     await autoCreate(wire, 'orders');
@@ -223,7 +227,9 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
       const cluster = { ...newCluster(), partitions: 4 };
       const main = join(release!, 'dist/app/main.js');
       const old = await spawnBroker({ folder: '', environment: environmentOf(cluster), main });
-      onTestFinished(async () => void (await old.kill()));
+      onTestFinished(async () => {
+        await old.kill();
+      });
       const node = await startKafkaNode(cluster);
       const wire = await wireOf(node);
       const status = await fetch(`http://127.0.0.1:${old.port('api')}/api/v1/cluster`);
