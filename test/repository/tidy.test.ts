@@ -69,7 +69,8 @@ describe('the repository', () => {
     const readme = read('README.md');
     for (const setting of SETTINGS.filter((one) => one.path.at(-1) === 'port')) {
       // A port that yields when it is taken has its default only in its description.
-      const port = setting.defaultValue ?? /port (\d+) is used/.exec(setting.description)?.[1];
+      const port =
+        (setting.defaultValue as number | undefined) ?? /port (\d+) is used/.exec(setting.description)?.[1];
       expect(readme, setting.environment).toContain(`| ${String(port)} `);
     }
   });

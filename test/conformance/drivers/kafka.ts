@@ -102,11 +102,9 @@ export const kafkaDriver: Driver = {
     await admin.connect();
     return {
       create: (topic) =>
-        admin
-          .createTopics({ topics: [{ topic }], waitForLeaders: false })
-          .catch((error: { errors?: Error[] }) => {
-            throw error.errors?.[0] ?? error;
-          }),
+        admin.createTopics({ topics: [{ topic }], waitForLeaders: false }).catch((error: unknown) => {
+          throw (error as { errors?: Error[] }).errors?.[0] ?? (error as Error);
+        }),
       remove: (topic) => admin.deleteTopics({ topics: [topic] }),
       async send(topic, value, colour) {
         await producer.connect();

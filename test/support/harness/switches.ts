@@ -1,6 +1,6 @@
 /* The environment variables that change what the tests do. CONTRIBUTING.md describes them. */
 
-const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_TERRAFORM } = process.env;
+const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_SDKS, POLYMQ_TEST_TERRAFORM } = process.env;
 
 function numberOf(name: string, text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
@@ -25,6 +25,9 @@ export function scaled(usual: number): number {
 export function repeatAlone(seed: number): string {
   return `POLYMQ_TEST_SEED=${seed} POLYMQ_TEST_SCALE=0`;
 }
+
+/** Whether to run the examples that have to be compiled or need further libraries. */
+export const WITH_SDKS = POLYMQ_TEST_SDKS === '1';
 
 /** A folder with Terraform's providers. */
 export const TERRAFORM_PROVIDERS = POLYMQ_TEST_TERRAFORM;

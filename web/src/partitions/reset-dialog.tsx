@@ -44,6 +44,53 @@ function numberOf(text: string): number | string {
   return /^-?\d+$/.test(text.trim()) ? Number(text) : text;
 }
 
+/** The field for the offset, time or shift, if the target needs one. */
+function ValueField({
+  target,
+  value,
+  set,
+}: {
+  readonly target: string;
+  readonly value: string;
+  readonly set: (value: string) => void;
+}) {
+  if (target === 'offset') return <TextField label="Offset" required value={value} set={set} />;
+  if (target === 'shift')
+    return <TextField label="Shift" help="A negative number goes back." required value={value} set={set} />;
+  if (target !== 'time') return null;
+  return (
+    <Labelled label="Time" help="In your time zone.">
+      {(control) => (
+        <input
+          {...control}
+          type="datetime-local"
+          step={1}
+          required
+          value={value}
+          onInput={(event) => set(event.currentTarget.value)}
+        />
+      )}
+    </Labelled>
+  );
+}
+
+function NewOffsets({ offsets }: OffsetReset) {
+  return (
+    <Table
+      label="New offsets"
+      rows={offsets}
+      keyOf={(_, index) => String(index)}
+      columns={[
+        { title: 'Topic', look: 'main', show: (row) => row.topic },
+        { title: 'Partition', look: 'number', show: (row) => row.partition },
+        countColumn('Before', 'before'),
+        countColumn('After', 'after'),
+        countColumn('Lag', 'lag'),
+      ]}
+    />
+  );
+}
+
 export function ResetDialog({
   resource,
   close,
@@ -66,7 +113,6 @@ export function ResetDialog({
     notify(`Reset ${plural(offsets.length, 'offset')}.`);
   };
   const topics = resource.related.map(({ id, name }) => [id, name] as const);
-  const setValue = (text: string): void => setForm({ ...form, value: text });
   return (
     <FormDialog
       title={`Reset the offsets of ${resource.name}`}
@@ -82,24 +128,7 @@ export function ResetDialog({
         value={target}
         set={(one) => setForm({ ...form, target: one, value: '' })}
       />
-      {target === 'time' && (
-        <Labelled label="Time" help="In your time zone.">
-          {(control) => (
-            <input
-              {...control}
-              type="datetime-local"
-              step={1}
-              required
-              value={value}
-              onInput={(event) => setValue(event.currentTarget.value)}
-            />
-          )}
-        </Labelled>
-      )}
-      {target === 'offset' && <TextField label="Offset" required value={value} set={setValue} />}
-      {target === 'shift' && (
-        <TextField label="Shift" help="A negative number goes back." required value={value} set={setValue} />
-      )}
+      <ValueField target={target} value={value} set={(text) => setForm({ ...form, value: text })} />
       <Choice
         label="Topic"
         options={[['', 'All topics of the group'], ...topics]}
@@ -119,20 +148,7 @@ export function ResetDialog({
             {isEnd || value !== '' ? preview.error.message : 'Enter a value to see the new offsets.'}
           </p>
         )}
-        {preview.data && (
-          <Table
-            label="New offsets"
-            rows={preview.data.offsets}
-            keyOf={(_, index) => String(index)}
-            columns={[
-              { title: 'Topic', look: 'main', show: (row) => row.topic },
-              { title: 'Partition', look: 'number', show: (row) => row.partition },
-              countColumn('Before', 'before'),
-              countColumn('After', 'after'),
-              countColumn('Lag', 'lag'),
-            ]}
-          />
-        )}
+        {preview.data && <NewOffsets {...preview.data} />}
       </section>
     </FormDialog>
   );

@@ -1,10 +1,5 @@
 import { asBoolean } from '../../kit/files/scalars.js';
-import {
-  DEFAULT_PORT,
-  SECURITY_PROTOCOLS,
-  type ListenerDefinition,
-  type SecurityProtocol,
-} from '../config.js';
+import { DEFAULT_PORT, SECURITY_PROTOCOLS, type ListenerDefinition } from '../config.js';
 import { whyClosed } from '../network/listeners.js';
 import type { Variables } from './variables.js';
 
@@ -53,11 +48,11 @@ export function readListeners(
       variables.warn(source, `the listener ${name} stays closed. It ${problem}`);
       continue;
     }
-    const { host = '', port: advertisedPort = 0 } = advertised.find((one) => one.name === name) ?? address;
+    const { host, port: advertisedPort } = advertised.find((one) => one.name === name) ?? address;
     listeners.push({
       name,
       port,
-      protocol: protocol as SecurityProtocol,
+      protocol,
       ...(!ALL_ADDRESSES.includes(host) && { advertisedHost: host }),
       advertisedPort,
       optional: true,

@@ -2,12 +2,7 @@ import { NO_PRODUCER, type BatchPlace, type NewBatch } from '../../../core/batch
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { FaultSubject } from '../../../core/faults/fault-reports.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import {
-  dropsConnection,
-  InjectedFault,
-  type CallFaultKind,
-  type FaultKind,
-} from '../../../core/ports/faults.js';
+import { InjectedFault, type CallFaultKind, type FaultKind } from '../../../core/ports/faults.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { NewOffset } from '../groups/offsets.js';
 import type { GroupOperations } from '../groups/operations.js';
@@ -128,7 +123,7 @@ export class InjectedFaults {
     try {
       return await faults.calls.run({ operation: 'ack', subjects }, commit);
     } catch (caught) {
-      if (!(caught instanceof InjectedFault) || dropsConnection(caught as unknown)) throw caught;
+      if (!(caught instanceof InjectedFault) || caught.faultKind !== 'error') throw caught;
       return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     }
   }

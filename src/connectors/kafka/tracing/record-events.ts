@@ -158,7 +158,10 @@ export class RecordEvents {
       for (const batch of batchesOf(page))
         for (const record of recordsOf(log, batch, Math.max(offset, page.offsets.start))) {
           if (record.offset >= to) return;
-          if (recordsLeft-- === 0) return this.#emitRest(log, [step]);
+          if (recordsLeft-- === 0) {
+            this.#emitRest(log, [step]);
+            return;
+          }
           this.#emit(log, record, [step]);
         }
       if (page.next >= page.offsets.end) return;
@@ -171,7 +174,10 @@ export class RecordEvents {
     const resource = resourceOf(log);
     let left: number = TRACED_LIMITS.records;
     for (const record of records) {
-      if (left-- === 0) return this.#emitRest(log, steps);
+      if (left-- === 0) {
+        this.#emitRest(log, steps);
+        return;
+      }
       this.#emit(log, record, steps, resource);
     }
   }

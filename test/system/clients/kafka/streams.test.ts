@@ -23,7 +23,9 @@ async function start(folder: string, port: number) {
     CONNECTORS_KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
   };
   const broker = await spawnBroker({ folder, args: [], environment });
-  onTestFinished(async () => void (await broker.kill()));
+  onTestFinished(async () => {
+    await broker.kill();
+  });
   return { broker, wire: await KafkaWireClient.connect(port) };
 }
 
