@@ -22,7 +22,7 @@ export function authorizedBatches(batches: BatchLogs, client: Pick<Client, 'requ
     trim: checked('write', (request) => batches.trim(request)),
     rewrite: checked('write', (request) => batches.rewrite(request)),
     async describe(request) {
-      if (!client.sees('log', request.channel)) client.require('log', 'read', request.channel);
+      client.requireSight('log', request.channel);
       return batches.describe(request);
     },
     // A wait returns no records, so it need not end when the client loses its right.

@@ -25,6 +25,8 @@ export interface Client {
   require(kind: ResourceKind, access: Access, channel: ChannelName): void;
   /** Whether the client may know that the channel exists, which needs read or write access. */
   sees(kind: ResourceKind, channel: ChannelName): boolean;
+  /** Throws AccessDenied unless the client `sees` the channel. The refusal names both accesses, and is counted as one of `read`. */
+  requireSight(kind: ResourceKind, channel: ChannelName): void;
   /**
    * Calls `end` once if the access is revoked. Use it for long-running work that a connector does for the client
    * through the unchecked broker. Work started through `broker` ends by itself. Returns a function that stops watching.
@@ -83,6 +85,7 @@ export class OpenGate implements Gatekeeper {
       may: () => true,
       require: () => undefined,
       sees: () => true,
+      requireSight: () => undefined,
       whileAllowed: () => () => undefined,
     };
   }
@@ -123,11 +126,11 @@ export class PolicyGate implements Gatekeeper {
   }
 
   /** Counts and reports a refusal, and returns the error to throw. */
-  refused(clientId: string, requirement: Requirement): AccessDenied {
+  refused(clientId: string, requirement: Requirement, action?: string): AccessDenied {
     const { kind, access } = requirement;
     const counted = this.#refusals.find((one) => one.kind === kind && one.access === access);
     if (counted !== undefined) counted.count++;
-    const refusal = new AccessDenied(clientId, requirement);
+    const refusal = new AccessDenied(clientId, requirement, action);
     this.#onRefusal?.(refusal);
     return refusal;
   }
@@ -200,6 +203,11 @@ export class GatedClient implements Client {
 
   sees(kind: ResourceKind, channel: ChannelName): boolean {
     return (this.#grantsOn(kind, channel) & (grantBit(kind, 'read') | grantBit(kind, 'write'))) !== 0;
+  }
+
+  requireSight(kind: ResourceKind, channel: ChannelName): void {
+    if (this.sees(kind, channel)) return;
+    throw this.#gate.refused(this.clientId, { kind, access: 'read', channel }, 'read or write');
   }
 
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void {

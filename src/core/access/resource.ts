@@ -21,9 +21,10 @@ export class AccessDenied extends BrokerError {
   readonly clientId: string;
   readonly requirement: Requirement;
 
-  constructor(clientId: string, requirement: Requirement) {
-    const { kind, access, channel } = requirement;
-    super('forbidden', `Access denied: ${clientId} may not ${access} ${kind} ${channel}`);
+  /** `action` replaces the requirement's access in the message. */
+  constructor(clientId: string, requirement: Requirement, action: string = requirement.access) {
+    const { kind, channel } = requirement;
+    super('forbidden', `Access denied: ${clientId} may not ${action} ${kind} ${channel}`);
     this.name = 'AccessDenied';
     this.clientId = clientId;
     this.requirement = requirement;

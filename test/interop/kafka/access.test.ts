@@ -112,6 +112,14 @@ it('needs Write on the transactional id for each transactional batch', async () 
   ]);
 });
 
+it('does not ask for Read alone where any right would do', async () => {
+  const wire = await loggedIn('topic-none');
+  const { results } = await wire.call('DescribeConfigs', 4, {
+    resources: [{ resourceType: 2, resourceName: 'Hidden' }],
+  });
+  expect(results[0]!.errorMessage).toBe('Access denied: topic-none may not read or write log kafka.Hidden');
+});
+
 it('lists only the topics that a client may see, with its operations on them', async () => {
   await prepare('Listed');
   const all = { topics: null, includeTopicAuthorizedOperations: true };

@@ -15,8 +15,8 @@ export type Right = Access | 'describe';
 export function requireRight(client: Client, right: Right, name: ChannelName): void {
   // No resource has so long a name, and the rules keep the names that they have been asked about.
   const channel = name.length > NAME_CHARS_MAX ? (cut(name, NAME_CHARS_MAX) as ChannelName) : name;
-  if (right !== 'describe') client.require('log', right, channel);
-  else if (!client.sees('log', channel)) client.require('log', 'read', channel);
+  if (right === 'describe') client.requireSight('log', channel);
+  else client.require('log', right, channel);
 }
 
 /** The right is checked first, so that a client without it cannot find out which topics exist. */

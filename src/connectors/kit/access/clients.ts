@@ -48,6 +48,7 @@ export function createClients(
     may: (requirement) => client.may(requirement),
     require: (kind, access, channel) => client.require(kind, access, channel),
     sees: (kind, channel) => client.sees(kind, channel),
+    requireSight: (kind, channel) => client.requireSight(kind, channel),
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
     reportRefused: (error, describe) => refusedSends.report(client, error, describe),
     suggest: (known) => refusedSends.suggest(client, known),
