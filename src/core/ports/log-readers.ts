@@ -20,6 +20,8 @@ export interface LogWait {
   /** The reader, as in message events. */
   readonly consumer?: string | undefined;
   readonly ahead?: number | undefined;
+  /** A resource of nearly the same name that has a reader, if this one has none. The client may have no right to it. */
+  readonly similar?: ChannelName | undefined;
   /** It will probably stay until somebody acts. */
   readonly isStuck: boolean;
 }

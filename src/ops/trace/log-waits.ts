@@ -19,9 +19,10 @@ export async function waitingInLogs(
 ): Promise<Json<'Waiting'>[]> {
   const waiting: Json<'Waiting'>[] = [];
   let logsLeft = LOGS_MAX;
+  const mayRead = (channel: ChannelName): boolean => client.may({ kind: 'log', access: 'read', channel });
   for (const [resource, all] of idsByLog(events)) {
     const { readers } = tracer.viewOf(resource);
-    if (readers === undefined || !client.may({ kind: 'log', access: 'read', channel: resource })) continue;
+    if (readers === undefined || !mayRead(resource)) continue;
     const doubt = (ids: readonly string[], why: string): void => {
       const sentence = `it is not known whether it waits: ${why}`;
       for (const messageId of ids)
@@ -37,7 +38,11 @@ export async function waitingInLogs(
       `only ${INSPECTED_MAX} messages of a log are examined at a time`,
     );
     try {
-      for (const wait of await readers.explain({ resource, ids })) waiting.push({ resource, ...wait });
+      for (const { similar, ...wait } of await readers.explain({ resource, ids })) {
+        const hint =
+          similar !== undefined && mayRead(similar) ? `; ${similar} has a similar name and a consumer` : '';
+        waiting.push({ resource, ...wait, sentence: wait.sentence + hint });
+      }
     } catch (caught) {
       doubt(ids, BrokerError.from(caught).message);
     }

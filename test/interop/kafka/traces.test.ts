@@ -172,6 +172,20 @@ describe('a record that nobody has committed', () => {
     ]);
   });
 
+  it('names the topic that a group reads, if its own topic has nearly that name', async () => {
+    const mq = await startKafkaKit();
+    await mq.consumer('billing');
+    for (const topic of ['ordres', 'refunds']) {
+      const send = await mq.producer({}, topic);
+      await send('lost');
+    }
+    const reason = 'no-consumer: no consumer group subscribes to the topic';
+    expect(await mq.reasons('ordres-0@0')).toEqual([
+      `${reason}; kafka.orders has a similar name and a consumer`,
+    ]);
+    expect(await mq.reasons('refunds-0@0')).toEqual([reason]);
+  });
+
   it('waits for a group that is behind, is rebalancing or has no members, and only a running group keeps the broker busy', async () => {
     const mq = await startKafkaKit();
     const { consumer } = await mq.consumer('billing', { autoCommit: false });

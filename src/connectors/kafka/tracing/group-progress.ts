@@ -2,6 +2,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogReaders, LogWait, ReaderLag } from '../../../core/ports/log-readers.js';
 import { STUCK_AFTER_MS } from '../../../core/waiting-types.js';
+import { closestName } from '../../kit/files/suggest.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
 import { topicsOf, type GroupDescription } from '../groups/group.js';
@@ -17,6 +18,8 @@ import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
 const GROUPS_NAMED_MAX = 5;
 /** The pages of markers and aborted records that are skipped before a lag is taken as it is. */
 const SKIPPED_PAGES_MAX = 64;
+/** Most topics whose names are compared with that of a topic which no group reads. */
+const SIMILAR_NAMES_MAX = 200;
 
 type Reason = Omit<LogWait, 'messageId'>;
 
@@ -57,6 +60,7 @@ export class GroupProgress implements LogReaders {
     const groups = this.#coordinator.all().map((group) => group.describe());
     const fault = this.#faults?.refusalOfReceives(resource);
     const positions: Position[][] = [];
+    const similar = this.#similarConsumed(topic, groups);
     const waits = [...places.found].flatMap(([messageId, place]) => {
       const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
       const reasons = reasonsOf(place, all, fault);
@@ -64,7 +68,12 @@ export class GroupProgress implements LogReaders {
       const isEarly =
         this.#clock.now() - place.storedAt < STUCK_AFTER_MS &&
         reasons.some(({ code }) => code === 'no-consumer');
-      return reasons.map((reason) => ({ messageId, ...reason, isStuck: reason.isStuck && !isEarly }));
+      return reasons.map((reason) => ({
+        messageId,
+        ...reason,
+        similar: all.length === 0 && reason.code === 'no-consumer' ? similar : undefined,
+        isStuck: reason.isStuck && !isEarly,
+      }));
     });
     const sentence = 'it is not known whether it waits: it is beyond the limits of the search in its topic';
     for (const messageId of places.unknown)
@@ -89,6 +98,17 @@ export class GroupProgress implements LogReaders {
         }
     }
     return lags;
+  }
+
+  /** A producer creates the topic whose name it mistypes, so no error points at its mistake. */
+  #similarConsumed({ name }: Topic, groups: readonly GroupDescription[]): ChannelName | undefined {
+    const consumed = new Set(groups.flatMap((group) => [...topicsOf(group)]));
+    if (consumed.has(name)) return undefined;
+    const candidates = [...consumed]
+      .slice(0, SIMILAR_NAMES_MAX)
+      .filter((other) => findTopic(this.#broker.registry, other) !== undefined);
+    const similar = closestName(name, candidates);
+    return similar === undefined ? undefined : channelOf(similar);
   }
 
   #positions(groups: readonly GroupDescription[], topic: Topic, partition: number): Position[] {
