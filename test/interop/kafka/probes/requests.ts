@@ -31,7 +31,10 @@ export function listing(name: string, timestamp: number, fields: object = {}): F
 }
 
 export function committing(name: string, committedOffset = 1, fields: object = {}) {
-  return { groupId: name, topics: [{ name, partitions: [{ committedOffset, ...fields }] }] };
+  return {
+    groupId: name,
+    topics: [{ name, partitions: [{ partitionIndex: 0, committedOffset, ...fields }] }],
+  };
 }
 
 export function askOffsets(d: Dialogue, label: string, fields: object = {}, requireStable = false) {

@@ -29,7 +29,12 @@ async function init(
   return { transactionalId: d.name, producerId, producerEpoch };
 }
 
-function addPartitions(d: Dialogue, label: string, producer: Producer, partitions = [0], version = 3) {
+function addPartitions(
+  d: Dialogue,
+  label: string,
+  producer: Producer,
+  { partitions = [0], version = 3 } = {},
+) {
   return d.ask(label, 'AddPartitionsToTxn', version, {
     v3AndBelowTransactionalId: producer.transactionalId,
     v3AndBelowProducerId: producer.producerId,
@@ -38,7 +43,12 @@ function addPartitions(d: Dialogue, label: string, producer: Producer, partition
   });
 }
 
-function send(d: Dialogue, label: string, producer: Producer, baseSequence = 0, isTransactional = true) {
+function send(
+  d: Dialogue,
+  label: string,
+  producer: Producer,
+  { baseSequence = 0, isTransactional = true } = {},
+) {
   const batch = batchAt([1000], { ...producer, baseSequence, isTransactional });
   return d.ask(label, 'Produce', 11, {
     ...producing(d.name, batch),
@@ -63,10 +73,10 @@ async function read(d: Dialogue, label: string): Promise<void> {
 /** Every request of a producer that should be refused. */
 async function askAs(d: Dialogue, label: string, producer: Producer): Promise<void> {
   await addPartitions(d, label, producer);
-  await addPartitions(d, `${label}, version 1`, producer, [0], 1);
+  await addPartitions(d, `${label}, version 1`, producer, { version: 1 });
   await addOffsets(d, label, producer);
   await commitOffsets(d, label, producer);
-  await send(d, label, producer, 0);
+  await send(d, label, producer);
   await end(d, label, producer, true);
   await d.ask(`${label}, version 1`, 'EndTxn', 1, producer);
 }
@@ -113,11 +123,11 @@ export const TRANSACTION_PROBES: Record<string, Probe> = {
       ...producing(d.name, batchAt([1000], { ...producer, baseSequence: 0, isTransactional: true })),
       transactionalId: d.name,
     });
-    await addPartitions(d, 'one missing partition', producer, [1, 0]);
+    await addPartitions(d, 'one missing partition', producer, { partitions: [1, 0] });
     await addPartitions(d, 'valid', producer);
     await send(d, 'valid', producer);
     await send(d, 'repeated', producer);
-    await send(d, 'outside the transaction', producer, 1, false);
+    await send(d, 'outside the transaction', producer, { baseSequence: 1, isTransactional: false });
     await d.ask(
       'no transactional id',
       'Produce',
@@ -137,9 +147,9 @@ export const TRANSACTION_PROBES: Record<string, Probe> = {
     await end(d, 'abort after the commit', producer, false);
     await describe(d, 'committed');
     await read(d, 'committed');
-    await send(d, 'after the commit', producer, 1);
+    await send(d, 'after the commit', producer, { baseSequence: 1 });
     await addPartitions(d, 'second transaction', producer);
-    await send(d, 'second transaction', producer, 1);
+    await send(d, 'second transaction', producer, { baseSequence: 1 });
     await end(d, 'abort', producer, false);
     await end(d, 'abort again', producer, false);
     await end(d, 'commit after the abort', producer, true);
@@ -157,7 +167,7 @@ export const TRANSACTION_PROBES: Record<string, Probe> = {
     await read(d, 'fenced');
     await askAs(d, 'fenced', old);
     await addPartitions(d, 'second', current);
-    await send(d, 'old sequence', current, 1);
+    await send(d, 'old sequence', current, { baseSequence: 1 });
     await send(d, 'second', current);
     await init(d, 'own epoch during a transaction', current);
     await read(d, 'restarted');
