@@ -4,7 +4,10 @@ import type { Client } from './gatekeeper.js';
 import type { Access } from './resource.js';
 
 /** The batch logs as one client may use them. Deleting and rewriting records needs Write, as deleting the log does. */
-export function authorizedBatches(batches: BatchLogs, client: Pick<Client, 'require' | 'sees'>): BatchLogs {
+export function authorizedBatches(
+  batches: BatchLogs,
+  client: Pick<Client, 'require' | 'requireSight'>,
+): BatchLogs {
   const checked =
     <Request extends { readonly channel: ChannelName }, Result>(
       access: Access,

@@ -61,7 +61,7 @@ export class GroupProgress implements LogReaders {
     const fault = this.#faults?.refusalOfReceives(resource);
     const positions: Position[][] = [];
     const similar = this.#similarConsumed(topic, groups);
-    const waits = [...places.found].flatMap(([messageId, place]) => {
+    const waits: LogWait[] = [...places.found].flatMap(([messageId, place]) => {
       const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
       const reasons = reasonsOf(place, all, fault);
       // A consumer may be about to start.
