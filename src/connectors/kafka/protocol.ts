@@ -61,6 +61,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     faults: new InjectedFaults(context, groupService.operations, traces.reports),
     resets: new Resets(context.ownBroker, groups),
     current: () => context.placement?.current(),
+    forwardsRequests: context.placement !== undefined,
   };
   return {
     hooks: {

@@ -47,8 +47,7 @@ export function incomingOf(
     );
   if (version >= minVersion && version <= maxVersion) {
     // A login would take several ticks, during which a later request could overtake this one.
-    const isPipelined =
-      'handle' in handler && handler.isPipelined === true && connection.login.client !== undefined;
+    const isPipelined = mayPipeline(handler, shared) && connection.login.client !== undefined;
     const { maxTopics, maxPartitions } = shared.config;
     const request = decodeRequest(api, version, body, Math.max(maxTopics + maxPartitions, ELEMENTS_MIN));
     const decoded = { api, version, correlationId, clientId: clientId ?? '', request };
@@ -63,6 +62,14 @@ export function incomingOf(
     isPipelined: false,
     run: async () => encodeResponse(APIS.ApiVersions, 0, correlationId, refusal),
   };
+}
+
+function mayPipeline(
+  handler: Handler<ApiName> | OpenHandler<ApiName>,
+  { forwardsRequests }: Shared,
+): boolean {
+  if (!('handle' in handler)) return false;
+  return handler.isPipelined === 'locally' ? !forwardsRequests : handler.isPipelined === true;
 }
 
 /** Such an exchange has no way to report an error, so a failed login only closes the connection. */

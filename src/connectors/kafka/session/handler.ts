@@ -27,9 +27,10 @@ interface Versions {
 export interface Handler<Name extends ApiName> extends Versions {
   /**
    * It may start while earlier such requests of its connection still wait, and it runs even if the client has left since sending it. It
-   * must do in its first tick whatever has to happen in order. Any other request runs alone.
+   * must do in its first tick whatever has to happen in order. Any other request runs alone. `locally` is for a request that may be
+   * forwarded to another node, which would not keep the order.
    */
-  readonly isPipelined?: true;
+  readonly isPipelined?: true | 'locally';
   handle(request: Requests[Name], call: Call): Result<Name>;
 }
 

@@ -6,6 +6,8 @@ import { ErrorCode } from '../../wire/errors.js';
 
 export const offsetCommit: Handler<'OffsetCommit'> = {
   versions: [0, 9],
+  // A consumer that commits each record asynchronously would otherwise wait for one sync of the disk for each.
+  isPipelined: 'locally',
   async handle(request, call) {
     const { groupId, memberId, groupInstanceId: instanceId, generationIdOrMemberEpoch: generation } = request;
     const clientId = call.clientId.slice(0, GROUP_LIMITS.labelCharsMax);
