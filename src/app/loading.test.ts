@@ -60,7 +60,9 @@ function packagesOf(files: ReadonlySet<string>): ReadonlySet<string> {
 function connectorsIn(files: ReadonlySet<string>): readonly string[] {
   const own = [...files].filter(
     (file) =>
-      !/\/(descriptor|config|schema|queue-attribute-table|header-types|topics\/names)\.ts$/.test(file),
+      !/\/(descriptor|config|schema|queue-attribute-table|header-types|topics\/names|network\/listeners)\.ts$/.test(
+        file,
+      ),
   );
   return [...new Set(own.flatMap((file) => /^src\/connectors\/([^/]+)\//.exec(file)?.[1] ?? []))].sort();
 }

@@ -74,9 +74,16 @@ it('inspects a queue on another node, with the connections and prefetch of its r
   await broker.change([{ do: 'create-queue', channel }]);
   await broker.send(['a', 'b', 'c'].map((id) => message('q', id, { id })));
   const connection = { id: 'test-1@gateway', address: '192.0.2.7:4000' };
-  const who = { channel, consumer: 'worker', connection, dispatchMode: { kind: 'lease', leaseMs: 0 } } as const;
+  const who = {
+    channel,
+    consumer: 'worker',
+    connection,
+    dispatchMode: { kind: 'lease', leaseMs: 0 },
+  } as const;
   await broker.receive({ ...who, max: 1, waitMs: 0 });
-  await new Promise((onDeliveries, onCancel) => broker.consume({ ...who, credit: 1, onDeliveries, onCancel }));
+  await new Promise((onDeliveries, onCancel) =>
+    broker.consume({ ...who, credit: 1, onDeliveries, onCancel }),
+  );
   expect(await broker.inspect({ channel, ids: ['a', 'gone'], withReceivers: true })).toMatchObject({
     waits: [{ id: 'a', code: 'in-flight', consumer: 'worker', connection }],
     receivers: [
