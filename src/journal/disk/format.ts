@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { BrokerError } from '../../core/errors.js';
-import { newestFeatureFormat } from '../../core/ports/store-features.js';
+import { newestFeatureFormat, STORE_FEATURES } from '../../core/ports/store-features.js';
 import type { FileLayer } from './files/file-layer.js';
 import { readWhole, writeWhole } from './files/files.js';
 import { FORMAT_FILE } from './layout.js';
@@ -34,6 +34,15 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
       'precondition',
       `The store in ${directory} has format ${fields.format}, but this version of Polymq supports formats up to ${newest}. ` +
         'Use the version that wrote it, or a newer one',
+    );
+  }
+  // The numbers have gaps, because features share them with the checkpoint formats.
+  const known = [FORMAT, ...STORE_FEATURES.values()];
+  if (!known.includes(fields.format)) {
+    throw new BrokerError(
+      'precondition',
+      `The store in ${directory} has format ${fields.format}, but this version of Polymq supports only formats ${known.join(', ')}. ` +
+        `If ${path} was edited or damaged, restore it from a backup. Otherwise use the version that wrote it`,
     );
   }
   return fields;

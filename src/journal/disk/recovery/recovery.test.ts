@@ -2,6 +2,7 @@ import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
+import { newestFeatureFormat, STORE_FEATURES } from '../../../core/ports/store-features.js';
 import { entryOf, RecordingLog, TestStore } from '../../../../test/support/core/disk-store.js';
 
 let store: TestStore;
@@ -267,15 +268,36 @@ describe('checkpoints', () => {
 });
 
 describe("a store's format", () => {
-  it('is refused, with both version numbers, when it is newer', async () => {
+  async function filledWithFormat(format: number): Promise<void> {
     await filled(true);
-    store.write('format', Buffer.from('{"format":2,"extentBytes":4096,"epoch":3}'));
+    const fields = JSON.parse(store.read('format').toString()) as object;
+    store.write('format', Buffer.from(JSON.stringify({ ...fields, format })));
+  }
+
+  it('is refused, with both version numbers, when it is newer', async () => {
+    const newest = newestFeatureFormat();
+    await filledWithFormat(newest + 1);
     await expect(store.open()).rejects.toMatchObject({
       kind: 'precondition',
-      message: expect.stringMatching(
-        /has format 2, but this version of Polymq supports formats up to 1/,
+      message: expect.stringContaining(
+        `has format ${newest + 1}, but this version of Polymq supports formats up to ${newest}.`,
       ) as string,
     });
+  });
+
+  it.each([2, 3])('is refused when it is %i, which was never assigned', async (format) => {
+    await filledWithFormat(format);
+    await expect(store.open()).rejects.toMatchObject({
+      kind: 'precondition',
+      message: expect.stringContaining(
+        `has format ${format}, but this version of Polymq supports only formats 1, 4`,
+      ) as string,
+    });
+  });
+
+  it.each([1, ...STORE_FEATURES.values()])('is accepted when it is %i', async (format) => {
+    await filledWithFormat(format);
+    expect(await texts()).toEqual(TEXTS);
   });
 
   it('is refused when its format file is damaged or gone', async () => {
