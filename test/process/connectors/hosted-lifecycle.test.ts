@@ -74,7 +74,7 @@ describe("a hosted protocol's server", () => {
     alter({ restore, lead, slowMetrics, stop });
     const started = vi.spyOn(HostedConnector.prototype, 'start');
     const running = await startBroker({});
-    const connector = started.mock.contexts[0] as HostedConnector;
+    const connector = (started.mock.contexts as HostedConnector[]).find(({ name }) => name === 'lines')!;
     open(running);
     await expect.poll(() => restore).toHaveBeenCalled();
     await connector.slowMetrics();
