@@ -91,13 +91,16 @@ async function commandLines(load: Load, words: readonly string[] = []): Promise<
     error: write,
     input: () => Readable.from([]),
   });
+  // An unknown command gets the help of its parent, which would lead to the same command without end.
+  const command = ['polymq', ...words].join(' ');
+  if (!help.includes(`Usage: ${command}`)) throw new Error(`'${command}' has no help of its own:\n${help}`);
   const [options = '', commands = ''] = help.split('\nCommands:\n');
   const flags = [...options.matchAll(/^ {2}(?:(-\w), )?(--[\w-]+)/gm)].flatMap(([, ...names]) =>
     names.filter(Boolean),
   );
-  const lines = flags.map((flag) => `command ${['polymq', ...words, flag].join(' ')}`);
-  for (const [, command = ''] of commands.matchAll(/^ {2}(?!help)([a-z]+)/gm))
-    lines.push(...(await commandLines(load, [...words, command])));
+  const lines = flags.map((flag) => `command ${command} ${flag}`);
+  for (const [, word = ''] of commands.matchAll(/^ {2}(?!help)([a-z][\w-]*)/gm))
+    lines.push(...(await commandLines(load, [...words, word])));
   return lines;
 }
 
