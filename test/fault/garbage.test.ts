@@ -27,12 +27,17 @@ const BEGINNINGS: readonly Buffer[] = [
     'POST / HTTP/1.1\r\nHost: x\r\nX-Amz-Target: AmazonSQS.SendMessage\r\nContent-Length: 50\r\n\r\n{"QueueUrl"',
   ),
   Buffer.from([22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3]),
+  // Kafka: Metadata version 1, for all topics.
+  Buffer.from('0000000e0003000100000001ffffffffffff', 'hex'),
 ];
 
 /** Input that declares or has a size beyond every limit. */
 const OVERSIZE: readonly Buffer[] = [
   // AMQP: a frame of 2 GiB, after the greeting.
   Buffer.concat([AMQP_HEADER, Buffer.from([1, 0, 0, 0x7f, 0xff, 0xff, 0xff])]),
+  // Kafka: a request of 2 GiB, and a list of two billion topics.
+  Buffer.from('7fffffff00030001', 'hex'),
+  Buffer.from('0000000e0003000100000001ffff7fffffff', 'hex'),
   // HTTP/2: a frame of 16 MiB, and a header block that never ends.
   Buffer.concat([HTTP2_PREFACE, Buffer.from([0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1])]),
   Buffer.concat([HTTP2_PREFACE, ...Array.from({ length: 50 }, () => continuation(16_000))]),
@@ -64,7 +69,7 @@ describe(`bad input (seed ${SEED})`, () => {
 
   it('garbage, half frames and oversize requests on every port leave good clients alone', async () => {
     const random = new SeededIds(SEED);
-    expect(broker.addresses.size).toBeGreaterThanOrEqual(8);
+    expect(broker.addresses.size).toBeGreaterThanOrEqual(9);
     const wires = await openWires(broker, 'garbage', { waits: true });
     let attacking = true;
     const good = wires.map((wire) => exchange(wire, () => attacking));

@@ -84,14 +84,14 @@ describe('the installed library', () => {
       const on = { enable: true, port: 0 };
       const broker = await startPolymq({ config: {
         host: '127.0.0.1', api: { port: 0 }, store: { path: 'data' }, grpc: on, rest: on,
-        connectors: { aws: on, amqp: on, gcp: { enable: true }, pubSub: { port: 0 } },
+        connectors: { aws: on, amqp: on, kafka: on, gcp: { enable: true }, pubSub: { port: 0 } },
       } });
       const result = { before, running: state(), listeners: broker.addresses.length, same: released.startPolymq === startPolymq };
       await broker.stop();
       console.log(JSON.stringify(result));`,
     );
     const result = JSON.parse((await run(project, [process.execPath, 'host.js'])).out);
-    expect(result).toEqual({ before: result.before, running: result.before, listeners: 6, same: true });
+    expect(result).toEqual({ before: result.before, running: result.before, listeners: 7, same: true });
   });
 
   it('has types that compile strictly and reject a wrong setting', async () => {

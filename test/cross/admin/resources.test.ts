@@ -52,7 +52,7 @@ describe('the resource list with 2,000 queues', () => {
 
   it.each([
     ['sort=size', '400 sort: must be one of name'],
-    ['protocol=kafka', "400 There is no protocol 'kafka'"],
+    ['protocol=pigeon', "400 There is no protocol 'pigeon'"],
     ['sort=name&kind=box', "400 There are no resources of the kind 'box'"],
     ['sort=name&after=x', '400 after: cannot be combined'],
   ])('rejects %s', async (query, error) => {
@@ -74,6 +74,7 @@ describe('one resource', () => {
       'amqp-exchange': { name: 'all/x', type: 'topic' },
       'amqp-queue': { name: 'all.q' },
       'amqp-binding': { source: 'all/x', destination: 'all.q', routingKey: '.'.repeat(255) },
+      'kafka-topic': { name: 'all' },
       'native-queue': { name: 'all' },
       'native-log': { name: 'all-log' },
       alias: { alias: 'all-alias', channel: 'sqs.all' },
@@ -265,20 +266,23 @@ describe('connections', () => {
     await expect(api.call('DELETE', `connections/${listed.id}`)).rejects.toThrow('404');
   });
 
-  it.each(['aws', 'gcp', 'native-grpc', 'native-rest'])('lists and closes one of %s', async (protocol) => {
-    const api = new AdminApi(server());
-    const socket = createConnection(server().address(protocol).port, '127.0.0.1')
-      .on('error', () => undefined)
-      .resume();
-    onTestFinished(() => void socket.destroy());
-    const closed = new Promise((resolve) => socket.on('close', resolve));
-    await once(socket, 'connect');
-    const list = (): Promise<{ connections: { id: string }[] }> =>
-      api.call('GET', `connections?protocol=${protocol}`);
-    await expect
-      .poll(list, PATIENT)
-      .toMatchObject({ connections: [{ peer: `127.0.0.1:${socket.localPort ?? 0}` }] });
-    await api.call('DELETE', `connections/${(await list()).connections[0]?.id ?? ''}`);
-    await closed;
-  });
+  it.each(['aws', 'gcp', 'kafka', 'native-grpc', 'native-rest'])(
+    'lists and closes one of %s',
+    async (protocol) => {
+      const api = new AdminApi(server());
+      const socket = createConnection(server().address(protocol).port, '127.0.0.1')
+        .on('error', () => undefined)
+        .resume();
+      onTestFinished(() => void socket.destroy());
+      const closed = new Promise((resolve) => socket.on('close', resolve));
+      await once(socket, 'connect');
+      const list = (): Promise<{ connections: { id: string }[] }> =>
+        api.call('GET', `connections?protocol=${protocol}`);
+      await expect
+        .poll(list, PATIENT)
+        .toMatchObject({ connections: [{ peer: `127.0.0.1:${socket.localPort ?? 0}` }] });
+      await api.call('DELETE', `connections/${(await list()).connections[0]?.id ?? ''}`);
+      await closed;
+    },
+  );
 });

@@ -5,6 +5,7 @@ import { connect as tlsConnect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { TestAuthority, writePems, type Certificate } from '../../support/harness/certificates.js';
+import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 import { isBalanced } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { startServer } from '../../support/broker/server.js';
@@ -277,6 +278,12 @@ describe('with a certificate and plain connections allowed', () => {
 
   it.each(rows)('%s is spoken over TLS all the same', async (_name, row) => {
     await row.speak(portOf(running, row), shows());
+  });
+
+  it('Kafka answers in the clear on a port of its own', async () => {
+    const client = await KafkaWireClient.connect(running.address('kafka').port);
+    expect(await client.call('ApiVersions', 0, {})).toMatchObject({ errorCode: 0 });
+    await client.close();
   });
 
   it.each(['native-rest', 'aws', 'gcp', 'amqp-websocket', 'amqp-management', 'api'])(

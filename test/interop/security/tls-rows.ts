@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { request } from 'node:https';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect as tlsConnect } from 'node:tls';
@@ -9,7 +10,9 @@ import { credentials } from '@grpc/grpc-js';
 import { connect, credentials as amqpCredentials } from 'amqplib';
 import { Agent } from 'node:https';
 import { WebSocket } from 'ws';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import type { Certificate } from '../../support/harness/certificates.js';
+import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 import { NativeClient } from '../../support/clients/native-client.js';
 
 /** How a client speaks TLS. */
@@ -252,6 +255,24 @@ async function amqpManagement(port: number, tls: TlsClient, name = 'guest'): Pro
   accepted(answer.status === 201 || answer.status === 204 ? { ...answer, status: 200 } : answer);
 }
 
+async function kafka(port: number, tls: TlsClient): Promise<void> {
+  const socket = tlsConnect({ host: 'localhost', port, ca: tls.ca, ...own(tls) });
+  const client = new KafkaWireClient(socket, 'somebody');
+  try {
+    await once(socket, 'secureConnect');
+    const { topics } = await client.call('CreateTopics', 7, {
+      topics: [{ name: QUEUE, numPartitions: 1, replicationFactor: 1 }],
+      timeoutMs: 10_000,
+    });
+    const code = topics[0]?.errorCode;
+    if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw new Refused(JSON.stringify(topics));
+    if (code !== ErrorCode.NONE && code !== ErrorCode.TOPIC_ALREADY_EXISTS)
+      throw new Error(JSON.stringify(topics));
+  } finally {
+    await client.close();
+  }
+}
+
 async function api(port: number, tls: TlsClient): Promise<void> {
   const body = JSON.stringify({ messages: [{ body: 'x' }] });
   const headers = { 'content-type': 'application/json' };
@@ -281,6 +302,7 @@ export const TLS_ROWS: readonly TlsRow[] = [
   { name: 'AMQP', listener: 'amqps', speak: amqps, identity: 'certificate' },
   { name: 'AMQP over WebSocket', listener: 'amqp-websocket', speak: amqpWebSocket, identity: 'name' },
   { name: 'AMQP management', listener: 'amqp-management', speak: amqpManagement, identity: 'name' },
+  { name: 'Kafka', listener: 'kafka-tls', speak: kafka, identity: 'certificate' },
   { name: 'admin API', listener: 'api', speak: api, identity: 'certificate' },
 ];
 

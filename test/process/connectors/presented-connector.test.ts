@@ -56,9 +56,8 @@ describe('every descriptor', () => {
     for (const one of presented) {
       const { role, edge } = manager.collection(one.kind).description;
       expect(one.kind.split('-')[0]).toBe(one.protocol);
-      expect(one.list, one.kind).toBe(
-        edge === undefined ? (role === 'queue' ? 'queues' : 'topics') : 'routing',
-      );
+      const listOfRole = role === 'queue' ? 'queues' : role === 'reader' ? 'groups' : 'topics';
+      expect(one.list, one.kind).toBe(edge === undefined ? listOfRole : 'routing');
       if (one.list !== 'topics' || one.subscribe === null) continue;
       const { fields } = manager.collection(one.subscribe.kind).description;
       expect(fields.map(({ path }) => path.join('.'))).toEqual(
@@ -82,8 +81,8 @@ describe('the command line, with a connector that is added to the list', () => {
     const running = await start();
     const help = async (...args: string[]): Promise<string> =>
       (await runCli(running, args)).out.replaceAll(/\s+/g, ' ');
-    expect(await help('--help')).toContain('AMQP and Lines clients');
-    const words = 'separated by commas (native, sqs, sns, pubsub, amqp, lines)';
+    expect(await help('--help')).toContain('AMQP, Kafka and Lines clients');
+    const words = 'separated by commas (native, sqs, sns, pubsub, amqp, kafka, lines)';
     expect(await help('connections', 'list', '-h')).toContain(words);
     expect(await help('resources', 'help', 'list')).toContain(words);
     expect(await help('resources', 'list', '--help')).toContain('lines-box');
@@ -178,6 +177,7 @@ describe('the test kit, with a connector that is added to the list', () => {
       aws: mq.env['AWS_ENDPOINT_URL'],
       gcp: mq.env['PUBSUB_EMULATOR_HOST'],
       amqp: mq.env['AMQP_URL'],
+      kafka: mq.env['KAFKA_BROKERS'],
     });
     const client = await connect(port);
     await client.ask('MAKE inbox');
@@ -190,7 +190,7 @@ describe('the test kit, with a connector that is added to the list', () => {
     expect(Object.keys(mq.endpoints).sort()).toEqual(['api', 'aws', 'lines']);
     expect(mq.env).not.toHaveProperty('AMQP_URL');
     await expect(startKit({ protocols: ['line'] })).rejects.toThrow(
-      "startTestBroker: There is no protocol 'line'. The protocols are: sqs, sns, pubsub, amqp, lines, native.",
+      "startTestBroker: There is no protocol 'line'. The protocols are: sqs, sns, pubsub, amqp, kafka, lines, native.",
     );
   });
 });

@@ -13,6 +13,7 @@ const PORTS = [
   'api',
   'aws',
   'gcp',
+  'kafka',
   'native-grpc',
   'native-rest',
 ] as const;
@@ -20,6 +21,15 @@ const PORTS = [
 const utf8 = (text: string): Buffer => Buffer.from(text, 'utf8');
 const HTTP2_PREFACE = utf8('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 const AMQP_HEADER = Buffer.from([0x41, 0x4d, 0x51, 0x50, 0, 0, 9, 1]);
+
+/** A version 3 Kafka request with the correlation id 1 and no client id. */
+function kafkaRequest(apiKey: number, body: Buffer): Buffer {
+  const header = Buffer.from([0, 0, 0, 0, 0, apiKey, 0, 3, 0, 0, 0, 1, 255, 255]);
+  header.writeInt32BE(header.length - 4 + body.length);
+  return Buffer.concat([header, body]);
+}
+const KAFKA_PRODUCE = 0;
+const KAFKA_METADATA = 3;
 
 /** Valid openings of each protocol, followed by invalid input. */
 function attacks(): readonly (readonly [name: string, bytes: Buffer])[] {
@@ -49,6 +59,10 @@ function attacks(): readonly (readonly [name: string, bytes: Buffer])[] {
     ],
     ['broken chunks', utf8('POST / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\nzz\r\nhello')],
     ['a TLS hello', Buffer.from('16030100f8010000f40303', 'hex')],
+    ['a Kafka header and noise', kafkaRequest(KAFKA_PRODUCE, noise(4096))],
+    ['a Kafka request that says it has 2 GiB', Buffer.from('7fffffff00030003', 'hex')],
+    ['a Kafka list of two billion topics', kafkaRequest(KAFKA_METADATA, Buffer.from('7fffffff', 'hex'))],
+    ['half a Kafka request', kafkaRequest(KAFKA_METADATA, Buffer.alloc(80)).subarray(0, 40)],
   ];
 }
 

@@ -44,6 +44,7 @@ describe('npm start', () => {
           'api',
           'aws',
           'gcp',
+          'kafka',
           'native-grpc',
           'native-rest',
         ]);

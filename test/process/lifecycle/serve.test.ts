@@ -47,6 +47,7 @@ describe('polymq serve, as a process', () => {
       'api',
       'aws',
       'gcp',
+      'kafka',
       'native-grpc',
       'native-rest',
     ]);
@@ -134,7 +135,14 @@ describe('polymq serve, as a process', () => {
   });
 
   it('says that no connector is enabled, mentions --all and keeps running', async () => {
-    const switches = ['GRPC', 'REST', 'CONNECTORS_AWS', 'CONNECTORS_GCP', 'CONNECTORS_AMQP'];
+    const switches = [
+      'GRPC',
+      'REST',
+      'CONNECTORS_AWS',
+      'CONNECTORS_GCP',
+      'CONNECTORS_AMQP',
+      'CONNECTORS_KAFKA',
+    ];
     const environment = Object.fromEntries(switches.map((name) => [`${name}_ENABLE`, 'false']));
     const broker = await spawned({ folder: folder(), environment });
     expect(broker.lines).toContainEqual(

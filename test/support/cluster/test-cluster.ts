@@ -285,6 +285,7 @@ function withFreePorts(config: ConfigOverrides): ConfigOverrides {
       aws: { ...connectors?.aws, port: 0 },
       pubSub: { ...connectors?.pubSub, port: 0 },
       amqp: { ...connectors?.amqp, ...FREE_PORTS.connectors?.amqp },
+      kafka: { ...connectors?.kafka, ...FREE_PORTS.connectors?.kafka },
     },
   };
 }

@@ -6,6 +6,7 @@ import { CreateQueueCommand, ListQueuesCommand, SQSClient } from '@aws-sdk/clien
 import { credentials } from '@grpc/grpc-js';
 import { PubSub } from '@google-cloud/pubsub';
 import { connect, credentials as amqpCredentials } from 'amqplib';
+import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../../src/app/index.js';
 import { TestAuthority, writePems, type Certificate } from '../../../support/harness/certificates.js';
@@ -112,6 +113,19 @@ async function talkToAll(running: RunningBroker, client?: Certificate): Promise<
   const channel = await amqp.createChannel();
   expect((await channel.assertQueue('over-tls')).queue).toBe('over-tls');
   await amqp.close();
+
+  const kafka = new Kafka({
+    brokers: [`localhost:${running.address('kafka-tls').port}`],
+    ssl: { ca: [authority.certificate], ...own },
+    logLevel: logLevel.NOTHING,
+  }).admin();
+  try {
+    await kafka.connect();
+    await kafka.createTopics({ topics: [{ topic: 'over-tls' }] });
+    expect(await kafka.listTopics()).toContain('over-tls');
+  } finally {
+    await kafka.disconnect();
+  }
 
   expect(await get(running.address('api').port, '/health', client)).toMatchObject({ status: 200 });
   expect(await get(running.address('native-rest').port, '/ping', client)).toMatchObject({ status: 200 });
