@@ -41,6 +41,7 @@ export default {
   ignoreBinaries: [
     'apt-get',
     'flock',
+    'java',
     'podman',
     'taskset',
     'epmd',

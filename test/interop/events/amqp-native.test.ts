@@ -133,9 +133,7 @@ describe('message events of AMQP', () => {
   ])('report the overflow of a queue with %s', async (overflow, lost, reason) => {
     await channel.assertQueue(overflow, { maxLength: 1, arguments: { 'x-overflow': overflow } });
     for (const i of [0, 1]) await publish('', overflow, { messageId: `${overflow}-${i}` });
-    expect(o.journeys.lines(`${overflow}-${lost}`)).toContain(
-      `dropped amqp.default.${overflow}: ${reason}`,
-    );
+    expect(o.journeys.lines(`${overflow}-${lost}`)).toContain(`dropped amqp.default.${overflow}: ${reason}`);
     expect(o.journeys.of(`${overflow}-${lost}`)[0]?.event).toBe('published');
   });
 

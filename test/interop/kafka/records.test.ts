@@ -21,11 +21,17 @@ describe('produce and fetch', () => {
       { value: null, timestamp: '500' },
     ];
     await producer.send({ topic: 'kept', messages, compression: CompressionTypes.GZIP });
-    expect(await producer.send({ topic: 'kept', messages: [{ value: '' }] })).toMatchObject([{ baseOffset: '2' }]);
+    expect(await producer.send({ topic: 'kept', messages: [{ value: '' }] })).toMatchObject([
+      { baseOffset: '2' },
+    ]);
     const { records, values, highWatermark } = await fetchFrom(await wireOf(server()), 'kept', 0);
     expect([values, highWatermark]).toEqual([['0:a', '1:null', '2:'], 3]);
     expect(records.slice(0, 2)).toMatchObject([
-      { key: Buffer.from('k'), timestamp: 1000, headers: [{ value: Buffer.from('1') }, { value: Buffer.from([255]) }] },
+      {
+        key: Buffer.from('k'),
+        timestamp: 1000,
+        headers: [{ value: Buffer.from('1') }, { value: Buffer.from([255]) }],
+      },
       { key: null, timestamp: 500 },
     ]);
   });
@@ -51,10 +57,17 @@ describe('produce and fetch', () => {
 
   it('stores what a producer with acks=0 sent before it left', async () => {
     const wire = await withTopic('unacked');
-    const request = { acks: 0, topicData: [{ name: 'unacked', partitionData: [{ index: 0, records: batchOf(['a']) }] }] };
-    wire.socket.end(Buffer.concat(Array.from({ length: 300 }, (_, i) => encodeRequest(APIS.Produce, 9, i, request)).flat()));
+    const request = {
+      acks: 0,
+      topicData: [{ name: 'unacked', partitionData: [{ index: 0, records: batchOf(['a']) }] }],
+    };
+    wire.socket.end(
+      Buffer.concat(Array.from({ length: 300 }, (_, i) => encodeRequest(APIS.Produce, 9, i, request)).flat()),
+    );
     const reader = await wireOf(server());
-    await expect.poll(async () => (await fetchFrom(reader, 'unacked', 0)).highWatermark, { timeout: 20_000 }).toBe(300);
+    await expect
+      .poll(async () => (await fetchFrom(reader, 'unacked', 0)).highWatermark, { timeout: 20_000 })
+      .toBe(300);
   });
 
   it('returns the first batch whatever its size, and refuses an offset outside the log', async () => {
@@ -63,7 +76,9 @@ describe('produce and fetch', () => {
     await produce(wire, 'range', batchOf(['c']));
     expect((await fetchFrom(wire, 'range', 1, { partitionMaxBytes: 1 })).values).toEqual(['0:a', '1:b']);
     expect(await fetchFrom(wire, 'range', 4)).toMatchObject({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
-    expect(await fetchFrom(wire, 'range', 0, { partition: 1 })).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
+    expect(await fetchFrom(wire, 'range', 0, { partition: 1 })).toMatchObject({
+      errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    });
   });
 
   it('stores nothing of a damaged, oversized, repeated or misordered batch', async () => {
@@ -72,9 +87,14 @@ describe('produce and fetch', () => {
     const damaged = batchOf(['abc']);
     damaged[damaged.length - 2] = 0;
     expect(await produce(wire, 'refused', damaged)).toMatchObject({ errorCode: ErrorCode.CORRUPT_MESSAGE });
-    expect(await produce(wire, 'refused', batchOf(['x'.repeat(2 ** 20)]))).toMatchObject({ errorCode: ErrorCode.MESSAGE_TOO_LARGE });
+    expect(await produce(wire, 'refused', batchOf(['x'.repeat(2 ** 20)]))).toMatchObject({
+      errorCode: ErrorCode.MESSAGE_TOO_LARGE,
+    });
     for (let i = 0; i < 2; i++)
-      expect(await produce(wire, 'refused', batchOf(['once'], producer))).toMatchObject({ errorCode: 0, baseOffset: 0 });
+      expect(await produce(wire, 'refused', batchOf(['once'], producer))).toMatchObject({
+        errorCode: 0,
+        baseOffset: 0,
+      });
     expect(await produce(wire, 'refused', batchOf(['gap'], { ...producer, baseSequence: 2 }))).toMatchObject({
       errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
     });
@@ -98,7 +118,10 @@ describe('produce and fetch', () => {
     const body = JSON.stringify({ messages: [{ body: 'b', tags: { kafka_key: 'other', h: '2' } }] });
     await fetch(url, { method: 'POST', body, headers: { 'content-type': 'application/json' } });
     expect(await (await fetch(url)).json()).toMatchObject({
-      events: [{ id: 'shared-0@0', sequence: 1, body: 'a', tags: { h: '1', kafka_key: 'k' } }, { sequence: 2, body: 'b' }],
+      events: [
+        { id: 'shared-0@0', sequence: 1, body: 'a', tags: { h: '1', kafka_key: 'k' } },
+        { sequence: 2, body: 'b' },
+      ],
     });
     expect((await fetchFrom(wire, 'shared', 1)).records).toMatchObject([
       { offset: 1, key: Buffer.from('other'), headers: [{ name: 'h', value: Buffer.from('2') }] },
