@@ -146,7 +146,7 @@ describe.skipIf(found === undefined)('web pages in a browser', () => {
     await page.goto(`http://proxy.test:${(proxy.address() as AddressInfo).port}/#/queues/proxied`);
     await page.getByText('Send a message').click();
     await page.getByLabel('Body').fill('through a proxy');
-    await page.getByRole('button', { name: 'Send' }).click();
+    await page.getByRole('button', { name: 'Send', exact: true }).click();
     await page.getByText('Sent 1 message.').waitFor();
     await page.goto('about:blank');
     proxy.close();
