@@ -35,8 +35,10 @@ const KEPT_ON_PURPOSE = [
   // Google's client leaves a connection open, whose header table has 4 KiB.
   'HeaderTable.',
 ];
-/** The empty path holds Node's own objects, such as pending writes. */
-const isLeak = (path: string) => path !== '' && !KEPT_ON_PURPOSE.some((part) => path.includes(part));
+/** Node's own objects, such as pending writes, and the modules' variables, each of which holds one object. */
+const FIXED_PATHS = ['', 'ModuleWrap.N'];
+const isLeak = (path: string) =>
+  !FIXED_PATHS.includes(path) && !KEPT_ON_PURPOSE.some((part) => path.includes(part));
 
 const folder = temporaryFolder();
 const heapFile = join(folder.path, 'broker.heapsnapshot');
@@ -63,6 +65,8 @@ beforeAll(async () => {
   });
   rig = new Rig(broker);
   await rig.start();
+  // This loads every connector's code for resources now, so that it cannot be loaded between the two snapshots.
+  await rig.http('api', 'GET', '/api/v1/resources');
   first = await round(1);
   second = await round(2);
 });
