@@ -14,7 +14,7 @@ const FIELD_NUMBER_MAX = 10_000;
 /** Deeper messages are shown in base64. Each level reads its bytes again. */
 const DEPTH_MAX = 12;
 /** Control characters that text does not have. Text may have white space, the escape of terminals, and the zeros of UTF-16 or C. */
-// eslint-disable-next-line no-control-regex
+// eslint-disable-next-line no-control-regex -- control characters are what tells binary data from text
 const NOT_IN_TEXT = /[\x01-\x08\x0e-\x1a\x1c-\x1f]/;
 /** The first bytes decide whether a body is text. Protobuf has tags and lengths among them. */
 const SAMPLE_BYTES = 4096;
