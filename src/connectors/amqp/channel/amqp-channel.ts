@@ -3,12 +3,14 @@ import type { Consumer as BrokerConsumer, Delivery } from '../../../core/queue-t
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts } from '../mapping/delivery-parts.js';
+import { withEncodedValue } from '../mapping/value-bodies.js';
 import type { Queue } from '../topology/types.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { replyErrorOf } from '../errors.js';
 import type { AckedChannel } from './acknowledgements.js';
 import { Acknowledgements } from './acknowledgements.js';
+import type { DeliveredContent } from './client-writer.js';
 import { Confirms } from './confirms.js';
 import type { ConsumerOptions } from './consuming/consumer.js';
 import { Consumer, inExclusiveUse } from './consuming/consumer.js';
@@ -270,17 +272,28 @@ export class AmqpChannel implements AckedChannel {
     const { body } = delivery.message;
     const { frameMax } = this.host;
     const { route, properties, sections } = deliveryParts(delivery, queue, { countsFirst: false, frameMax });
-    const content = { route, properties, body, delivery, sections };
+    const content = this.#forClient({ route, properties, body, delivery, sections });
     this.host.writer.deliver(this.number, consumer.tagBytes, tag, delivery.redelivered, content);
     this.host.vhost.tracer?.delivered(this, content, queue, delivery.redelivered);
     return body.length;
+  }
+
+  /** A link of AMQP 1.0 gets the stored form, from which it restores the original message. */
+  #forClient(content: DeliveredContent): DeliveredContent {
+    return this.linkCredit === undefined ? withEncodedValue(content) : content;
   }
 
   /** Returns the function that writes direct replies to this channel. It drops them while the client does not read. */
   replyDelivery(tagBytes: Buffer): ReplyConsumer['deliver'] {
     return (content) => {
       if (this.host.bufferedBytes > AMQP_LIMITS.replyBufferBytes) return false;
-      this.host.writer.deliver(this.number, tagBytes, this.acknowledgements.nextTag(), false, content);
+      this.host.writer.deliver(
+        this.number,
+        tagBytes,
+        this.acknowledgements.nextTag(),
+        false,
+        this.#forClient(content),
+      );
       this.host.flushSoon();
       return true;
     };

@@ -2,6 +2,7 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { Identity } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { decodeRoute, encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
+import { withEncodedValue } from '../mapping/value-bodies.js';
 import type { Queue, TracedChannel, TracedMessage, Tracer } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { stringField, type FieldValue } from '../wire/field-table.js';
@@ -56,7 +57,7 @@ export class Firehose implements Tracer {
     if (this.#vhost.bindingsFrom(TRACE_EXCHANGE).size === 0) return;
     // A trace of a trace would go on for ever.
     if (decodeRoute(message.route).exchange === TRACE_EXCHANGE) return;
-    this.#send(truncated(key), channel, message, extra).catch((error: unknown) => {
+    this.#send(truncated(key), channel, withEncodedValue(message), extra).catch((error: unknown) => {
       if (!this.#hasWarned)
         this.#context.log.warn('Dropped an AMQP firehose message', { vhost: this.#vhost.name, error });
       this.#hasWarned = true;

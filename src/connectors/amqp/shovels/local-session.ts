@@ -4,6 +4,7 @@ import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { decodeRoute } from '../mapping/message-origin.js';
+import { withPlainValue } from '../mapping/value-bodies.js';
 import { publishTarget, type ChannelDelivery, type TranslatedChannel } from '../translated/channel.js';
 import { TranslatedConnection } from '../translated/connection.js';
 import type { PublishMethod } from '../wire/command-reader.js';
@@ -133,10 +134,8 @@ export class LocalSession implements Session {
     });
   }
 
-  publish(
-    { exchange, routingKey, properties, body }: ShovelMessage,
-    done: (refusal: string | undefined) => void,
-  ): void {
+  publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void {
+    const { exchange, routingKey, properties, body } = withPlainValue(message);
     try {
       if (!this.#requireVhost()) return;
       if (this.#target?.args.exchange !== exchange || this.#target.args.routingKey !== routingKey)

@@ -11,13 +11,14 @@ import type { DeliveredContent } from '../../channel/client-writer.js';
 import { countOf, deathsOf, textOf, type DeathEntry } from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { decodeRoute } from '../../mapping/message-origin.js';
+import { ENCODED_BODY, valueSectionOf } from '../../mapping/value-bodies.js';
 import type { QueueType } from '../../topology/types.js';
 import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
 import type { Properties } from '../../wire/properties.js';
 import { scanProperties } from '../../wire/property-scan.js';
 import { queueAddress } from '../addresses.js';
 import { millisecondsOf, valueOf } from './field-values.js';
-import { ENCODED_BODY, UUID_PREFIX } from './published.js';
+import { UUID_PREFIX } from './published.js';
 import { join } from './stored-sections.js';
 
 /** The headers that the broker adds on a message's way. */
@@ -123,7 +124,8 @@ function converted(header: Header, content: DeliveredContent, body: Buffer): Buf
   const { headers = EMPTY_TABLE, type } = properties;
   const annotations = new Map<string, Value>();
   const applicationProperties = new Map<string, Value>();
-  if (type !== undefined) annotations.set('x-basic-type', of.string(type));
+  const value = valueSectionOf(type, body);
+  if (type !== undefined && value === undefined) annotations.set('x-basic-type', of.string(type));
   for (const [name, field] of headers) {
     if (name === 'x-death') continue;
     if (name.startsWith('x-')) annotations.set(name, valueOf(field));
@@ -136,7 +138,7 @@ function converted(header: Header, content: DeliveredContent, body: Buffer): Buf
     messageAnnotations: annotated(annotations, headers, content),
     properties: Object.values(section).some((one) => one !== undefined) ? section : undefined,
     applicationProperties: applicationProperties.size === 0 ? undefined : applicationProperties,
-    body: type === ENCODED_BODY && isEncodedBody(body) ? body : { kind: 'data', data: [body] },
+    body: value ?? (type === ENCODED_BODY && isEncodedBody(body) ? body : { kind: 'data', data: [body] }),
   });
 }
 

@@ -6,14 +6,13 @@ import { AmqpError, CONDITIONS, decodeError } from '../../../kit/amqp10/types/er
 import { as, NO_FIELDS, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
 import { fittingHeaders } from '../../mapping/foreign-message.js';
 import type { PropertyList } from '../../mapping/publish-properties.js';
+import { ENCODED_BODY } from '../../mapping/value-bodies.js';
 import { stringField, type FieldTable, type FieldValue } from '../../wire/field-table.js';
 import { encodeProperties } from '../../wire/properties.js';
 import { unquoted } from '../addresses.js';
 import { fieldOf, secondsOf, shortText, tableOf } from './field-values.js';
 import { separate } from './stored-sections.js';
 
-/** The `type` of an AMQP 0-9-1 message whose body is encoded sections of AMQP 1.0. */
-export const ENCODED_BODY = 'amqp-1.0';
 export const UUID_PREFIX = 'urn:uuid:';
 
 /** Annotations that do not become headers. */
@@ -40,19 +39,25 @@ export class Converter {
   convert(payload: Buffer): { readonly converted: Converted; readonly body: Buffer } {
     const message = splitMessage(payload);
     if (message.body === undefined) throw decodeError('message has no body');
-    const { body, sections } = separate(message);
+    const { body, bodyType, sections } = separate(message);
     const { header = EMPTY } = message;
     const last = this.#last;
-    const isData = message.bodyKind === 'data';
-    if (isData && last?.sections.equals(sections) === true && last.header.equals(header))
+    // The sections include the start of a plain body, so equal ones mean the same type of body.
+    const isPlain = bodyType !== ENCODED_BODY;
+    if (isPlain && last?.sections.equals(sections) === true && last.header.equals(header))
       return { converted: last.converted, body };
-    const converted = convert(message, sections, this.#frameMax);
-    this.#last = isData ? { header: Buffer.from(header), sections, converted } : undefined;
+    const converted = convert(message, sections, bodyType, this.#frameMax);
+    this.#last = isPlain ? { header: Buffer.from(header), sections, converted } : undefined;
     return { converted, body };
   }
 }
 
-function convert(message: Sections, sections: Buffer, frameMax: number): Converted {
+function convert(
+  message: Sections,
+  sections: Buffer,
+  bodyType: string | undefined,
+  frameMax: number,
+): Converted {
   const header = readHeader(message.header);
   const properties = readProperties(message.properties);
   const annotations = message.messageAnnotations ? readFields(message.messageAnnotations) : NO_FIELDS;
@@ -71,7 +76,7 @@ function convert(message: Sections, sections: Buffer, frameMax: number): Convert
     expiration: header.ttlMs?.toString(),
     messageId,
     timestamp: creationTime === undefined ? undefined : secondsOf(BigInt(creationTime)),
-    type: message.bodyKind === 'data' ? shortText(as.text(annotations.get('x-basic-type'))) : ENCODED_BODY,
+    type: bodyType ?? shortText(as.text(annotations.get('x-basic-type'))),
     userId: userIdOf(properties),
     appId: shortText(properties.groupId),
   });

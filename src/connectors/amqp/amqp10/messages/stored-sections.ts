@@ -6,10 +6,11 @@
  * - the message annotations;
  * - the rest: the bare message and the footer, with the pieces cut out.
  *
- * A piece is the content of a data section, or the whole of any other body.
+ * A piece is the content of a data section, that of a string or binary value, or the whole of any other body.
  */
 import { readDescriptor, type Sections } from '../../../kit/amqp10/message/sections.js';
 import { Decoder } from '../../../kit/amqp10/types/decoder.js';
+import { ENCODED_BODY, plainValueOf } from '../../mapping/value-bodies.js';
 
 const HEAD_BYTES = 8;
 const PIECE_BYTES = 8;
@@ -17,9 +18,8 @@ const EMPTY = Buffer.alloc(0);
 /** The bytes of a binary value's format code and length, by that code. A null has only its code. */
 const BINARY_HEAD_BYTES: Readonly<Record<number, number>> = { 0xa0: 2, 0xb0: 5 };
 
-/** The start and end of each piece in the encoded body. */
-function piecesOf(body: Buffer, isData: boolean): (readonly [start: number, end: number])[] {
-  if (!isData) return [[0, body.length]];
+/** The start and end of each data section's content. */
+function dataPieces(body: Buffer): (readonly [start: number, end: number])[] {
   const pieces: (readonly [number, number])[] = [];
   for (const decoder = new Decoder(body); decoder.offset < body.length;) {
     readDescriptor(decoder);
@@ -30,11 +30,30 @@ function piecesOf(body: Buffer, isData: boolean): (readonly [start: number, end:
   return pieces;
 }
 
+function valueIn({ body = EMPTY, bodyKind }: Sections): ReturnType<typeof plainValueOf> {
+  if (bodyKind !== 'value') return undefined;
+  const decoder = new Decoder(body);
+  readDescriptor(decoder);
+  return plainValueOf(body.subarray(decoder.offset));
+}
+
+interface Separated {
+  readonly body: Buffer;
+  /** The `type` of AMQP 0-9-1 that says what the body is. Undefined for data sections. */
+  readonly bodyType: string | undefined;
+  readonly sections: Buffer;
+}
+
 /** Separates a message into the body that all protocols see, and everything else that its AMQP 1.0 receivers get. */
-export function separate(message: Sections): { readonly body: Buffer; readonly sections: Buffer } {
+export function separate(message: Sections): Separated {
   const { messageAnnotations = EMPTY, properties = EMPTY, applicationProperties = EMPTY } = message;
   const { body = EMPTY, footer = EMPTY } = message;
-  const pieces = piecesOf(body, message.bodyKind === 'data');
+  const value = valueIn(message);
+  const bodyType = message.bodyKind === 'data' ? undefined : (value?.type ?? ENCODED_BODY);
+  const pieces =
+    bodyType === undefined
+      ? dataPieces(body)
+      : [[body.length - (value?.bytes ?? body).length, body.length] as const];
   const contents = pieces.map(([start, end]) => body.subarray(start, end));
   const content = contents.length === 1 ? (contents[0] as Buffer) : Buffer.concat(contents);
   const restAt = HEAD_BYTES + pieces.length * PIECE_BYTES + messageAnnotations.length;
@@ -54,7 +73,7 @@ export function separate(message: Sections): { readonly body: Buffer; readonly s
     copied = end;
   }
   sections.set(footer, at);
-  return { body: content, sections };
+  return { body: content, bodyType, sections };
 }
 
 export interface Joined {

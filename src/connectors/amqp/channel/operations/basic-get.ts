@@ -1,4 +1,5 @@
 import { deliveryParts } from '../../mapping/delivery-parts.js';
+import { withEncodedValue } from '../../mapping/value-bodies.js';
 import type { Queue } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
@@ -45,7 +46,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const holder = { queue, consumer: undefined, ackTimeoutMs: ackTimeoutOf(host, queue) };
   const tag = args.noAck ? acknowledgements.nextTag() : acknowledgements.add(delivery, holder);
-  const content = { route, properties, body: delivery.message.body };
+  const content = withEncodedValue({ route, properties, body: delivery.message.body });
   writer.getOk(channel.number, tag, delivery.redelivered, left, content);
   host.vhost.tracer?.delivered(channel, content, queue, delivery.redelivered);
 }

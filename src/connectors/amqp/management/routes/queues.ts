@@ -3,7 +3,9 @@ import * as v from 'valibot';
 import type { Delivery } from '../../../../core/queue-types.js';
 import { foreignParts } from '../../mapping/foreign-message.js';
 import { tableToJson } from '../../mapping/json-headers.js';
-import { decodeRoute, partsOf, type MessageParts } from '../../mapping/message-origin.js';
+import { decodeRoute, partsOf } from '../../mapping/message-origin.js';
+import { withEncodedValue } from '../../mapping/value-bodies.js';
+import type { Content } from '../../wire/frame-writer.js';
 import type { Queue } from '../../topology/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { requirePermission } from '../../channel/checks.js';
@@ -152,14 +154,10 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const body = deliveries.map((delivery, i) => {
     const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);
-    vhost.tracer?.delivered(
-      { number: 1, host: client },
-      { ...parts, body: delivery.message.body },
-      queue,
-      delivery.redelivered,
-    );
+    const content = withEncodedValue({ ...parts, body: delivery.message.body });
+    vhost.tracer?.delivered({ number: 1, host: client }, content, queue, delivery.redelivered);
     return {
-      ...messageJson(delivery, parts, { encoding, truncate }),
+      ...messageJson(delivery, content, { encoding, truncate }),
       message_count: left + deliveries.length - i - 1,
     };
   });
@@ -174,12 +172,12 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
 
 function messageJson(
   delivery: Delivery,
-  parts: MessageParts,
+  content: Content,
   how: { readonly encoding: string; readonly truncate: number },
 ): Json {
-  const { exchange, routingKey } = decodeRoute(parts.route);
-  const properties = decodeProperties(parts.properties);
-  const { body } = delivery.message;
+  const { exchange, routingKey } = decodeRoute(content.route);
+  const properties = decodeProperties(content.properties);
+  const { body } = content;
   const shown = Buffer.from(body.buffer, body.byteOffset, Math.min(body.length, how.truncate));
   const asText = how.encoding === 'auto' && isUtf8(shown);
   return {
