@@ -51,6 +51,7 @@ export const SHORT_RUN = [
     'streaming-pull',
   ]),
   ...files('interop/kafka', ['groups', 'records']),
+  ...files('interop/mqtt', ['exchange']),
   ...files('interop/native', [
     'cloud-events',
     'downstream',

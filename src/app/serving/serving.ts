@@ -6,6 +6,7 @@ import { within } from '../../base/within.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { OpenBroker } from '../../core/broker-types.js';
@@ -60,6 +61,7 @@ export class Serving {
   readonly #parts: InstanceParts;
   readonly #lifetime: Lifetime | undefined;
   readonly #bodies: BodyBudget;
+  readonly #bridge: TopicBridge;
   /** Connection handlers by listener name. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
   /** The connectors that have finished starting and have not begun to stop. */
@@ -83,6 +85,8 @@ export class Serving {
     );
     this.backups = new Backups(parts.clock, parts.ids);
     this.#routes = new RouteHost(parts.config.routes);
+    const [plan] = enabledConnectors(parts.config).flatMap((one) => one.bridge?.(parts.config) ?? []);
+    this.#bridge = { plan };
     const { bytesMax, part } = AUTOMATIC_REQUEST_MEMORY;
     this.#bodies = new BodyBudget(
       parts.config.requests.memoryMaxBytes || withinMemory(bytesMax, part),
@@ -202,6 +206,7 @@ export class Serving {
       faults: this.#faults,
       lifetime: this.#lifetime,
       nodes: this.nodes,
+      bridge: this.#bridge,
       identity,
       tls,
       guestsOf: (listener: string) =>

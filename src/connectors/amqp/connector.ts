@@ -188,6 +188,7 @@ export class AmqpConnector implements ListeningConnector {
 
   async restore(): Promise<void> {
     const { topology, limits, config, log } = this.#shared;
+    await this.#joinBridge();
     this.#local.start(log);
     limits.start();
     topology.start(config.quorumDeliveryLimit, log);
@@ -200,6 +201,18 @@ export class AmqpConnector implements ListeningConnector {
           { error },
         ),
       );
+  }
+
+  async #joinBridge(): Promise<void> {
+    const { bridge } = this.#context;
+    if (bridge === undefined) return;
+    bridge.loadReader = async () => {
+      const { readMessage } = await import('./bridge/messages.js');
+      return (stored) => readMessage(stored, bridge.plan?.exchange);
+    };
+    if (bridge.plan === undefined) return;
+    const { ExchangeEnd } = await import('./bridge/exchange.js');
+    bridge.exchange = this.#shared.topology.outlet = new ExchangeEnd(this.#shared, bridge, bridge.plan);
   }
 
   async start(): Promise<readonly Address[]> {

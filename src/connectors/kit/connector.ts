@@ -20,6 +20,7 @@ import type { ConnectorResources } from './resources/resources.js';
 import type { ListenerPlan } from './net/listener-plan.js';
 import type { PortGuest } from './net/shared-port.js';
 import type { TlsSource } from './net/tls-gate.js';
+import type { TopicBridge } from './topic-bridge.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -133,6 +134,8 @@ export interface ConnectorContext {
   readonly browserOrigins?: string | undefined;
   /** Knows the channel prefixes of all connectors. */
   readonly prefixOf: PrefixFinder;
+  /** The same object for all connectors of a node. */
+  readonly bridge?: TopicBridge | undefined;
   /** Absent in a cluster. */
   readonly lifetime?: Lifetime | undefined;
   /** The port of the console, once it is open. */

@@ -14,6 +14,7 @@ import type { HostedProtocol } from './hosting/protocol.js';
 import type { ImportSupport } from './importer.js';
 import type { ClientExample, ProtocolDescription } from './presentation.js';
 import type { ConnectorResources } from './resources/resources.js';
+import type { BridgePlan } from './topic-bridge.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -67,6 +68,8 @@ export interface ConnectorDescriptor<
   dialect?(settings: Settings, version: string): DialectDescription | undefined;
   /** The name of the dialect that gets the addresses which several could mean. One connector has this setting for all. */
   defaultDialect?(settings: Settings): string;
+  /** The exchange of another connector that its topics are joined with, if the settings name one. */
+  bridge?(settings: Settings): BridgePlan | undefined;
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
   readonly channels: readonly ChannelPrefix[];
   /**

@@ -8,6 +8,7 @@ import {
   optionalPortSetting,
   replacing,
   switchSetting,
+  textSetting,
   wholeSetting,
 } from '../kit/schemas/settings.js';
 import { filledText, structure, tableOf, whole } from '../kit/schemas/shapes.js';
@@ -112,6 +113,11 @@ const mqtt = v.object({
   ),
   maxRetainedBytes: wholeSetting([1], 256 * MIB, 'The same limit for their bytes, which are held in memory.'),
   capabilities,
+  exchange: textSetting(
+    '',
+    "The AMQP topic exchange that MQTT's topics are joined with in both directions, as by RabbitMQ's MQTT plug-in. That uses `amq.topic`. Empty means none.",
+  ),
+  vhost: textSetting('/', 'The virtual host of CONNECTORS_MQTT_EXCHANGE.'),
   mapping: choiceSetting(
     ['standard', 'kubemq'],
     'standard',

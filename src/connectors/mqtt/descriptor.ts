@@ -1,7 +1,7 @@
 import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { DEFAULT_PORTS, settings } from './config.js';
-import { PREFIX, QUEUE_KIND } from './topics/names.js';
+import { INBOX_CHANNEL, PREFIX, QUEUE_KIND } from './topics/names.js';
 
 const SEND_PROPERTIES = [
   { name: 'qos', label: 'QoS', help: '0, 1 or 2. The default is 1.' },
@@ -51,6 +51,17 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
   protocols: [PROTOCOL],
   settings,
   switches: ['connectors.mqtt.enable'],
+  check({ connectors }) {
+    // The settings of the other connectors are there, but their types cannot be imported.
+    const { amqp } = connectors as { readonly amqp?: { readonly enable: boolean } };
+    return connectors.mqtt.exchange === '' || amqp?.enable === true
+      ? []
+      : [
+          'CONNECTORS_MQTT_EXCHANGE names an exchange, but AMQP is off. Set CONNECTORS_AMQP_ENABLE=true, or leave the exchange empty',
+        ];
+  },
+  bridge: ({ connectors: { mqtt } }) =>
+    mqtt.exchange === '' ? undefined : { vhost: mqtt.vhost, exchange: mqtt.exchange, inbox: INBOX_CHANNEL },
   listeners: ({ connectors: { mqtt } }) => [
     {
       name: 'mqtt',
@@ -108,6 +119,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
   code: {
     loads: 'on-use',
     hasDeclarations: ({ connectors: { mqtt } }) =>
+      mqtt.exchange !== '' ||
       mqtt.sessions.length + mqtt.sharedSubscriptions.length + mqtt.retained.length > 0,
     connections: ({ connectors }) => ({
       max: connectors.mqtt.maxConnections,

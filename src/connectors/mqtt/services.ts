@@ -1,5 +1,6 @@
 /** Assembles the connector's services, and brings them in line with the store at the start and after a reset. */
 import type { MetricFamily } from '../kit/connector.js';
+import { Inbox } from './bridge/inbox.js';
 import { KubeMqMapping } from './kubemq/mapping.js';
 import { unpack } from './messages/packed.js';
 import type { Parts } from './parts.js';
@@ -24,6 +25,7 @@ export class Services {
   readonly subscriptions: Subscriptions;
   readonly sessions: Sessions;
   readonly taps: Taps;
+  readonly #inbox: Inbox;
   /** What `restore` has found, and only the leader may act on. */
   #restored: { sessions: Session[]; wills: Will[]; staleKeys: string[] } | undefined;
   #stopTaps: (() => void) | undefined;
@@ -37,6 +39,7 @@ export class Services {
     this.subscriptions = new Subscriptions(parts, this.shares, this.mapping);
     this.sessions = new Sessions(parts, this.subscriptions, this.wills);
     this.taps = new Taps(parts);
+    this.#inbox = new Inbox(parts, this.publisher);
   }
 
   async restore(): Promise<void> {
@@ -73,11 +76,14 @@ export class Services {
     if (staleKeys.length > 0)
       this.parts.writer.write({ messages: staleKeys.map(deleteState), done: () => undefined });
     await this.#resume(sessions);
+    await this.#inbox.start();
+    this.#inbox.checkExchange();
   }
 
   /** The reset has emptied the queues and restored the registry. A connected client keeps its session and its subscriptions. */
   async clear(): Promise<void> {
     const { writer, queues, state, retained, recent } = this.parts;
+    await this.#inbox.stop();
     await Promise.all([writer.whenIdle(), queues.whenIdle()]);
     this.wills.endRetries();
     for (const part of [state, retained, recent]) part.clear();
@@ -92,11 +98,13 @@ export class Services {
       for (const one of session.listSubscriptions()) this.subscriptions.activate(session, one);
     await this.#resume(stored);
     await Promise.all(connected.map((session) => this.#reattach(session)));
+    await this.#inbox.start();
     await queues.whenIdle();
   }
 
   async stop(): Promise<void> {
     const { writer, queues, state, retained } = this.parts;
+    await this.#inbox.stop();
     this.#stopTaps?.();
     for (const session of this.sessions.list()) session.link?.fail(undefined);
     this.wills.endRetries();

@@ -221,6 +221,21 @@ describe("RabbitMQ's configuration", () => {
     expect([config.connectors.amqp.definitionsFile, warnings]).toEqual([`${definitions}/d.json`, []]);
   });
 
+  it.each<readonly [Variables, Variables, string, string]>([
+    [{}, { enabled_plugins: '[rabbitmq_management,\n rabbitmq_mqtt].' }, 'amq.topic', '/'],
+    [{}, { enabled_plugins: '% rabbitmq_mqtt\n[].', 'rabbitmq.conf': 'mqtt.exchange = things' }, '', '/'],
+    [
+      { RABBITMQ_PLUGINS: 'rabbitmq_web_mqtt' },
+      { 'rabbitmq.conf': 'mqtt.exchange = x\nmqtt.vhost = v' },
+      'x',
+      'v',
+    ],
+  ])("takes MQTT's exchange from the plug-ins in %o %o", async (variables, files, exchange, vhost) => {
+    const RABBITMQ_CONFIG_FILE = join(folderWith(files), 'rabbitmq');
+    const { config, warnings } = await read({ ...variables, RABBITMQ_CONFIG_FILE });
+    expect([config.connectors.mqtt, warnings]).toMatchObject([{ exchange, vhost }, []]);
+  });
+
   it('gives the ports, and a warning for definitions that cannot be loaded', async () => {
     const folder = folderWith({
       'a.conf':

@@ -1181,6 +1181,8 @@ export interface TestBrokerConfig {
                     readonly maxMessageExpirySeconds?: number | undefined;
                   }
                 | undefined;
+              readonly exchange?: string | undefined;
+              readonly vhost?: string | undefined;
               readonly mapping?: 'standard' | 'kubemq' | undefined;
               readonly defaultPattern?: 'events' | 'store' | 'none' | 'mqtt' | undefined;
               readonly subBuffSize?: number | undefined;
@@ -1266,6 +1268,8 @@ export interface TestBrokerConfig {
               readonly maxMessageExpirySeconds?: number | undefined;
             }
           | undefined;
+        readonly exchange?: string | undefined;
+        readonly vhost?: string | undefined;
         readonly mapping?: 'standard' | 'kubemq' | undefined;
         readonly defaultPattern?: 'events' | 'store' | 'none' | 'mqtt' | undefined;
         readonly subBuffSize?: number | undefined;

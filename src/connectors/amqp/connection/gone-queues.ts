@@ -26,6 +26,7 @@ export function withoutGone(
   // A transaction that was refused as a whole stored nothing, so it stays refused.
   if (commit !== undefined && !outcomes.some(({ ok }) => ok)) return outcomes;
   const there = new Set<string>();
+  if (vhost.outlet !== undefined) there.add(vhost.outlet.queue.channel);
   for (const { name, channel, type } of vhost.queues.values())
     if (topology.settles(queueLock(vhost, name)) === undefined)
       there.add(type === 'stream' ? delayQueueOf(channel) : channel);

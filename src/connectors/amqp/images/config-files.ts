@@ -5,6 +5,9 @@ import type { Environment } from '../../kit/files/variables.js';
 /** A larger file is no configuration of RabbitMQ, and is not read. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
+/** The second belongs to Bitnami's image. */
+const PLUGIN_VARIABLES = ['RABBITMQ_ENABLED_PLUGINS', 'RABBITMQ_PLUGINS'];
+
 /** A setting of RabbitMQ, under its name in `rabbitmq.conf`. */
 export interface ConfigEntry {
   readonly name: string;
@@ -33,19 +36,39 @@ export function readConfigFiles(
     environment['RABBITMQ_ADVANCED_CONFIG_FILE'] ?? beside('advanced.config'),
   ];
   return paths.flatMap((path) => {
-    try {
-      const stats = path === '' ? undefined : statSync(path, { throwIfNoEntry: false });
-      if (stats?.isFile() !== true) return [];
-      if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
-      const text = readFileSync(path, 'utf8');
-      return path.endsWith('.config') ? erlangEntries(text, path) : confEntries(text, path);
-    } catch (error) {
-      warn(
-        `RabbitMQ's configuration file ${path} is ignored, because it cannot be read (${(error as Error).message})`,
-      );
-      return [];
-    }
+    const text = textAt(path, warn);
+    return path.endsWith('.config') ? erlangEntries(text, path) : confEntries(text, path);
   });
+}
+
+/** The plug-ins in the file `enabled_plugins` and in the variables that list some, each with the variable that leads to it. */
+export function readPlugins(
+  environment: Environment,
+  warn: (text: string) => void,
+): readonly { readonly name: string; readonly variable: string }[] {
+  const { RABBITMQ_CONFIG_FILE: main = '', RABBITMQ_ENABLED_PLUGINS_FILE: named } = environment;
+  const path = named ?? (main === '' ? '' : join(dirname(main), 'enabled_plugins'));
+  const file = named === undefined ? `RABBITMQ_CONFIG_FILE (${path})` : 'RABBITMQ_ENABLED_PLUGINS_FILE';
+  const lists: readonly (readonly [variable: string, text: string])[] = [
+    [file, textAt(path, warn).replace(ERLANG_TEXT_OR_COMMENT, '$1')],
+    ...PLUGIN_VARIABLES.map((variable) => [variable, environment[variable] ?? ''] as const),
+  ];
+  return lists.flatMap(([variable, text]) => (text.match(/\w+/g) ?? []).map((name) => ({ name, variable })));
+}
+
+/** Empty if there is no such file, or it cannot be read. */
+function textAt(path: string, warn: (text: string) => void): string {
+  try {
+    const stats = path === '' ? undefined : statSync(path, { throwIfNoEntry: false });
+    if (stats?.isFile() !== true) return '';
+    if (stats.size > FILE_BYTES_MAX) throw new Error(`it is larger than ${FILE_BYTES_MAX} bytes`);
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    warn(
+      `RabbitMQ's configuration file ${path} is ignored, because it cannot be read (${(error as Error).message})`,
+    );
+    return '';
+  }
 }
 
 /** The definitions in Erlang terms, as `rabbitmq.config` and `advanced.config` have them. */

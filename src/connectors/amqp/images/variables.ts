@@ -2,11 +2,12 @@ import { existsSync } from 'node:fs';
 import { asBoolean } from '../../kit/files/scalars.js';
 import type { Environment } from '../../kit/files/variables.js';
 import type { ForeignReader, ForeignValue } from '../../kit/foreign-settings.js';
-import { erlangEntries, readConfigFiles, type ConfigEntry } from './config-files.js';
+import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.js';
 
 const DEFINITIONS = 'connectors.amqp.definitionsFile';
 const PORT = 'connectors.amqp.port';
 const MANAGEMENT_PORT = 'connectors.amqp.managementPort';
+const MQTT_EXCHANGE = 'connectors.mqtt.exchange';
 
 /** Polymq's settings by their names in `rabbitmq.conf`. */
 const KEYS: ReadonlyMap<string, string> = new Map([
@@ -17,6 +18,14 @@ const KEYS: ReadonlyMap<string, string> = new Map([
   ['management.tcp.port', MANAGEMENT_PORT],
   ['management.listener.port', MANAGEMENT_PORT],
 ]);
+
+/** These count only if the MQTT plug-in is enabled. */
+const MQTT_KEYS: ReadonlyMap<string, string> = new Map([
+  ['mqtt.exchange', MQTT_EXCHANGE],
+  ['mqtt.vhost', 'connectors.mqtt.vhost'],
+]);
+/** The second enables the first. */
+const MQTT_PLUGINS = ['rabbitmq_mqtt', 'rabbitmq_web_mqtt'];
 
 /** The variables that stand for a line of `rabbitmq.conf`. Those that end in `_NUMBER` belong to Bitnami's image. */
 const VARIABLES = {
@@ -34,17 +43,21 @@ const ERLANG_ARGUMENTS = [
 const DEFINITIONS_ARGUMENT = /-rabbit\w*\s+load_definitions\s+(?:['<]*"([^"]*)"|'([^']*)'|(\S+))/g;
 const BITNAMI_DEFINITIONS = '/app/load_definition.json';
 
-/** Takes the ports and the path of the definitions from RabbitMQ's variables, and from the configuration files that they name. */
+/** Takes the ports, the path of the definitions and MQTT's exchange from RabbitMQ's variables, and from the files that they name. */
 export const readRabbitMqVariables: ForeignReader = (environment) => {
   const warnings: string[] = [];
-  const entries = [...readConfigFiles(environment, (text) => warnings.push(text)), ...entriesOf(environment)];
+  const warn = (text: string): void => void warnings.push(text);
+  const entries = [...readConfigFiles(environment, warn), ...entriesOf(environment)];
   const values = new Map<string, ForeignValue>();
+  const mqtt = readPlugins(environment, warn).find(({ name }) => MQTT_PLUGINS.includes(name));
+  if (mqtt !== undefined)
+    values.set(MQTT_EXCHANGE, { key: MQTT_EXCHANGE, variable: mqtt.variable, value: 'amq.topic' });
   for (const { name, value, origin } of entries) {
     if (name === 'definitions.https.url')
       warnings.push(
         `${origin}: ${name} is ignored, because Polymq downloads no definitions. Set CONNECTORS_AMQP_DEFINITIONS to a file`,
       );
-    const key = KEYS.get(name);
+    const key = KEYS.get(name) ?? (mqtt && MQTT_KEYS.get(name));
     if (key === undefined) continue;
     const variable = origin in environment ? origin : `RABBITMQ_CONFIG_FILE (${name} in ${origin})`;
     // A listener may have an address before its port.

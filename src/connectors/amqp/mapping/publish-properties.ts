@@ -26,7 +26,7 @@ export interface PublishProperties {
 }
 
 /** Ten years: the largest expiration RabbitMQ takes, and our bound for delays. */
-const DURATION_MS_MAX = 315_360_000_000;
+export const DURATION_MS_MAX = 315_360_000_000;
 
 const NO_KEYS: readonly string[] = [];
 

@@ -30,7 +30,7 @@ import {
   VHOST_KIND,
 } from './records.js';
 import { delayQueueChanges } from './stream-delays.js';
-import type { Binding, Exchange, ExchangeDefinition, Queue, QueueDefinition } from './types.js';
+import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
 import { Vhost } from './vhost.js';
 
 interface QueueDeletion {
@@ -54,6 +54,8 @@ export class Topology {
   readonly #idle: IdleQueues;
   readonly policies: Policies;
   ignored = new IgnoredSettings(silentLog);
+  /** Must be set before `start`. */
+  outlet: Outlet | undefined;
   #quorumDeliveryLimit = -1;
 
   /** `supervise` tracks background work that no caller awaits. */
@@ -185,7 +187,9 @@ export class Topology {
 
   #vhost(name: string): Vhost {
     let vhost = this.#vhosts.get(name);
-    if (vhost === undefined) this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
+    if (vhost !== undefined) return vhost;
+    this.#vhosts.set(name, (vhost = new Vhost(name, this.#quorumDeliveryLimit)));
+    if (this.outlet?.vhost === name) vhost.outlet = this.outlet;
     return vhost;
   }
 

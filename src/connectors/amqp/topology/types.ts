@@ -69,6 +69,14 @@ export interface Queue extends QueueDefinition {
   alive: boolean;
 }
 
+/** A queue outside the virtual host that gets messages as if it were bound to an exchange. No AMQP client can see it. */
+export interface Outlet {
+  readonly vhost: string;
+  readonly queue: Queue;
+  /** Whoever changes the answer must raise the version of the virtual host. */
+  takes(exchange: Exchange, routingKey: string): boolean;
+}
+
 export type PolicyValue = string | number | readonly string[];
 /** What a policy sets, in RabbitMQ's words: `max-length`, `dead-letter-exchange`, … */
 export type PolicyDefinition = Readonly<Record<string, PolicyValue>>;

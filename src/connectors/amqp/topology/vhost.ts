@@ -12,6 +12,7 @@ import type {
   Exchange,
   ExchangeDefinition,
   ExchangeType,
+  Outlet,
   PolicyDefinition,
   Queue,
   QueueDefinition,
@@ -52,6 +53,8 @@ export class Vhost {
   defaultQueueType: QueueType | undefined;
   /** Set while the firehose is on. As in RabbitMQ, that does not survive a restart. */
   tracer: Tracer | undefined;
+  /** Set if one of its exchanges is bridged to MQTT's topics. */
+  outlet: Outlet | undefined;
   /** Names of queues that are being made. */
   readonly #expected = new Set<string>();
   readonly #sources = new Map<string, BindingTable>();
@@ -245,6 +248,7 @@ export class Vhost {
         else this.#followName(binding.destination.name, walk);
       }
     }
+    if (this.outlet?.takes(exchange, walk.keys[0] ?? '') === true) walk.reached.add(this.outlet.queue);
     if (walk.reached.size > before) return;
     if (exchange.alternate !== undefined) this.#followName(exchange.alternate, walk);
   }

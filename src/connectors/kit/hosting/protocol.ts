@@ -38,6 +38,7 @@ export type ServerContext = Pick<
   | 'host'
   | 'browserOrigins'
   | 'bodies'
+  | 'bridge'
 >;
 
 /** What a protocol does apart from its connections. See `ListeningConnector` for the optional methods. */

@@ -5,7 +5,7 @@ import { mqttErrorOf } from '../errors.js';
 import { expiryOf, type Message } from '../messages/message.js';
 import { reportRefused, requireTopics } from '../publishing/incoming.js';
 import { PRESENT } from '../sessions/deliveries.js';
-import { putState } from '../store/state-map.js';
+import { deleteState, putState } from '../store/state-map.js';
 import { topicChannel } from '../topics/names.js';
 import { encodeAcknowledgement } from '../wire/encode.js';
 import type { Publish } from '../wire/packets.js';
@@ -34,7 +34,11 @@ export function publish(peer: Peer, packet: Publish): undefined {
       message,
       error instanceof MqttError ? new BrokerError('invalid-argument', error.message) : error,
     );
-    replies.finish(reply, () => refuse(peer, packet, error));
+    const answer = (): void => replies.finish(reply, () => refuse(peer, packet, error));
+    // A full queue of the bridged exchange refuses a message whose identifier has been stored. The client may use that one again.
+    if (state !== undefined && isMatched && BrokerError.from(error).kind === 'limit')
+      shared.writer.write({ messages: [deleteState(session.stateKey('received', packetId))], done: answer });
+    else answer();
   };
   const mapped = shared.mapping?.publish(peer, message, state);
   if (mapped !== undefined)

@@ -2,13 +2,16 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { InjectedFault } from '../../../core/ports/faults.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Destination } from '../../kit/resources/resources.js';
+import type { BridgedCopies } from '../../kit/topic-bridge.js';
+import { exchangeCopiesOf } from '../bridge/messages.js';
 import type { Parts } from '../parts.js';
 import type { Message } from '../messages/message.js';
 import type { Link } from '../sessions/link.js';
 import type { RetainedChange } from '../store/retained.js';
 import { topicChannel } from '../topics/names.js';
-import { DirectCopy, queuedCopy, QueuedCopies } from './copies.js';
+import { DirectCopy, queuedCopy, QueuedCopies, type CopySource } from './copies.js';
 import { optionsFor, qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
 import { PublishTrace } from './trace.js';
 
@@ -16,12 +19,16 @@ export interface Publication {
   readonly message: Message;
   /** Who publishes, in traces and in the stored copies. */
   readonly clientId: string;
-  /** Its subscriptions with No Local do not get the message. A bridge that publishes as its own subscriber therefore gets no echo. */
+  /** Its subscriptions with No Local do not get the message. */
   readonly sender?: Subscriber | undefined;
   /** Absent: the message gets an id only if it is traced. */
   readonly id?: string | undefined;
   /** A change of the state map that is stored with the copies. */
   readonly state?: OutgoingMessage | undefined;
+  /** Whether the bridged exchange gets it too. By default it does, and the publish fails if the exchange or one of its queues refuses it. */
+  readonly toExchange?: 'never' | 'if-possible' | undefined;
+  /** For a message of the bridged exchange: its delivery, which is acknowledged with the queued copies if there are any. */
+  readonly fromInbox?: LeaseToken;
   /** An earlier message of the publisher is still being stored, and this one must not overtake it. */
   readonly mustFollow?: boolean;
   /** Called once, at once if nothing has to be stored. It must not throw. */
@@ -64,63 +71,103 @@ export class Publisher {
   }
 
   publish(publication: Publication): void {
-    const { context, retained, recent, tree, writer, counters } = this.#parts;
-    const { message, clientId, sender, state } = publication;
+    const { context, retained, recent, writer, counters } = this.#parts;
+    const { message, clientId, state, fromInbox } = publication;
     const now = context.clock.now();
     const id = publication.id ?? (context.events.isObserved ? context.ids.uuid() : undefined);
+    const trace = this.#traceOf(message, id, now);
+    const source = { message, clientId, id, provenance: trace?.provenance, now };
+    let bridged: BridgedCopies | undefined;
     let change: RetainedChange | undefined;
     try {
+      bridged = this.#toExchange(publication, source);
       if (message.retain) change = retained.change(message, { clientId, id, at: now });
     } catch (caught) {
       publication.done(BrokerError.from(caught), false);
       return;
     }
-    const trace = this.#traceOf(message, id, now);
     trace?.published(clientId);
     recent.note(message.topic, now);
-    const may = this.#readersOf(message.topic);
-    let queued: QueuedCopies | undefined;
-    const direct: Subscription[] = [];
-    let isMatched = false;
-    for (const subscription of subscriptionsFor(tree, message.topic, sender)) {
-      const { subscriber } = subscription;
-      const refusal = refusalOf(subscription, sender, may);
-      if (refusal !== NO_LOCAL) isMatched = true;
-      if (refusal !== undefined) trace?.missed('filtered', subscriber.channel, refusal);
-      else if (!subscriber.queues(qosFor(message, subscription))) direct.push(subscription);
-      else {
-        queued ??= new QueuedCopies({ message, clientId, id, provenance: trace?.provenance, now });
-        queued.add(subscriber, optionsFor(message, subscription));
-      }
-    }
-    const done = (error: BrokerError | undefined): void => {
+    const { queued, direct, isSubscribed } = this.#match(publication, source, trace);
+    const isMatched = isSubscribed || bridged !== undefined;
+    const done = (error: BrokerError | undefined, refused?: ReadonlySet<OutgoingMessage>): void => {
       if (error === undefined) {
         counters.published_messages_total++;
         if (direct.length > 0) this.#sendDirect(new DirectCopy(message, now), direct, trace);
         if (!isMatched) counters.unmatched_messages_total++;
         if (!isMatched) trace?.unmatched();
       } else change?.undo();
-      publication.done(error, isMatched);
+      publication.done(error ?? fullQueueError(publication, bridged, refused), isMatched);
     };
-    if ((queued ?? change ?? state) === undefined && publication.mustFollow !== true) {
+    if ((queued ?? bridged ?? change ?? state) === undefined && publication.mustFollow !== true) {
       done(undefined);
       return;
     }
     const messages = queued?.list() ?? [];
+    for (const copy of bridged?.messages ?? []) messages.push(copy);
     if (change !== undefined) messages.push(change.record);
     if (state !== undefined) messages.push(state);
-    writer.write({ messages, done });
+    writer.write({ messages, appends: bridged?.appends, acks: queued && fromInbox && [fromInbox], done });
+  }
+
+  /** Sorts the subscribers of a message into those that get a queued copy and those that get it directly. */
+  #match(
+    { sender, fromInbox }: Publication,
+    source: CopySource,
+    trace: PublishTrace | undefined,
+  ): { queued: QueuedCopies | undefined; direct: readonly Subscription[]; isSubscribed: boolean } {
+    const { message } = source;
+    const may = this.#readersOf(message.topic);
+    let queued: QueuedCopies | undefined;
+    const direct: Subscription[] = [];
+    let isSubscribed = false;
+    for (const subscription of subscriptionsFor(this.#parts.tree, message.topic, sender)) {
+      const { subscriber } = subscription;
+      const refusal = refusalOf(subscription, sender, may);
+      // As in RabbitMQ, an exchange's transient message waits in the queue of a QoS 1 subscription too, and keeps its place there.
+      const qos = fromInbox === undefined ? qosFor(message, subscription) : subscription.qos;
+      if (refusal !== NO_LOCAL) isSubscribed = true;
+      if (refusal !== undefined) trace?.missed('filtered', subscriber.channel, refusal);
+      else if (!subscriber.queues(qos)) direct.push(subscription);
+      else (queued ??= new QueuedCopies(source)).add(subscriber, optionsFor(message, subscription));
+    }
+    return { queued, direct, isSubscribed };
+  }
+
+  /** The copies for the queues of the bridged exchange, or undefined if there are none. Throws if the exchange refuses the message. */
+  #toExchange({ toExchange }: Publication, source: CopySource): BridgedCopies | undefined {
+    const exchange = this.#parts.context.bridge?.exchange;
+    if (exchange === undefined || toExchange === 'never') return undefined;
+    try {
+      const copies = exchangeCopiesOf(exchange, source);
+      exchange.countPublish();
+      return copies.messages.length + copies.appends.length === 0 ? undefined : copies;
+    } catch (error) {
+      // A client of MQTT 3.1.1 sees only that its connection closes.
+      this.#parts.warn('Failed to pass an MQTT message to the exchange', error);
+      if (toExchange === 'if-possible') return undefined;
+      throw error;
+    }
   }
 
   /** Where a message would go. */
   preview(message: Message): readonly Destination[] {
     const may = this.#readersOf(message.topic);
-    return Array.from(subscriptionsFor(this.#parts.tree, message.topic, undefined), (subscription) => {
+    const { context, tree } = this.#parts;
+    const subscribers = Array.from(subscriptionsFor(tree, message.topic, undefined), (subscription) => {
       const { subscriber, filter } = subscription;
       const isReached = subscriber.queues(qosFor(message, subscription)) || subscriber.link !== undefined;
       const reason = refusalOf(subscription, undefined, may) ?? (isReached ? undefined : NOT_CONNECTED);
       return { channel: subscriber.channel, via: filter, reason };
     });
+    const { exchange, plan } = context.bridge ?? {};
+    if (exchange === undefined) return subscribers;
+    const source = { message, clientId: '', id: undefined, provenance: undefined, now: context.clock.now() };
+    const { messages, appends } = exchangeCopiesOf(exchange, source);
+    return [
+      ...subscribers,
+      ...[...messages, ...appends].map(({ channel }) => ({ channel, via: plan?.exchange })),
+    ];
   }
 
   /** Sends a new subscription its retained messages, no faster than the client reads them. */
@@ -197,4 +244,19 @@ function refusalOf(
 ): string | undefined {
   if (noLocal && subscriber === sender) return NO_LOCAL;
   return may === undefined || subscriber.mayRead(may) ? undefined : NOT_ALLOWED;
+}
+
+/** A queue of the exchange refuses messages only if it was declared to tell their publishers. With QoS 0, nobody waits for an answer. */
+function fullQueueError(
+  { message, toExchange }: Publication,
+  bridged: BridgedCopies | undefined,
+  refused: ReadonlySet<OutgoingMessage> | undefined,
+): BrokerError | undefined {
+  if (message.qos === 0 || toExchange !== undefined) return undefined;
+  return bridged?.messages.some((copy) => refused?.has(copy)) === true
+    ? new BrokerError(
+        'limit',
+        'A queue of the exchange is full and refused the message. Its other receivers have it',
+      )
+    : undefined;
 }

@@ -74,6 +74,7 @@ export class Wills {
         clientId,
         id,
         state: deleteState(WILL_KEY + id),
+        toExchange: 'if-possible',
         done: (error) => {
           if (error === undefined) counters.published_wills_total++;
           if (error === undefined || error.kind === 'draining') return;

@@ -18,6 +18,7 @@ import { recordsWith } from '../store/queues.js';
 import type { RetainedMessage } from '../store/retained.js';
 import { filterProblem, hasWildcards, parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
 import {
+  INBOX_CHANNEL,
   keyOf,
   QUEUE_KIND,
   SESSION_PREFIX,
@@ -121,16 +122,31 @@ function shareResource({ group: name, filter }: ShareRecord): Resource {
   };
 }
 
+const TAP_TEXTS = { type: 'MQTT route queue', queueDeletion: 'Delete the route instead.' };
+/** The connector's queues that exist once. */
+const SINGLE_QUEUES: ReadonlyMap<ChannelName, typeof TAP_TEXTS> = new Map([
+  [
+    STATE_CHANNEL,
+    {
+      type: 'MQTT state queue',
+      queueDeletion: 'It holds the retained messages, the wills and the state of QoS 2.',
+    },
+  ],
+  [
+    INBOX_CHANNEL,
+    {
+      type: 'MQTT exchange queue',
+      queueDeletion: 'It is removed at a start without CONNECTORS_MQTT_EXCHANGE.',
+    },
+  ],
+]);
+
 function internalResource(channel: ChannelName): Resource {
-  const isTap = channel.startsWith(TAP_PREFIX);
-  const id = isTap ? channel.slice(TAP_PREFIX.length) : keyOf(channel);
+  const id = channel.startsWith(TAP_PREFIX) ? channel.slice(TAP_PREFIX.length) : keyOf(channel);
   return {
     ...basicsOf(SHARE, id, channel),
-    type: isTap ? 'MQTT route queue' : 'MQTT state queue',
+    ...(SINGLE_QUEUES.get(channel) ?? TAP_TEXTS),
     role: 'internal',
-    queueDeletion: isTap
-      ? 'Delete the route instead.'
-      : 'It holds the retained messages, the wills and the state of QoS 2.',
     describe: () => ({ definition: { name: id }, links: [] }),
   };
 }
@@ -210,7 +226,7 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
       const topic = topicOfChannel(channel);
       if (topic !== undefined) return isEnabled && !isNative(channel) ? topics.get(topic) : undefined;
       const isOurs =
-        channel === STATE_CHANNEL ||
+        SINGLE_QUEUES.has(channel) ||
         [SESSION_PREFIX, SHARE_PREFIX, TAP_PREFIX].some((one) => channel.startsWith(one));
       const record = isOurs ? recordAt(channel) : undefined;
       if (record === undefined) return undefined;

@@ -96,8 +96,9 @@ function retainedOperations(
   services: Services,
   current: (id: string) => object | undefined,
 ): ResourceOperations<RetainedDefinition> {
+  // These change what is stored for later subscribers, which the bridged exchange has no part in.
   const set = async (actor: Actor, definition: RetainedDefinition): Promise<unknown> =>
-    publishAs(actor, services, retainedMessageOf(services, definition));
+    publishAs(actor, services, retainedMessageOf(services, definition), 'never');
   return {
     schema: retainedDefinition,
     idOf: ({ name }) => name,
@@ -111,14 +112,19 @@ function retainedOperations(
       });
     },
     delete: async (actor, { id: topic }) =>
-      publishAs(actor, services, {
-        topic,
-        payload: NO_BYTES,
-        qos: 1,
-        retain: true,
-        forwarded: NO_BYTES,
-        expiresAt: 0,
-      }),
+      publishAs(
+        actor,
+        services,
+        {
+          topic,
+          payload: NO_BYTES,
+          qos: 1,
+          retain: true,
+          forwarded: NO_BYTES,
+          expiresAt: 0,
+        },
+        'never',
+      ),
   };
 }
 

@@ -81,13 +81,14 @@ export function publishAs(
   { client, senderId }: Actor,
   { publisher, parts }: Services,
   message: Message,
+  toExchange?: 'never',
 ): Promise<string> {
   client?.require('queue', 'write', topicChannel(message.topic));
   const id = parts.context.ids.uuid();
   return new Promise((resolve, reject) => {
     const done = (error: BrokerError | undefined): void =>
       error === undefined ? resolve(id) : reject(error);
-    publisher.publish({ message, clientId: senderId, id, mustFollow: true, done });
+    publisher.publish({ message, clientId: senderId, id, toExchange, mustFollow: true, done });
   });
 }
 

@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import type { LeaseToken, SendOptions, SendOutcome } from '../../../core/queue-types.js';
 import { STATE_CHANNEL } from '../topics/names.js';
 import type { StateMap } from './state-map.js';
 
@@ -12,9 +12,18 @@ const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
 export interface Write {
   /** Changes of the state map come last, so that none is stored without the copies. */
   readonly messages: readonly OutgoingMessage[];
-  readonly acks?: readonly LeaseToken[];
-  /** Called when it is durable or has failed, in the order of the writes. A copy that its queue refuses is no failure. It must not throw. */
-  readonly done: (error: BrokerError | undefined) => void;
+  /** Events for logs. Those whose log is gone are left out. */
+  readonly appends?: readonly OutgoingMessage[] | undefined;
+  readonly acks?: readonly LeaseToken[] | undefined;
+  /**
+   * Called when it is durable or has failed, in the order of the writes. A copy that a full queue refuses is no failure, and is in
+   * `refused`. It must not throw.
+   */
+  readonly done: (error: BrokerError | undefined, refused: ReadonlySet<OutgoingMessage>) => void;
+}
+
+function contentsOf({ messages, appends }: Write): readonly OutgoingMessage[] {
+  return appends === undefined || appends.length === 0 ? messages : [...messages, ...appends];
 }
 
 function bytesOf({ body, origin }: OutgoingMessage): number {
@@ -30,6 +39,8 @@ export class Writer {
   readonly #state: StateMap;
   readonly #onRefusedCopy: () => void;
   #waiting: Write[] = [];
+  /** Of the batch that is under way. */
+  readonly #refused = new Set<OutgoingMessage>();
   #isRunning = false;
 
   constructor(broker: Broker, state: StateMap, onRefusedCopy: () => void) {
@@ -65,7 +76,8 @@ export class Writer {
         () => undefined,
         (caught: unknown) => BrokerError.from(caught),
       );
-      for (const write of writes) write.done(write.messages.length > 0 ? error : undefined);
+      for (const write of writes) write.done(contentsOf(write).length > 0 ? error : undefined, this.#refused);
+      if (this.#refused.size > 0) this.#refused.clear();
     }
     this.#isRunning = false;
   }
@@ -74,8 +86,9 @@ export class Writer {
     const waiting = this.#waiting;
     let [count, messages, bytes] = [0, 0, 0];
     for (const write of waiting) {
-      messages += write.messages.length;
-      for (const message of write.messages) bytes += bytesOf(message);
+      const contents = contentsOf(write);
+      messages += contents.length;
+      for (const message of contents) bytes += bytesOf(message);
       if (count > 0 && (messages > BATCH.messagesMax || bytes > BATCH.bytesMax))
         return waiting.splice(0, count);
       count++;
@@ -86,20 +99,29 @@ export class Writer {
 
   async #send(writes: readonly Write[]): Promise<void> {
     const messages: OutgoingMessage[] = [];
+    const appends: OutgoingMessage[] = [];
     const acks: LeaseToken[] = [];
     let hasState = false;
     for (const write of writes) {
       for (const message of write.messages) messages.push(message);
+      if (write.appends !== undefined) appends.push(...write.appends);
       if (write.acks !== undefined) acks.push(...write.acks);
       hasState ||= write.messages.at(-1)?.channel === STATE_CHANNEL;
     }
     if (hasState) await this.#state.prepare();
-    for (let from = 0; from < messages.length;) {
+    if (messages.length + appends.length === 0) return;
+    let from = 0;
+    do {
       const part = partOf(messages, from);
       from += part.length;
-      const options = from === messages.length && acks.length > 0 ? { acks } : {};
+      const options = from === messages.length ? this.#lastOptions(acks, appends) : {};
       this.#check(part, await this.#broker.send(part, options));
-    }
+    } while (from < messages.length);
+  }
+
+  #lastOptions(acks: readonly LeaseToken[], appends: readonly OutgoingMessage[]): SendOptions {
+    const append = appends.filter(({ channel }) => this.#broker.logStats(channel) !== undefined);
+    return { ...(acks.length > 0 && { acks }), ...(append.length > 0 && { append }) };
   }
 
   #check(messages: readonly OutgoingMessage[], outcomes: readonly SendOutcome[]): void {
@@ -109,9 +131,10 @@ export class Writer {
       const isState = message.channel === STATE_CHANNEL;
       if (outcome.ok) {
         if (isState) this.#state.stored(message, outcome);
-      } else if (!isState && (outcome.error.kind === 'limit' || outcome.error.kind === 'not-found'))
+      } else if (!isState && (outcome.error.kind === 'limit' || outcome.error.kind === 'not-found')) {
         this.#onRefusedCopy();
-      else failure = outcome.error;
+        if (outcome.error.kind === 'limit') this.#refused.add(message);
+      } else failure = outcome.error;
     }
     if (failure !== undefined) throw failure;
   }

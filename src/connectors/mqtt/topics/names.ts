@@ -11,6 +11,8 @@ export const SESSION_PREFIX = 'mqtt.~session.';
 export const SHARE_PREFIX = 'mqtt.~share.';
 export const TAP_PREFIX = 'mqtt.~route.';
 export const STATE_CHANNEL = 'mqtt.~state' as ChannelName;
+/** Holds the messages of the bridged exchange until they are published to their topics. */
+export const INBOX_CHANNEL = 'mqtt.~exchange' as ChannelName;
 
 /** What a channel name cannot hold, and what would make the encoding ambiguous. */
 const ENCODED = /[\s\p{Cc}*>;%]|^~|\.$/gu;

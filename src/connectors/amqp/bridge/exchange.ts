@@ -1,0 +1,152 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type {
+  BridgedCopies,
+  BridgedExchange,
+  BridgedMessage,
+  BridgedSend,
+  BridgePlan,
+  TopicBridge,
+} from '../../kit/topic-bridge.js';
+import type { ConnectionContext } from '../connection/context.js';
+import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
+import { DURATION_MS_MAX } from '../mapping/publish-properties.js';
+import { routingTypeOf, type Exchange, type Outlet, type Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import { EMPTY_TABLE } from '../wire/field-table.js';
+import { encodeProperties } from '../wire/properties.js';
+import { ReplyError } from '../wire/reply.js';
+import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.js';
+
+const NO_COPIES: BridgedCopies = { messages: [], appends: [] };
+/** What a content header frame has besides its property list. */
+const HEADER_FRAME_BYTES = 20;
+
+/** The exchange's end of the bridge to MQTT's topics. */
+export class ExchangeEnd implements BridgedExchange, Outlet {
+  readonly vhost: string;
+  readonly queue: Queue;
+  readonly #context: ConnectionContext;
+  readonly #bridge: TopicBridge;
+  readonly #name: string;
+
+  constructor(context: ConnectionContext, bridge: TopicBridge, { vhost, exchange, inbox }: BridgePlan) {
+    this.#context = context;
+    this.#bridge = bridge;
+    this.#name = exchange;
+    this.vhost = vhost;
+    this.queue = {
+      name: inbox,
+      channel: inbox,
+      type: 'classic',
+      durable: true,
+      exclusiveTo: undefined,
+      autoDelete: false,
+      arguments: EMPTY_TABLE,
+      effective: EMPTY_TABLE,
+      policies: { user: undefined, operator: undefined, definition: {} },
+      consumers: 0,
+      usedAt: 0,
+      alive: true,
+    };
+  }
+
+  get hasUsers(): boolean {
+    return this.#context.access.enforced;
+  }
+
+  takes(exchange: Exchange, routingKey: string): boolean {
+    if (exchange.name !== this.#name || unfitness(exchange) !== undefined) return false;
+    return (
+      this.#bridge.hasSubscribers?.(topicOf(routingKey)) ??
+      this.#context.broker.queueStats(this.queue.channel) !== undefined
+    );
+  }
+
+  subscribersChanged(): void {
+    const vhost = this.#context.topology.knownVhost(this.vhost);
+    if (vhost !== undefined) vhost.version++;
+  }
+
+  countPublish(): void {
+    const exchange = this.#context.topology.knownVhost(this.vhost)?.exchanges.get(this.#name);
+    if (exchange !== undefined) exchange.published++;
+  }
+
+  problem(): string | undefined {
+    const found = this.#find();
+    return typeof found === 'string' ? found : undefined;
+  }
+
+  route(message: BridgedMessage, send: BridgedSend): BridgedCopies {
+    const found = this.#find();
+    if (typeof found === 'string') throw new BrokerError('precondition', `Cannot publish, because ${found}`);
+    const { vhost, exchange } = found;
+    const key = routingKeyOf(message.topic);
+    const expirationMs = send.expirationMs && Math.min(send.expirationMs, DURATION_MS_MAX);
+    const properties = propertiesOf(message, expirationMs);
+    const queues = vhost.route(exchange, [key], () => properties).filter((one) => one !== this.queue);
+    if (queues.length === 0) return NO_COPIES;
+    const bytes = encodeProperties(properties);
+    this.#requireFitting(key, bytes, message.body);
+    const content = {
+      body: message.body,
+      id: send.id,
+      clientId: send.clientId,
+      provenance: send.provenance,
+      origin: encodeOrigin(encodeRoute(this.#name, key), bytes),
+      policy: expirationMs === undefined ? undefined : { expirationMs },
+      transient: !message.isDurable,
+    };
+    const [messages, appends]: [OutgoingMessage[], OutgoingMessage[]] = [[], []];
+    for (const { channel, type } of queues) {
+      if (type === 'stream') appends.push({ ...content, channel });
+      else messages.push({ ...content, channel, copyOf: messages[0] });
+    }
+    return { messages, appends };
+  }
+
+  /** As for a client, a virtual host exists from its first use. Returns the problem if there is one. */
+  #find(): { readonly vhost: Vhost; readonly exchange: Exchange } | string {
+    const { topology } = this.#context;
+    let vhost: Vhost;
+    try {
+      vhost = topology.knownVhost(this.vhost) ?? topology.openVhost(this.vhost);
+    } catch (caught) {
+      if (!(caught instanceof ReplyError)) throw caught;
+      return `the virtual host in CONNECTORS_MQTT_VHOST cannot be opened: ${caught.message}`;
+    }
+    const exchange = vhost.exchanges.get(this.#name);
+    const problem = exchange === undefined ? 'does not exist' : unfitness(exchange);
+    if (exchange !== undefined && problem === undefined) return { vhost, exchange };
+    return (
+      `exchange '${this.#name}' in vhost '${this.vhost}' ${problem ?? ''}. ` +
+      'Declare it as a topic exchange, or change CONNECTORS_MQTT_EXCHANGE'
+    );
+  }
+
+  #requireFitting(key: string, properties: Buffer, body: Uint8Array): void {
+    const { maxFrameSize, maxMessageSize } = this.#context.config;
+    const refusal = `A binding of exchange '${this.#name}' matches the message, but`;
+    if (Buffer.byteLength(key) > SHORT_STRING_BYTES_MAX)
+      throw new BrokerError(
+        'invalid-argument',
+        `${refusal} its topic is longer than a routing key of ${SHORT_STRING_BYTES_MAX} bytes`,
+      );
+    if (properties.length + HEADER_FRAME_BYTES > maxFrameSize)
+      throw new BrokerError(
+        'limit',
+        `${refusal} its properties exceed a frame of ${maxFrameSize} bytes (CONNECTORS_AMQP_MAX_FRAME_SIZE)`,
+      );
+    if (body.length > maxMessageSize)
+      throw new BrokerError(
+        'limit',
+        `${refusal} its payload exceeds ${maxMessageSize} bytes (CONNECTORS_AMQP_MAX_MESSAGE_SIZE)`,
+      );
+  }
+}
+
+function unfitness(exchange: Exchange): string | undefined {
+  if (exchange.internal) return 'is internal';
+  return routingTypeOf(exchange) === 'topic' ? undefined : `has the type ${exchange.type}`;
+}

@@ -1,0 +1,61 @@
+/** Joins the topics of one connector with an exchange of another. Both run on the controller's leader. See docs/adr/0060. */
+import type { ChannelName } from '../../core/channel-name.js';
+import type { OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';
+
+/** The bridge that the configuration asks for. */
+export interface BridgePlan {
+  readonly vhost: string;
+  readonly exchange: string;
+  /** Where the exchange puts its messages for the topics' subscribers. The connector with the topics creates and consumes it. */
+  readonly inbox: ChannelName;
+}
+
+/** What crosses the bridge. The levels of a topic are separated by slashes. */
+export interface BridgedMessage {
+  readonly topic: string;
+  readonly body: Uint8Array;
+  readonly isDurable: boolean;
+  readonly contentType: string | undefined;
+  readonly correlationData: Buffer | undefined;
+  readonly responseTopic: string | undefined;
+  readonly attributes: Tags;
+}
+
+/** What the copies of a message are stored with, besides its content. */
+export interface BridgedSend extends Pick<OutgoingMessage, 'id' | 'clientId' | 'provenance'> {
+  readonly expirationMs: number | undefined;
+}
+
+/** The copies of one message, for queues and for logs. */
+export interface BridgedCopies {
+  readonly messages: readonly OutgoingMessage[];
+  readonly appends: readonly OutgoingMessage[];
+}
+
+export interface BridgedExchange {
+  /** Whether its own clients need a password. */
+  readonly hasUsers: boolean;
+  /** Why it cannot take messages now, as the end of a sentence. */
+  problem(): string | undefined;
+  /** Routes a message, and leaves storing its copies to the caller. None is for the inbox. Throws BrokerError if it cannot be carried. */
+  route(message: BridgedMessage, send: BridgedSend): BridgedCopies;
+  /** Counts a message in the exchange's statistics. */
+  countPublish(): void;
+  /** Must be called whenever `TopicBridge.hasSubscribers` may give another answer. */
+  subscribersChanged(): void;
+}
+
+/** Reads a message of the inbox. Undefined for one that did not come from an exchange. */
+export type InboxReader = (stored: StoredMessage) => BridgedMessage | undefined;
+
+/** Where the two connectors meet. A node has one, and each connector fills in its part. */
+export interface TopicBridge {
+  /** Undefined: the bridge is off. */
+  readonly plan: BridgePlan | undefined;
+  /** Set, if there is a plan, before any connector starts. */
+  exchange?: BridgedExchange;
+  /** Set without a plan too, because an earlier run may have left messages in the inbox. */
+  loadReader?: () => Promise<InboxReader>;
+  /** Undefined while the connector with the topics starts and stops. The inbox then gets every message. */
+  hasSubscribers?: ((topic: string) => boolean) | undefined;
+}

@@ -1,0 +1,176 @@
+import { realTime } from '../../../base/clock.js';
+import type { BrokerError } from '../../../core/errors.js';
+import type { Delivery } from '../../../core/queue-types.js';
+import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
+import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.js';
+import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.js';
+import type { InboxReader } from '../../kit/topic-bridge.js';
+import { expiryOf } from '../messages/message.js';
+import type { Parts } from '../parts.js';
+import type { Publisher } from '../publishing/publisher.js';
+import type { Limits } from '../store/queues.js';
+import { INBOX_CHANNEL } from '../topics/names.js';
+import { isTopic, messageFrom } from './messages.js';
+
+const MIB = 1024 * 1024;
+/** Beyond these, the exchange's publishers are refused as by any full queue. */
+const LIMITS: Limits = { maxLength: 1_000_000, maxLengthBytes: 512 * MIB, overflow: 'reject' };
+/** Of the messages that are being passed on at once. */
+const WINDOW = { messages: 1024, bytes: 16 * MIB };
+
+const FAILED = "Failed to pass an exchange's messages to MQTT subscribers, and will try again";
+const NO_TOPIC: Outcome = {
+  kind: 'done',
+  report: { event: 'dropped', reason: 'it has no routing key that is valid as an MQTT topic' },
+};
+
+/**
+ * Publishes the messages that the exchange has put into the inbox. Each leaves the inbox in the journal entry that stores its copies, so a
+ * crash neither loses nor repeats it. With the bridge off, it passes on what is left and then removes the queue.
+ */
+export class Inbox {
+  readonly #parts: Parts;
+  readonly #publisher: Publisher;
+  readonly #isOn: boolean;
+  #loop: DeliveryLoop<Delivery> | undefined;
+  #source: ConsumerSource | undefined;
+  #pausedUntil = 0;
+
+  constructor(parts: Parts, publisher: Publisher) {
+    this.#parts = parts;
+    this.#publisher = publisher;
+    this.#isOn = parts.context.bridge?.plan !== undefined;
+  }
+
+  /** Call it when all subscriptions have been restored. */
+  async start(): Promise<void> {
+    const { context, tree, warn } = this.#parts;
+    if (!this.#isOn && (await this.#removeIfEmpty())) return;
+    const read = await context.bridge?.loadReader?.();
+    if (read === undefined) {
+      context.log.warn(
+        `The queue ${INBOX_CHANNEL} holds messages of an exchange for MQTT subscribers. They wait for a start with CONNECTORS_AMQP_ENABLE=true`,
+      );
+      return;
+    }
+    if (this.#isOn) {
+      await this.#create().catch((error: unknown) => warn(FAILED, error));
+      this.#answerWith((topic) => isTopic(topic) && tree.match(topic).length > 0);
+    }
+    this.#consume(read);
+  }
+
+  async stop(): Promise<void> {
+    this.#answerWith(undefined);
+    await this.#loop?.stop();
+  }
+
+  /** Logs what will surprise the operator. */
+  checkExchange(): void {
+    const { config, context } = this.#parts;
+    const exchange = context.bridge?.exchange;
+    const problem = exchange?.problem();
+    if (problem !== undefined) context.log.warn(`MQTT refuses all publishes, because ${problem}`);
+    if (exchange?.hasUsers === true && config.users.length === 0 && !context.identity.required)
+      context.log.warn(
+        `MQTT clients need no password, and can read and write the exchange '${config.exchange}'. Set CONNECTORS_MQTT_USERS to protect it`,
+      );
+  }
+
+  #answerWith(hasSubscribers: ((topic: string) => boolean) | undefined): void {
+    const { context, tree } = this.#parts;
+    const { bridge } = context;
+    const exchange = bridge?.exchange;
+    if (bridge === undefined || exchange === undefined) return;
+    bridge.hasSubscribers = hasSubscribers;
+    tree.onFiltersChange = () => exchange.subscribersChanged();
+    exchange.subscribersChanged();
+  }
+
+  #create(): Promise<void> {
+    const { queues } = this.#parts;
+    return queues.inTurn(INBOX_CHANNEL, () => queues.save(INBOX_CHANNEL, {}, LIMITS));
+  }
+
+  /** Returns whether the inbox is empty. */
+  async #removeIfEmpty(): Promise<boolean> {
+    const { context, queues, warn } = this.#parts;
+    if (queues.recordOf(INBOX_CHANNEL) === undefined) return true;
+    const { ready = 0, delayed = 0, inFlight = 0 } = context.ownBroker.queueStats(INBOX_CHANNEL) ?? {};
+    if (ready + delayed + inFlight > 0) return false;
+    // An attempt of the loop calls this, so it cannot wait for the loop.
+    void this.#loop?.drain();
+    await queues
+      .inTurn(INBOX_CHANNEL, () => queues.remove(INBOX_CHANNEL))
+      .catch((error: unknown) => warn(`Failed to remove the empty queue ${INBOX_CHANNEL}`, error));
+    return true;
+  }
+
+  #consume(read: InboxReader): void {
+    const { context, warn } = this.#parts;
+    const { ownBroker: broker, clock } = context;
+    const onError = (error: unknown): void => warn(FAILED, error);
+    this.#source = new ConsumerSource({
+      broker,
+      clock: realTime(clock),
+      window: { room: (running) => WINDOW.messages - running, pausedUntil: () => this.#pausedUntil },
+      bytesMax: WINDOW.bytes,
+      request: () => ({
+        channel: INBOX_CHANNEL,
+        consumer: 'MQTT subscribers',
+        dispatchMode: { kind: 'lease', leaseMs: 0 },
+      }),
+      ...(this.#isOn && { prepare: () => this.#create() }),
+      onConsumeError: onError,
+      onAttemptError: onError,
+    });
+    this.#loop = new DeliveryLoop({
+      broker,
+      clock,
+      source: this.#source,
+      holdsClockJumps: true,
+      onInternalError: onError,
+      deliver: async (delivery) => {
+        const outcome = await this.#publish(delivery, read);
+        if (this.#isOn) return outcome;
+        await applyOutcome(broker, [delivery], outcome, false);
+        await this.#removeIfEmpty();
+        return { kind: 'settled' };
+      },
+    });
+    this.#loop.start();
+  }
+
+  async #publish(delivery: Delivery, read: InboxReader): Promise<Outcome> {
+    const { config, context } = this.#parts;
+    const { message: stored, expiresAt: deadline } = delivery;
+    const bridged = read(stored);
+    if (bridged === undefined || !isTopic(bridged.topic)) return NO_TOPIC;
+    const now = context.clock.now();
+    const seconds = deadline === 0 ? undefined : (deadline - now) / 1000;
+    const expiresAt = Math.round(expiryOf(seconds, config.capabilities.maxMessageExpirySeconds, now));
+    const error = await new Promise<BrokerError | undefined>((done) => {
+      this.#publisher.publish({
+        message: messageFrom(bridged, expiresAt),
+        clientId: stored.clientId,
+        id: stored.hasOwnId ? stored.id : undefined,
+        toExchange: 'never',
+        fromInbox: delivery,
+        mustFollow: true,
+        done,
+      });
+    });
+    // A message without a queued copy has no journal entry that could have removed it.
+    if (error === undefined) return { kind: context.ownBroker.holds(delivery) ? 'done' : 'settled' };
+    this.#pause(error);
+    return { kind: 'interrupted', isCounted: false };
+  }
+
+  /** Takes no more messages for a while, so that none overtakes those that return to the inbox. */
+  #pause(error: BrokerError): void {
+    const { context, warn } = this.#parts;
+    warn(FAILED, error);
+    this.#pausedUntil = realTime(context.clock).now() + RECOVERY_MS;
+    this.#source?.applyWindow();
+  }
+}
