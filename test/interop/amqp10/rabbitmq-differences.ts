@@ -1,14 +1,10 @@
 /** The intended differences from RabbitMQ 4.2, by probe: its line, and ours. docs/protocols/amqp10.md lists them too. */
 export const DIFFERENCES: Readonly<Record<string, readonly (readonly [theirs: string, ours: string])[]>> = {
-  // A dead letter starts with a count of 0 in its new queue.
+  // A dead letter's count has its rejections, but not its other failed deliveries.
   'outcomes on a quorum queue': [
     [
       'undeliverable header: {"deliveryCount":2,"durable":true,"firstAcquirer":false}',
-      'undeliverable header: {"deliveryCount":0,"durable":true,"firstAcquirer":false}',
-    ],
-    [
-      'rejected header: {"deliveryCount":1,"durable":true,"firstAcquirer":false}',
-      'rejected header: {"deliveryCount":0,"durable":true,"firstAcquirer":false}',
+      'undeliverable header: {"deliveryCount":1,"durable":true,"firstAcquirer":false}',
     ],
   ],
   // A malformed message is rejected with the reason, and the link goes on.

@@ -82,6 +82,14 @@ export class Acknowledgements {
     for (const outstanding of this.#unacked.upTo(tag)) this.#settleOne(outstanding, how);
   }
 
+  /** Removes a delivery that the caller will settle at the broker. Throws 406 if the tag is not outstanding. */
+  handOver(tag: number): Unacked {
+    if (this.#channel.host.access.asksAlways) this.#requireHeld(this.#unacked.find(tag));
+    const unacked = this.#unacked.take(tag);
+    this.#settled(unacked);
+    return unacked;
+  }
+
   #settleOne(tag: number, how: SettleHow): void {
     const { host, transaction } = this.#channel;
     if (host.access.asksAlways) this.#requireHeld(this.#unacked.find(tag));

@@ -27,7 +27,6 @@ const EFFECTIVE = {
   'policy key': [...BOUNDS_AND_DEAD_LETTERS, 'alternate-exchange'],
   'global parameter': [],
   'management API field': [],
-  'AMQP 1.0 field': [],
 } satisfies Record<string, string[]>;
 
 /** Clients choose the names, so only this many are remembered and logged. */

@@ -105,7 +105,7 @@ function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | u
 }
 
 /** The tags and metadata that another protocol's message kept when it was dead-lettered, as opposed to those derived from its origin. */
-function foreignFields(
+export function foreignFields(
   { origin, tags, metadata }: StoredMessage,
   changes: ReadonlyMap<string, string | undefined>,
 ): Pick<Replacement, 'tags' | 'metadata'> {

@@ -2,6 +2,7 @@ import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { DeliveredContent } from '../channel/client-writer.js';
 import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { SettleHow } from '../channel/host.js';
+import type { Unacked } from '../channel/unacked.js';
 import type { OpenSession } from '../connection/open-session.js';
 import { reportRefusedPublish } from '../connection/refused-publishes.js';
 import { replyErrorOf } from '../errors.js';
@@ -111,6 +112,13 @@ export class TranslatedChannel {
     if (this.model.closed) return;
     this.model.acknowledgements.settle(tag, multiple, how);
     this.#owner.endTickSoon();
+  }
+
+  /** Like `settle`, but the caller settles the delivery at the broker. Undefined if the channel is closed. */
+  handOver(tag: number): Unacked | undefined {
+    if (this.model.closed) return undefined;
+    this.#owner.endTickSoon();
+    return this.model.acknowledgements.handOver(tag);
   }
 
   /** Ends its consumers and requeues its unacknowledged deliveries. Publishes without an outcome get none. */

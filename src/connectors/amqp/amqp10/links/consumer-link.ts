@@ -17,6 +17,7 @@ import { VOLATILE_QUEUE } from '../descriptor.js';
 import { endLink } from '../errors.js';
 import { Presenter } from '../messages/delivered.js';
 import { shortText } from '../messages/field-values.js';
+import { settleAnnotated } from './annotated-outcomes.js';
 import { readFilters, type Filters } from './filters.js';
 import { dynamicTerminus } from './nodes.js';
 import { resolveSource } from './source.js';
@@ -76,7 +77,10 @@ class ConsumerLink {
     if (priority !== undefined) table.set('x-priority', { tag: 'l', value: BigInt(priority) });
     this.#queue = queue;
     this.#matches = matches;
-    this.#presenter = new Presenter(queue.type);
+    this.#presenter = new Presenter(
+      queue.type,
+      (name) => this.#connection.session.vhost.queues.get(name)?.type,
+    );
     await this.#start(queue.name, table);
     [this.#consumer] = this.#channel.model.consumers.values();
     const outcomes = source.outcomes?.length ? source.outcomes : OUTCOMES;
@@ -204,20 +208,33 @@ class ConsumerLink {
     if (state.kind === 'received' && !delivery.isSettled) return;
     if (state.kind === 'transactional')
       throw new AmqpError(CONDITIONS.notImplemented, 'Transactions not supported');
-    this.#channel.settle(delivery.context, this.#settlementOf(state));
+    const isAnnotated = state.kind === 'modified' && (state.annotations?.size ?? 0) > 0;
+    // As in RabbitMQ, other types of queue ignore the annotations.
+    if (isAnnotated && this.#queue?.type === 'quorum') this.#settleAnnotated(delivery.context, state);
+    else this.#channel.settle(delivery.context, this.#settlementOf(state));
     delivery.settle(state);
+  }
+
+  #settleAnnotated(tag: number, state: DeliveryState & { kind: 'modified' }): void {
+    const { annotations = NO_FIELDS, deliveryFailed, undeliverableHere } = state;
+    const reserved = [...annotations.keys()].find((name) => !name.startsWith('x-'));
+    if (reserved !== undefined)
+      throw new AmqpError(
+        CONDITIONS.invalidField,
+        `The annotation '${reserved}' is reserved. Use a name that begins with 'x-'`,
+      );
+    const unacked = this.#channel.handOver(tag);
+    if (unacked === undefined) return;
+    const how = undeliverableHere === true ? 'reject' : 'requeue';
+    const isUnfailedReturn = how === 'requeue' && deliveryFailed !== true;
+    settleAnnotated(this.#connection, unacked, how, { annotations, isUnfailedReturn });
   }
 
   #settlementOf(state: DeliveryState): SettleHow {
     if (state.kind === 'accepted') return 'ack';
-    const { topology, vhost, broker } = this.#connection.session;
-    const { type, name, channel } = this.#queue as Queue;
+    const { broker } = this.#connection.session;
+    const { type, channel } = this.#queue as Queue;
     const modified = state.kind === 'modified' ? state : undefined;
-    if (type === 'quorum' && (modified?.annotations?.size ?? 0) > 0)
-      topology.ignored.check('AMQP 1.0 field', ['message-annotations of modified'], {
-        vhost: vhost.name,
-        queue: name,
-      });
     if (state.kind === 'rejected' || modified?.undeliverableHere === true) return 'reject';
     if (type !== 'quorum' || modified?.deliveryFailed === true) return 'requeue';
     // A release is no failed delivery, but counts towards a delivery limit, as in RabbitMQ 4.2.

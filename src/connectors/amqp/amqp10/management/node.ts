@@ -8,6 +8,7 @@ import type { TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { ReplyError } from '../../wire/reply.js';
 import { amqpErrorOf, endLink } from '../errors.js';
+import { annotatedOutcomesApplied } from '../links/annotated-outcomes.js';
 import { deleteBinding, getBindings, postBinding } from './bindings.js';
 import { deleteExchange, putExchange } from './exchanges.js';
 import { deleteQueue, getQueue, purgeQueue, putQueue } from './queues.js';
@@ -67,6 +68,7 @@ async function answer(
   let result: Answer;
   try {
     if (route === undefined) throw new StatusError(400, `There is no request ${method} ${path}`);
+    await annotatedOutcomesApplied(connection);
     // An empty name must not stand for the queue of an earlier request.
     channel.model.lastQueue = '';
     result = await route({

@@ -18,6 +18,7 @@ import type { Properties } from '../../wire/properties.js';
 import { scanProperties } from '../../wire/property-scan.js';
 import { queueAddress } from '../addresses.js';
 import { millisecondsOf, valueOf } from './field-values.js';
+import { UNFAILED_RETURNS, unfailedReturns } from './modified.js';
 import { UUID_PREFIX } from './published.js';
 import { join } from './stored-sections.js';
 
@@ -31,13 +32,17 @@ function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
+type QueueTypeOf = (queue: string) => QueueType | undefined;
+
 /** Encodes the deliveries of one link. Consecutive messages usually share their header and annotations. */
 export class Presenter {
   readonly #type: QueueType;
+  readonly #typeOf: QueueTypeOf;
   #last: { header: Header; route: Buffer; annotations: Buffer; encoded: Buffer } | undefined;
 
-  constructor(type: QueueType) {
+  constructor(type: QueueType, typeOf: QueueTypeOf = () => undefined) {
     this.#type = type;
+    this.#typeOf = typeOf;
   }
 
   present(content: DeliveredContent): Buffer[] {
@@ -47,14 +52,23 @@ export class Presenter {
     const header = this.#headerOf(content, list, isDead);
     if (content.sections === undefined) return converted(header, content, body);
     const { annotations, rest } = join(content.sections, body);
-    const hasBrokerHeaders = isDead || this.#type === 'stream' || header.deliveryCount !== 0;
+    const hasBrokerHeaders =
+      isDead || this.#type === 'stream' || (this.#type === 'quorum' && header.firstAcquirer !== true);
     const last = this.#last;
     if (!hasBrokerHeaders && last?.route.equals(content.route) === true) {
       if (last.annotations.equals(annotations) && isSame(last.header, header)) return [last.encoded, ...rest];
     }
     const own = readFields(annotations.length === 0 ? undefined : annotations);
     const headers = (hasBrokerHeaders ? readable(list).headers : undefined) ?? EMPTY_TABLE;
-    const encoded = encodeMessage({ header, messageAnnotations: annotated(own, headers, content) });
+    const { delivery } = content;
+    const unfailed = delivery === undefined ? 0 : unfailedReturns(own, delivery);
+    own.delete(UNFAILED_RETURNS);
+    const messageAnnotations = annotated(own, headers, content);
+    // `x-delivery-count` counts releases too. A dead letter's attempts include those in its earlier queues.
+    if (this.#type === 'quorum' && delivery?.reRoutedFrom === '' && delivery.attempt > 1)
+      messageAnnotations.set('x-delivery-count', of.long(delivery.attempt - 1));
+    const deliveryCount = Math.max((header.deliveryCount ?? 0) - unfailed, 0);
+    const encoded = encodeMessage({ header: { ...header, deliveryCount }, messageAnnotations });
     if (!hasBrokerHeaders)
       this.#last = {
         header,
@@ -69,13 +83,22 @@ export class Presenter {
   #headerOf({ delivery }: DeliveredContent, list: Buffer, isDead: boolean): Header {
     const { deliveryMode, priority, expiration } = scanProperties(list, 0, list.length);
     const ttlMs = Number(expiration);
+    const returns = this.#type === 'quorum' ? (delivery?.receiveCount ?? 1) - 1 : 0;
     return {
       durable: deliveryMode === 2,
       priority,
       ttlMs: ttlMs >= 0 ? Math.min(Math.trunc(ttlMs), UINT_MAX) : undefined,
       firstAcquirer: !isDead && (delivery === undefined || (delivery.attempt === 1 && !delivery.redelivered)),
-      deliveryCount: this.#type === 'quorum' ? (delivery?.receiveCount ?? 1) - 1 : 0,
+      deliveryCount: returns === 0 && isDead ? this.#rejections(list) : returns,
     };
+  }
+
+  /** How often the quorum queue from which a dead letter has come saw it rejected. */
+  #rejections(list: Buffer): number {
+    const [death] = deathsOf(readable(list).headers ?? EMPTY_TABLE);
+    if (death === undefined || textOf(death, 'reason') !== 'rejected') return 0;
+    const isCounted = this.#typeOf(textOf(death, 'queue') ?? '') === 'quorum';
+    return isCounted ? Math.min(Math.max(countOf(death), 0), UINT_MAX) : 0;
   }
 }
 

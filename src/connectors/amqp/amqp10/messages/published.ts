@@ -88,6 +88,10 @@ function fitted(headers: Map<string, FieldValue>, sectionBytes: number, frameMax
   return sectionBytes * 20 < frameMax ? headers : fittingHeaders(headers, frameMax);
 }
 
+export function isHeaderAnnotation(name: string): boolean {
+  return name.startsWith('x-') && !INTERNAL_ANNOTATION.test(name) && shortText(name) !== undefined;
+}
+
 function headersOf(annotations: Fields, applicationProperties: Fields): Map<string, FieldValue> {
   const headers = tableOf(applicationProperties);
   // In AMQP 1.0 only the annotation `x-cc` adds routing keys.
@@ -95,9 +99,7 @@ function headersOf(annotations: Fields, applicationProperties: Fields): Map<stri
   headers.delete('BCC');
   for (const [name, value] of annotations) {
     if (name === 'x-cc') headers.set('CC', extraKeysOf(value));
-    const isHeader =
-      name.startsWith('x-') && !INTERNAL_ANNOTATION.test(name) && shortText(name) !== undefined;
-    const field = isHeader ? fieldOf(value) : undefined;
+    const field = isHeaderAnnotation(name) ? fieldOf(value) : undefined;
     if (field !== undefined) headers.set(name, field);
   }
   return headers;

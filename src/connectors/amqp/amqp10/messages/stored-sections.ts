@@ -101,3 +101,21 @@ export function join(stored: Uint8Array, content: Buffer): Joined {
   if (at < sections.length) rest.push(sections.subarray(at));
   return { annotations: restAt === annotationsAt ? EMPTY : sections.subarray(annotationsAt, restAt), rest };
 }
+
+/** The encoded message annotations, which are empty if the message has none. */
+export function annotationsIn(stored: Uint8Array): Buffer {
+  return join(stored, EMPTY).annotations;
+}
+
+/** The stored sections with other encoded message annotations. */
+export function withAnnotations(stored: Uint8Array, annotations: Buffer): Buffer {
+  const before = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  const at = HEAD_BYTES + before.readUInt32BE(0) * PIECE_BYTES;
+  const sections = Buffer.concat([
+    before.subarray(0, at),
+    annotations,
+    before.subarray(at + before.readUInt32BE(4)),
+  ]);
+  sections.writeUInt32BE(annotations.length, 4);
+  return sections;
+}

@@ -1,0 +1,46 @@
+/** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
+import { COMMITS, STORE_FEATURE_KIND, useStoreFeature } from '../../../../core/ports/store-features.js';
+import type { Unacked } from '../../channel/unacked.js';
+import type { TranslatedConnection } from '../../translated/connection.js';
+import { modified, type Modification } from '../messages/modified.js';
+
+/** For each connection, resolves when its last such outcome has taken effect. */
+const applied = new WeakMap<TranslatedConnection, Promise<void>>();
+
+export function annotatedOutcomesApplied(connection: TranslatedConnection): Promise<void> | undefined {
+  return applied.get(connection);
+}
+
+/** The messages are read one after the other, which keeps the order of the outcomes. Their commits overlap. */
+export function settleAnnotated(
+  connection: TranslatedConnection,
+  unacked: Unacked,
+  how: 'requeue' | 'reject',
+  change: Modification,
+): void {
+  const { broker, config, log, supervise } = connection.context;
+  const { channel, sequence, attempt, queue } = unacked;
+  const token = { channel, sequence, attempt };
+  const settlePlainly = (error: unknown): void => {
+    log.warn("Settled an AMQP 1.0 delivery without storing its outcome's annotations", {
+      queue: queue.name,
+      error,
+    });
+    connection.session.settle(token, how);
+    connection.session.flushSettlements();
+  };
+  const apply = async (): Promise<void> => {
+    if (broker.registry.get(STORE_FEATURE_KIND, COMMITS) === undefined)
+      await broker.change([useStoreFeature(COMMITS)]);
+    const select = { state: 'in-flight', after: sequence - 1, upTo: sequence } as const;
+    const [held] = (await broker.browse({ channel, select, max: 1, maxBytes: 1 })).messages;
+    // The message was purged, or has been requeued after a consumer timeout.
+    if (held?.attempt !== attempt) return;
+    const replacement = modified(held, queue.name, change, config.maxFrameSize);
+    const outcome = how === 'reject' ? 'reject' : 'nack';
+    supervise(
+      broker.commit({ settlements: [{ token, outcome, replacement }] }).then(() => undefined, settlePlainly),
+    );
+  };
+  applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));
+}
