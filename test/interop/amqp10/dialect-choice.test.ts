@@ -128,12 +128,46 @@ describe("with RabbitMQ's users", () => {
   });
 });
 
+describe("RabbitMQ's dialect", () => {
+  it('closes a connection for the management API with the error that makes clients reconnect', async () => {
+    const { running, connect } = await start({ amqp: { managementEnable: true, managementPort: 0 } }, [
+      'amqp',
+    ]);
+    const client = await connect();
+    const [listed] = await get<{ name: string }[]>(running, 'amqp-management', '/api/connections');
+    await fetch(`${urlOf(running, 'amqp-management')}/api/connections/${encodeURIComponent(listed!.name)}`, {
+      method: 'DELETE',
+      headers: { authorization: `Basic ${btoa('guest:guest')}` },
+    });
+    expect((await client.end()).message).toContain('amqp:internal-error: Connection forced: ');
+  });
+
+  it.each(['quorum', 'stream'])('fails a send to a deleted queue of the type %s', async (type) => {
+    const client = await (await start({}, ['amqp'])).connect();
+    await client.manage('PUT', '/queues/q', { arguments: of.stringMap({ 'x-queue-type': of.string(type) }) });
+    const sender = await client.sender('/queues/q');
+    await client.manage('DELETE', '/queues/q');
+    await expect(sender.send('m')).rejects.toThrow('link amqp:resource-deleted');
+  });
+});
+
 describe('a graceful stop', () => {
   it('tells the client of a connection that two dialects serve', async () => {
     const { running, connect } = await start({}, ['native', 'amqp']);
     const client = await connect();
     for (const address of ['queues/a', '/queue/a', 'events/a']) (await client.receiver(address)).grant(1);
     await running.stop();
-    expect((await client.end()).condition).toBe('amqp:connection:forced');
+    expect((await client.end()).message).toContain('The broker is stopping');
+  });
+
+  it.each([
+    ['queues/a', 'amqp:connection:forced: '],
+    ['/queue/a', 'amqp:internal-error: Connection forced: '],
+  ])('closes a client of %s as its own broker does', async (address, error) => {
+    const { running, connect } = await start({}, ['native', 'amqp']);
+    const client = await connect();
+    await client.receiver(address);
+    await running.stop();
+    expect((await client.end()).message).toContain(error);
   });
 });

@@ -15,7 +15,7 @@ import { replyErrorOf } from '../errors.js';
 import { TranslatedConnection, type ClientLine, type Login } from '../translated/connection.js';
 import { stringField } from '../wire/field-table.js';
 import { greetingOf, VHOST_PREFIX } from './descriptor.js';
-import { amqpErrorOf, endLink } from './errors.js';
+import { amqpErrorOf, endLink, forcedClose } from './errors.js';
 import { attachConsumer } from './links/consumer-link.js';
 import { attachPublisher } from './links/publisher-link.js';
 import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.js';
@@ -27,11 +27,20 @@ const NAME_CHARACTERS_MAX = 255;
 
 export function serveRabbitMq(context: ConnectionContext, socket: Socket): PeerConnection {
   const { maxFrameSize, heartbeatSeconds } = context.config;
-  return serveConnection(socket, context, (connection) => new RabbitMqDialect(context, socket, connection), {
-    ...LIMITS_BEFORE_LOGIN,
-    frameBytesMax: maxFrameSize,
-    idleMs: heartbeatSeconds * 1000,
-  });
+  const served = serveConnection(
+    socket,
+    context,
+    (connection) => new RabbitMqDialect(context, socket, connection),
+    {
+      ...LIMITS_BEFORE_LOGIN,
+      frameBytesMax: maxFrameSize,
+      idleMs: heartbeatSeconds * 1000,
+    },
+  );
+  return {
+    drain: () => served.drain(forcedClose('The broker is stopping')),
+    destroy: () => served.destroy(),
+  };
 }
 
 /** AMQP 1.0 as RabbitMQ 4 has it. Each link is a channel of a translated connection. */

@@ -5,7 +5,6 @@ import type { TranslatedConnection } from '../translated/connection.js';
 import type { ReplyCode, ReplyError } from '../wire/reply.js';
 
 const CONDITION_OF_CODE: Readonly<Partial<Record<ReplyCode, string>>> = {
-  320: CONDITIONS.connectionForced,
   403: CONDITIONS.unauthorizedAccess,
   404: CONDITIONS.notFound,
   405: CONDITIONS.resourceLocked,
@@ -16,7 +15,13 @@ const CONDITION_OF_CODE: Readonly<Partial<Record<ReplyCode, string>>> = {
   540: CONDITIONS.notImplemented,
 };
 
+/** RabbitMQ does not use the condition `connection:forced`, and its Python client hangs on it instead of reconnecting. */
+export function forcedClose(reason: string): AmqpError {
+  return new AmqpError(CONDITIONS.internalError, `Connection forced: ${reason}`);
+}
+
 export function amqpErrorOf({ code, message }: ReplyError): AmqpError {
+  if (code === 320) return forcedClose(message);
   return new AmqpError(CONDITION_OF_CODE[code] ?? CONDITIONS.internalError, message);
 }
 

@@ -58,6 +58,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   linkCount = 0;
   isDraining = false;
   isClosed = false;
+  #drainError: ErrorInfo | undefined;
   readonly #stream: Duplex;
   readonly #clock: Clock;
   readonly #log: Log;
@@ -109,7 +110,8 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#finish(error, () => this.#writeClose(error));
   }
 
-  drain(): void {
+  drain(error?: ErrorInfo): void {
+    this.#drainError ??= error;
     this.isDraining = true;
     if (!this.intake.hasUnsettled) this.onAllSettled();
   }
@@ -125,7 +127,12 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     // The wait lets the dialect send the reply that belongs to the delivery.
     setImmediate(() => {
       if (!this.intake.hasUnsettled)
-        this.close({ condition: CONDITIONS.connectionForced, description: 'The broker is stopping' });
+        this.close(
+          this.#drainError ?? {
+            condition: CONDITIONS.connectionForced,
+            description: 'The broker is stopping',
+          },
+        );
     });
   }
 

@@ -54,8 +54,8 @@ export interface Connection {
   setLimits(limits: Partial<Limits>): void;
   /** Ends all links, tells the client, and ends the stream. */
   close(error?: ErrorInfo): void;
-  /** For a graceful stop: grants no more credit, waits until the dialect has settled what has arrived, and closes with `connection:forced`. */
-  drain(): void;
+  /** For a graceful stop: grants no more credit, waits until the dialect has settled what has arrived, and closes with `error`. Default: `connection:forced`. */
+  drain(error?: ErrorInfo): void;
   /** Ends all links and destroys the stream at once. */
   destroy(): void;
 }

@@ -102,6 +102,8 @@ class PublisherLink {
   readonly #channel: TranslatedChannel;
   readonly #address: Address | undefined;
   readonly #converter: Converter;
+  /** RabbitMQ ends a link to a deleted quorum queue or stream without an outcome, so that the send fails. */
+  readonly #isReplicated: boolean;
   /** The last target, with the `to` or the routing key that it was made from. */
   #last: { readonly text: string; readonly target: PublishMethod } | undefined;
 
@@ -115,6 +117,8 @@ class PublisherLink {
     this.#link = link;
     this.#channel = channel;
     this.#address = address;
+    this.#isReplicated =
+      (connection.session.vhost.queues.get(address?.queue ?? '')?.type ?? 'classic') !== 'classic';
     this.#converter = new Converter(connection.context.config.maxFrameSize);
   }
 
@@ -124,6 +128,7 @@ class PublisherLink {
         throw new AmqpError(CONDITIONS.notImplemented, 'Batches and transactions are not supported');
       const { converted, body } = this.#converter.convert(delivery.payload);
       this.#channel.publish(this.#targetOf(converted), converted.properties, body, (outcome) => {
+        if (outcome === 'unroutable' && this.#isReplicated) this.#endIfQueueIsGone();
         delivery.settle(OUTCOMES[outcome]);
         if (outcome === 'unroutable') this.#endIfQueueIsGone();
       });

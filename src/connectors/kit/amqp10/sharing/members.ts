@@ -98,8 +98,8 @@ export class Members {
       close: (error) => {
         if (isMember()) connection.close(error);
       },
-      drain: () => {
-        if (isMember()) connection.drain();
+      drain: (error) => {
+        if (isMember()) connection.drain(error);
       },
       destroy: () => {
         if (isMember() || connection.isClosed) connection.destroy();
