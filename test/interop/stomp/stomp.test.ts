@@ -11,6 +11,7 @@ import { STOMP_LIMITS } from '../../../src/connectors/amqp/stomp/config.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { CLOSED, frame, RawStomp } from '../../support/clients/raw-stomp.js';
 
 const server = useServer({
@@ -143,6 +144,22 @@ describe('a sender', () => {
     expect((await client.call('SEND', ['destination:/amq/queue/full'])).headers['message']).toBe(
       'resource_error',
     );
+  });
+
+  it('is told of an injected error also when it asks for no receipt', async () => {
+    const config = { testApi: { enable: true }, connectors: { stomp: { enable: true } } };
+    const own = await ownServer({}, { config });
+    const client = await login([], own);
+    await client.call('SEND', ['destination:/queue/faulty']);
+    await new AdminApi(own).call('POST', 'test/faults', {
+      channel: 'amqp.default.faulty',
+      operation: 'send',
+      kind: 'error',
+    });
+    client.send('SEND', ['destination:/queue/faulty']);
+    client.send('DISCONNECT', ['receipt:r']);
+    expect((await client.next()).headers['message']).toBe('resource_error');
+    expect([await client.next(), depthOf('faulty', own)]).toEqual([CLOSED, [1, 0]]);
   });
 
   it('waits for its receipts while the disk is low, and then gets them in order', async () => {

@@ -27,6 +27,8 @@ export class AmqpChannel implements AckedChannel {
   readonly acknowledgements = new Acknowledgements(this);
   /** Set by confirm.select. */
   confirms: Confirms | undefined;
+  /** Set while a translated protocol publishes a message whose confirm its client will not see. */
+  isConfirmIgnored = false;
   /** Set by tx.select. */
   transaction: Transaction | undefined;
   /** The channel's consumer for direct reply-to. */

@@ -80,9 +80,9 @@ export class FaultyPublisher extends Publisher {
     return stored;
   }
 
-  /** Without confirms there is no basic.nack, and only closing the connection tells the client. */
-  #refuse({ confirms }: AmqpChannel, fault: InjectedFault): void {
-    if (fault.faultKind !== 'error' || confirms === undefined) throw replyErrorOf(fault);
+  /** If no basic.nack can reach the client, only closing the connection tells it. */
+  #refuse({ confirms, isConfirmIgnored }: AmqpChannel, fault: InjectedFault): void {
+    if (fault.faultKind !== 'error' || confirms === undefined || isConfirmIgnored) throw replyErrorOf(fault);
     confirms.resolve(confirms.take(), false);
     this.#host.flushSoon();
   }

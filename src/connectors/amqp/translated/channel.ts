@@ -95,6 +95,7 @@ export class TranslatedChannel {
     const isConfirmed = this.model.confirms !== undefined;
     this.#requireOpen();
     if (isConfirmed) this.#unconfirmed.push(unconfirmed);
+    this.model.isConfirmIgnored = done === undefined;
     try {
       if (body.length > config.maxMessageSize) throw tooLarge(body.length, config.maxMessageSize);
       publisher.publish(this.model, target, properties, body);
