@@ -87,6 +87,7 @@ describe('an MQTT publish', () => {
         correlationId: '7',
         deliveryMode: 2,
         expiration: '60000',
+        timestamp: expect.any(Number),
         headers: { colour: 'red', CC: 'text', 'x-reply-to-topic': 'reply.to.me' },
       },
     });

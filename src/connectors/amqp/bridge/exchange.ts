@@ -84,7 +84,7 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
     const { vhost, exchange } = found;
     const key = routingKeyOf(message.topic);
     const expirationMs = send.expirationMs && Math.min(send.expirationMs, DURATION_MS_MAX);
-    const properties = propertiesOf(message, expirationMs);
+    const properties = propertiesOf(message, expirationMs, this.#context.clock.now());
     const queues = vhost.route(exchange, [key], () => properties).filter((one) => one !== this.queue);
     if (queues.length === 0) return NO_COPIES;
     const bytes = encodeProperties(properties);

@@ -34,7 +34,11 @@ function isText(bytes: Uint8Array): boolean {
   return isUtf8(bytes) && !bytes.includes(0);
 }
 
-export function propertiesOf(message: BridgedMessage, expirationMs: number | undefined): Properties {
+export function propertiesOf(
+  message: BridgedMessage,
+  expirationMs: number | undefined,
+  now: number,
+): Properties {
   const { contentType, correlationData, responseTopic } = message;
   const headers = new Map<string, FieldValue>();
   for (const [name, value] of message.attributes) if (isShort(name)) headers.set(name, stringField(value));
@@ -47,6 +51,7 @@ export function propertiesOf(message: BridgedMessage, expirationMs: number | und
     deliveryMode: message.isDurable ? 2 : 1,
     correlationId: isId ? correlationData.toString() : undefined,
     expiration: expirationMs?.toString(),
+    timestamp: expirationMs === undefined ? undefined : BigInt(Math.floor(now / 1000)),
   };
 }
 
