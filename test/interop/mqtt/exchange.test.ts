@@ -66,7 +66,7 @@ describe('an MQTT publish', () => {
   it('is in the bound queues at its acknowledgement, with the properties that RabbitMQ gives it', async () => {
     const [channel, client] = [await amqp(), await mqttJs()];
     const queues = [];
-    for (const key of ['out.v1.0', 'out.*.*', '#', 'out.other']) queues.push(await bound(channel, key));
+    for (const key of ['out.v1.0', 'out.*.*', 'out.#', 'out.other']) queues.push(await bound(channel, key));
     const properties = {
       contentType: 'text/plain',
       correlationData: Buffer.from('7'),
@@ -240,7 +240,7 @@ describe('the bridge', () => {
     const [channel, client] = [await amqp(own), await raw(persistent('slow'), own)];
     await client.subscribe('in');
     for (const body of ['1', '2'])
-      await send(channel, 'in', body, { persistent: true, headers: { 'x-delay': 3_600_000 } });
+      await send(channel, 'in', body, { persistent: true, headers: { 'x-delay': Number(body) * 1_000_000 } });
     journal.faults.lowSpace = true;
     await new AdminApi(own).call('POST', 'test/clock', { advanceMs: 3_600_000 });
     await expect.poll(() => log.lines.join()).toContain('will try again');
