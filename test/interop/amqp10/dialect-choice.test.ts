@@ -142,6 +142,31 @@ describe("RabbitMQ's dialect", () => {
     expect((await client.end()).message).toContain('amqp:internal-error: Connection forced: ');
   });
 
+  it('ends an idle sender that a new token no longer allows', async () => {
+    const amqp = {
+      users: [...USERS, { name: 'guest', password: 'guest' }],
+      managementEnable: true,
+      managementPort: 0,
+    };
+    const { running, connect } = await start({ amqp }, ['amqp']);
+    const put = async (path: string, body: object) => {
+      const headers = { authorization: `Basic ${btoa('guest:guest')}`, 'content-type': 'application/json' };
+      const url = `${urlOf(running, 'amqp-management')}/api/${path}`;
+      expect((await fetch(url, { method: 'PUT', headers, body: JSON.stringify(body) })).ok).toBe(true);
+    };
+    await put('users/bob', { password: 'secret', tags: '' });
+    await put('permissions/%2F/bob', { configure: '', write: '.*', read: '' });
+    const client = await connect(plainLogin('bob', 'secret'));
+    const [kept, lost] = [
+      await client.sender('/exchanges/amq.topic'),
+      await client.sender('/exchanges/amq.direct'),
+    ];
+    await put('permissions/%2F/bob', { configure: '', write: 'topic', read: '' });
+    await client.manage('PUT', '/auth/tokens', Buffer.from('secret'));
+    expect((await lost.end()).condition).toBe('amqp:unauthorized-access');
+    expect(await kept.send('m')).toEqual({ kind: 'released' });
+  });
+
   it.each(['quorum', 'stream'])('fails a send to a deleted queue of the type %s', async (type) => {
     const client = await (await start({}, ['amqp'])).connect();
     await client.manage('PUT', '/queues/q', { arguments: of.stringMap({ 'x-queue-type': of.string(type) }) });

@@ -38,6 +38,20 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
   refused: { kind: 'rejected' },
 };
 
+/** The links of each connection that have a target address. */
+const targets = new WeakMap<TranslatedConnection, Map<IncomingLink, Address>>();
+
+/** Ends the links whose user may no longer write to their targets. Without it, that happens at their next message. */
+export function recheckPublishers(connection: TranslatedConnection): void {
+  for (const [link, address] of targets.get(connection) ?? []) {
+    try {
+      requireWrite(connection.session, address);
+    } catch (caught) {
+      endLink(connection, link, caught);
+    }
+  }
+}
+
 /** Serves a link on which the client sends. Without a target address, each message names its own in `to`. */
 export async function attachPublisher(connection: TranslatedConnection, link: IncomingLink): Promise<void> {
   const { broker, supervise, config } = connection.context;
@@ -54,6 +68,9 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
   if (address !== undefined) {
     await declareNamed(channel, address, target);
     checkTarget(connection, address);
+    const links = targets.get(connection) ?? new Map<IncomingLink, Address>();
+    targets.set(connection, links.set(link, address));
+    link.onEnd(() => void links.delete(link));
   }
   if (broker.registry.get(STORE_FEATURE_KIND, MESSAGE_SECTIONS) === undefined)
     await broker.change([useStoreFeature(MESSAGE_SECTIONS)]);
@@ -84,10 +101,15 @@ function checkTarget({ session }: TranslatedConnection, address: Address): void 
   }
 }
 
-function requireTarget(host: ChannelHost, { exchange: name, queue }: Address): void {
+function requireWrite(host: ChannelHost, { exchange, queue }: Address): void {
+  if (queue === undefined) requirePermission(host, 'write', 'exchange', exchange);
+  else requirePublish(host, exchange, [queue]);
+}
+
+function requireTarget(host: ChannelHost, address: Address): void {
   const { vhost } = host;
-  if (queue === undefined) requirePermission(host, 'write', 'exchange', name);
-  else requirePublish(host, name, [queue]);
+  const { exchange: name, queue } = address;
+  requireWrite(host, address);
   if (queue !== undefined && !isReplyName(queue) && !vhost.queues.has(queue))
     throw notFound('queue', queue, vhost.name);
   const exchange = vhost.exchanges.get(name);
