@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import rhea from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { RELEASED } from '../../../src/connectors/kit/amqp10/delivery-state.js';
 import { encodeMessage, type MessageParts } from '../../../src/connectors/kit/amqp10/message/build.js';
@@ -262,6 +264,24 @@ describe('commands/ and queries/', () => {
     as.boolean(fields.get('x-opt-kubemq-executed')),
     as.text(fields.get('x-opt-kubemq-error')),
   ];
+
+  it.each(['commands/mixed', 'queries/mixed'])(
+    'leaves a request of %s for its receiver to settle',
+    async (source) => {
+      const { port } = server().address('amqp');
+      const connection = rhea.create_container().connect({ host: '127.0.0.1', port, reconnect: false });
+      onTestFinished(() => connection.on('disconnected', () => undefined).close());
+      const receiver = connection.open_receiver({ source, autoaccept: false });
+      await once(receiver, 'receiver_open');
+      const requester = await connect();
+      const replyTo = (await requester.receiver(undefined, { dynamic: true })).answer?.source?.address;
+      const received = once(receiver, 'message');
+      await (
+        await requester.sender(source)
+      ).send({ properties: { messageId: of.string('m'), replyTo }, body: data('m') });
+      expect((await received)[0].delivery.remote_settled).toBe(false);
+    },
+  );
 
   it('always answers a command, even one that times out', async () => {
     const { ask, answer, replies } = await pair('commands/run');

@@ -128,7 +128,11 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
   /** Sends what waits, as far as credit allows. True if nothing is left. */
   #flush(): boolean {
     const sender = this.#sender;
-    const isSettled = this.#link.request.senderSettleMode !== 'unsettled';
+    const { senderSettleMode } = this.#link.request;
+    const { subscribeType } = this.request;
+    const isRequests = subscribeType === SubscribeType.commands || subscribeType === SubscribeType.queries;
+    // Where the client leaves the choice, KubeMQ settles events but not requests. Proton fails to accept a settled delivery.
+    const isSettled = senderSettleMode === 'mixed' ? !isRequests : senderSettleMode === 'settled';
     while (sender !== undefined && sender.credit > 0 && !sender.isBlocked) {
       const next = this.#waiting.shift();
       if (next === undefined) break;
