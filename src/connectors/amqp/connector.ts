@@ -306,6 +306,7 @@ export class AmqpConnector implements ListeningConnector {
   }
 
   *takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
+    yield* this.#shared.shovels.takePublishCounts();
     for (const vhost of this.#shared.topology.vhosts) {
       for (const exchange of vhost.exchanges.values()) {
         const { name, published: count } = exchange;

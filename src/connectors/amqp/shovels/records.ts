@@ -35,3 +35,6 @@ export interface ShovelStatus {
   /** Until it deletes itself. Infinity for never. */
   readonly remaining: number;
 }
+
+/** The kind of a shovel in the admin API. */
+export const SHOVEL = 'amqp-shovel';

@@ -19,10 +19,9 @@ import type { ConnectionContext } from '../connection/context.js';
 import { resourceKey } from '../topology/records.js';
 import { putShovel, removeShovel } from './changes.js';
 import { InvalidShovel, planOf, type EndPlan } from './plan.js';
-import { SHOVEL_KIND, type ShovelRecord } from './records.js';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from './records.js';
 import { shownValue } from './uri.js';
 
-const KIND = 'amqp-shovel';
 /** Whoever has every right to this name is an administrator of the management API too. */
 const ALL_OF_AMQP = 'amqp' as ChannelName;
 
@@ -58,7 +57,7 @@ export function withShovels(
   context?: ConnectionContext,
 ): ConnectorResources {
   const collection = {
-    kind: KIND,
+    kind: SHOVEL,
     description: DESCRIPTION,
     ...registryCollection<ShovelRecord>(registry, SHOVEL_KIND, (id, record) =>
       resourceOf(id, record, context),
@@ -83,7 +82,7 @@ function resourceOf(
   };
   const status = () => context?.shovels.statusOf(id);
   return {
-    kind: KIND,
+    kind: SHOVEL,
     id,
     type: DESCRIPTION.type,
     name,

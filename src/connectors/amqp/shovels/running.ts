@@ -1,7 +1,7 @@
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { MetricFamily } from '../../kit/connector.js';
 import type { ConnectionContext } from '../connection/context.js';
-import { SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from './records.js';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from './records.js';
 import type { Shovel } from './shovel.js';
 
 /** Runs the shovels of the registry. Their code is loaded with the first one. */
@@ -10,6 +10,8 @@ export class RunningShovels {
   readonly #running = new Map<string, Shovel>();
   /** The last of the starts and stops of each shovel, which run one after another. */
   readonly #steps = new Map<string, Promise<void>>();
+  /** The forwarded messages that the history has already been told of. */
+  readonly #sampled = new WeakMap<Shovel, number>();
   #unwatch: (() => void) | undefined;
 
   constructor(context: () => ConnectionContext) {
@@ -59,6 +61,15 @@ export class RunningShovels {
   async restartAll(): Promise<void> {
     const keys = new Set([...this.#running.keys(), ...this.#steps.keys()]);
     await Promise.all(Array.from(keys, (key) => this.restart(key)));
+  }
+
+  *takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
+    for (const [id, shovel] of this.#running) {
+      const { forwarded } = shovel.status();
+      const count = forwarded - (this.#sampled.get(shovel) ?? 0);
+      this.#sampled.set(shovel, forwarded);
+      if (count > 0) yield { kind: SHOVEL, id, count };
+    }
   }
 
   metrics(): readonly MetricFamily[] {

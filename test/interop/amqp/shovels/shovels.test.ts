@@ -218,6 +218,16 @@ describe('Shovels', () => {
     expect(await metricsOf(running)).toMatch(/^polymq_shovel_waiting{.*shown.*} 1$/m);
   });
 
+  it('count each moved message once for their rate in the console', async () => {
+    const counts = () => [...here.connector.takePublishCounts!()].filter(({ id }) => id === '%2F/rated');
+    await fill(here, 'rated-from', 3);
+    await put(here, 'rated', { 'src-queue': 'rated-from', 'dest-queue': 'rated-to' });
+    await eventually(() => statusOf(here, 'rated')).toMatchObject({ forwarded: 3 });
+    expect(counts()).toEqual([{ kind: 'amqp-shovel', id: '%2F/rated', count: 3 }]);
+    expect(counts()).toEqual([]);
+    await call(here, 'DELETE', 'parameters/shovel/%2F/rated');
+  });
+
   it('are imported after the queues of a definitions file', async () => {
     const value = {
       'src-uri': 'amqp://',
