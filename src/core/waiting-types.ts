@@ -41,6 +41,7 @@ export const WAIT_CODES = [
   'rebalancing',
   'skipped',
   'open-transaction',
+  'route-waiting',
   'unknown',
 ] as const;
 

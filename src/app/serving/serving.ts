@@ -82,6 +82,7 @@ export class Serving {
     );
     this.traces = new Traces(
       new Tracer(this.events, parts.config.trace, { node: parts.ids.uuid(), keepsContent: isTesting }),
+      () => this.#routes.waitingRoutes(),
     );
     this.backups = new Backups(parts.clock, parts.ids);
     this.#routes = new RouteHost(parts.config.routes);

@@ -9,6 +9,8 @@ import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '..
 import { BrokerError } from '../../core/errors.js';
 import { sampleRate } from '../config/trace.js';
 import { waitingInLogs } from '../trace/log-waits.js';
+import { withoutMoveLinks } from '../trace/moves.js';
+import { withRouteWaits } from '../trace/route-waits.js';
 import { TraceSearch, type SearchRequest } from '../trace/search/find.js';
 import { hasConditions } from '../trace/search/matches.js';
 import type { Place } from '../trace/search/question.js';
@@ -124,9 +126,10 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
 async function allWaitingOf(
   events: readonly TracedEvent[],
   client: Client,
-  { tracer }: Traces,
+  { tracer, waitingRoutes }: Traces,
 ): Promise<Json<'Waiting'>[]> {
-  return [...(await waitingOf(events, client)), ...(await waitingInLogs(events, client, tracer))];
+  const waiting = [...(await waitingOf(events, client)), ...(await waitingInLogs(events, client, tracer))];
+  return withRouteWaits(waiting, events, waitingRoutes(), client);
 }
 
 export async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
@@ -205,7 +208,7 @@ function readableInJourney(events: readonly TracedEvent[], client: Client): read
   const isOwn = ({ event, client: publisher, resource, resourceKind = 'queue' }: TracedEvent): boolean =>
     event === 'published' && publisher === client.clientId && client.sees(resourceKind, resource);
   const own = new Set(events.filter(isOwn).map(placeOf));
-  return events.filter(
+  return withoutMoveLinks(events).filter(
     (event) => (mayRead(client, event) || own.has(placeOf(event))) && !isHiddenRoute(event, client),
   );
 }

@@ -38,7 +38,8 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     return node === undefined ? [] : [{ link, node }];
   });
   const outgoing = linked.map(({ link, node: { type, name, isMissing } }): Related => ({
-    ...link,
+    kind: link.kind,
+    id: link.id,
     relation: relationOf(resource, link),
     direction: 'out',
     type,

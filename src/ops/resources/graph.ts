@@ -101,18 +101,21 @@ export class Graph {
   }
 
   /** Undefined if the caller may not know whether the resource exists. */
-  nodeAt(key: ResourceKey): GraphNode | undefined {
+  nodeAt(key: ResourceKey & Pick<ResourceLink, 'missingName'>): GraphNode | undefined {
     const { manager, client } = this.#view;
     const known = this.nodes.get(nodeIdOf(key));
     if (known !== undefined) return known;
-    const resource = manager.collection(key.kind).get(key.id);
+    const { missingName } = key;
+    const resource = missingName === undefined ? manager.collection(key.kind).get(key.id) : undefined;
     if (resource !== undefined) return isVisible(resource, client) ? this.nodeOf(resource) : undefined;
     const { type, role } = this.#view.descriptionOf(key.kind);
     const channel =
       `${manager.prefixes.find(({ kind }) => kind === key.kind)?.prefix ?? ''}${key.id}` as ChannelName;
-    if (!client.sees('queue', channel) && !client.sees('log', channel)) return undefined;
+    // Whoever sees a route sees the names of its ends.
+    if (missingName === undefined && !client.sees('queue', channel) && !client.sees('log', channel))
+      return undefined;
     // An id may be a path whose parts are percent-encoded.
-    const name = percentDecode(key.id.slice(key.id.lastIndexOf('/') + 1)) ?? key.id;
+    const name = missingName ?? percentDecode(key.id.slice(key.id.lastIndexOf('/') + 1)) ?? key.id;
     return { id: nodeIdOf(key), kind: key.kind, type, name, role, isMissing: true, edges: [] };
   }
 

@@ -7,7 +7,7 @@ import type { RouteDefinition } from './definition.js';
 import { isReadDirectly, secondRoute } from './local-source.js';
 import { findEnd, isSameEnd, nameOf, requirementOf, sourceName, targetName, type EndName } from './names.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
+import { deadLetterQueueOf, ROUTE_KIND, TAP_PREFIX, type RouteRecord } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
 import { tapOf } from './taps.js';
 
@@ -125,12 +125,23 @@ function requireRoomFor({ broker }: RouteParts, name: string): void {
 /** Refuses a name that its protocol does not allow on this side, unless a resource of another kind has it. */
 function checkName(parts: RouteParts, end: EndName): void {
   const side = end.access === 'read' ? 'source' : 'target';
+  const refuse = (problem: string): never => {
+    throw new BrokerError('invalid-argument', `The route's ${side} '${end.channel}' ${problem}.`);
+  };
+  if (end.channel.includes(TAP_PREFIX)) refuse('is internal to the broker');
   const kind = findEnd(parts, end)?.kind ?? end.kind;
   for (const one of kind === undefined ? parts.manager.kinds : [kind]) {
     const problem = parts.manager.collection(one).routeEnd?.nameProblem?.(end.channel, side);
-    if (problem !== undefined)
-      throw new BrokerError('invalid-argument', `The route's ${side} '${end.channel}' ${problem}.`);
+    if (problem !== undefined) refuse(problem);
   }
+}
+
+/** A route from a topic or an exchange to itself is useful if it changes the key, so that its filter can leave the copy out. */
+function isLoop(parts: RouteParts, definition: RouteDefinition): boolean {
+  const { from, to, fromKind, toKind, key = '' } = definition;
+  const [source, target] = [findEnd(parts, sourceName(definition)), findEnd(parts, targetName(definition))];
+  if (source === undefined || target === undefined) return from === to && fromKind === toKind && key === '';
+  return isSameEnd(parts, source, target) && (source.role === 'queue' || key === '');
 }
 
 /** Refuses what can never work. An end that does not exist yet is no error. */
@@ -143,6 +154,10 @@ function checkEnds(parts: RouteParts, definition: RouteRecord['definition']): vo
     if (kind !== undefined) manager.collection(kind);
   checkName(parts, sourceName(definition));
   checkName(parts, targetName(definition));
+  if (isLoop(parts, definition))
+    throw invalid(
+      `The route would take the messages of '${definition.from}' back to its source. Choose another target, or set fromKind or toKind if two resources have this name.`,
+    );
   const target = findEnd(parts, targetName(definition));
   if (target !== undefined && isRunning(target.kind) && manager.collection(target.kind).publish === undefined)
     throw invalid(`Cannot route to ${labelOf(target)}: it takes no messages. Route to its topic instead.`);

@@ -61,10 +61,19 @@ export interface RouteTarget {
   open(): Promise<OpenTarget>;
 }
 
+export interface Admission {
+  /** In their order. Once a message has to wait, all later ones do. */
+  readonly admitted: readonly RouteMessage[];
+  /** Why each of these can never fit. */
+  readonly tooLarge: ReadonlyMap<RouteMessage, string>;
+  /** Why the rest has to wait. */
+  readonly full: string | undefined;
+}
+
 export interface OpenTarget {
   readonly place: Place;
-  /** Reserves room for a message. Once one does not fit, no later one does. */
-  reserve(message: RouteMessage): boolean;
+  /** Decides which messages of a batch have room. */
+  admit(messages: readonly RouteMessage[]): Promise<Admission>;
   /**
    * Publishes in order, up to the first failure, and resolves when the messages are durable. The error `invalid-argument` means that the
    * target can never take that message. Calls may overlap.

@@ -35,7 +35,6 @@ export class Forwarder {
   ): Promise<void> {
     const refused = new Map<RouteMessage, string>();
     const passed: RouteMessage[] = [];
-    let isFull = false;
     for (const message of messages) {
       const mismatch = this.#whyFiltered(message);
       if (mismatch !== undefined)
@@ -50,16 +49,17 @@ export class Forwarder {
           message,
           `The message has passed ${HOPS_MAX} routes, which is the limit. They probably form a loop.`,
         );
-      else if (target.reserve(message)) passed.push(message);
-      else isFull = true;
+      else passed.push(message);
     }
+    const { admitted, tooLarge, full } = await target.admit(passed);
+    for (const [message, reason] of tooLarge) refused.set(message, reason);
     const errors = await Promise.all(
-      this.#lanesOf(passed).map((lane) => this.#publish(lane, target, { results, refused })),
+      this.#lanesOf(admitted).map((lane) => this.#publish(lane, target, { results, refused })),
     );
     if (refused.size > 0) await this.#deadLetter(refused, results);
     const error = errors.find((one) => one !== undefined);
     if (error !== undefined) throw error;
-    if (isFull) throw new BrokerError('limit', `Its target '${target.place.target}' is full.`);
+    if (full !== undefined) throw new BrokerError('limit', full);
   }
 
   /** The messages of one key are in one lane, and so are those without a key. Lanes share the target's writes to disk. */

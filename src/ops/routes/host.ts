@@ -1,6 +1,7 @@
 import type { Connector, MetricFamily } from '../../connectors/kit/connector.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import { BrokerError } from '../../core/errors.js';
+import type { WaitingRoute } from '../trace/route-waits.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, TAP_KIND } from './records.js';
@@ -60,6 +61,15 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       const count = one.counts.moved - one.sampled;
       one.sampled = one.counts.moved;
       return { kind: ROUTE, id: one.record.definition.name, count };
+    });
+  }
+
+  /** Empty on a node that does not run the routes. */
+  waitingRoutes(): readonly WaitingRoute[] {
+    return (this.running?.all ?? []).flatMap(({ record, source, route }) => {
+      const { channels, readsLog } = source;
+      const { problem } = route;
+      return problem === undefined ? [] : [{ record, channels, readsLog, problem }];
     });
   }
 

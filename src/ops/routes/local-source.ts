@@ -51,6 +51,10 @@ export class LocalSource implements RouteSource {
     return this.#plan?.channels ?? [];
   }
 
+  get readsLog(): boolean {
+    return this.#plan?.resource.usesLog === true;
+  }
+
   /** Looks the source up again, and opens or closes its taps. Never rejects. */
   follow(): Promise<void> {
     if (this.#isFollowQueued) return this.#following;

@@ -1,8 +1,13 @@
 import { isNativeKind } from '../../connectors/kit/resources/resource-kinds.js';
-import type { PublishResult, Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
+import type {
+  PublishRequest,
+  PublishResult,
+  Resource,
+  TopicMessage,
+} from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
-import { Room } from '../messages/room.js';
 import { routingOf } from '../resources/view.js';
+import { admit } from './admission.js';
 import type { OpenTarget, RouteMessage, RouteTarget } from './ends.js';
 import { isReadDirectly } from './local-source.js';
 import { CARRIED } from './message.js';
@@ -29,29 +34,29 @@ export class LocalTarget implements RouteTarget {
     const resource = requireEnd(parts, record, targetName(record.definition));
     const client = clientOf(parts, record);
     manager.publisherOf(client, resource);
-    const room = resource.role === 'queue' ? await this.#roomIn(resource) : undefined;
     const countsHops = this.#mayReachRoute(resource);
     const request = { client, senderId: routeLabel(record).replace(' ', ':'), resource };
+    const target = broker.resolve(resource.channel);
+    const requestFor = (given: readonly RouteMessage[]): PublishRequest => ({
+      ...request,
+      messages: given.map((message) => this.#topicMessageOf(message, resource, countsHops)),
+    });
     return {
-      place: { target: broker.resolve(resource.channel), targetKind: resource.usesLog ? 'log' : undefined },
-      reserve: ({ body }) => room?.take(body) ?? true,
+      place: { target, targetKind: resource.usesLog ? 'log' : undefined },
+      admit: async (given) => {
+        const isTarget = resource.role === 'queue';
+        const queues = isTarget
+          ? given.map(() => [target])
+          : await manager.collection(resource.kind).routeEnd?.queuesReached?.(requestFor(given));
+        return admit(broker, target, given, { queues: queues ?? [], isTarget });
+      },
       publish: async (given) => {
-        const messages = given.map((message) => this.#topicMessageOf(message, resource, countsHops));
-        const published = manager.publish({ ...request, messages });
+        const published = manager.publish(requestFor(given));
         return classified(
           await published.catch((error: unknown) => ({ ids: [], error: BrokerError.from(error) })),
         );
       },
     };
-  }
-
-  /** Undefined if the queue has no limit. */
-  async #roomIn({ channel }: Resource): Promise<Room | undefined> {
-    const { broker } = this.#parts;
-    const settings = broker.queueStats(channel)?.settings;
-    if (settings?.maxLength === 0 && settings.maxLengthBytes === 0) return undefined;
-    await broker.refresh([channel]);
-    return new Room(broker, channel, { alsoIfRejecting: true });
   }
 
   /** False only if that is certain, because a loop would otherwise never end. */

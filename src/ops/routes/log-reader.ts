@@ -152,7 +152,17 @@ export class LogReader implements RouteSource {
   #report({ source, id }: RouteMessage, { event, reason, target, targetKind, copyId }: Result): void {
     const { events, clock } = this.#reading.parts;
     const at = clock.now();
-    events.report({ event, at, resource: source, resourceKind: 'log', messageId: id, reason, target });
+    const consumer = routeLabel(this.#record);
+    events.report({
+      event,
+      at,
+      resource: source,
+      resourceKind: 'log',
+      messageId: id,
+      consumer,
+      reason,
+      target,
+    });
     if (!copyId || target === undefined) return;
     const link = { messageId: copyId, parentId: id, source };
     events.report({ event: 'moved', at, resource: target, resourceKind: targetKind, ...link });

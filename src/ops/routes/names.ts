@@ -71,10 +71,15 @@ export function linkToEnd(lookup: Lookup, relation: ResourceLink['relation'], en
   const found = findEnd(lookup, end);
   if (found !== undefined) return { relation, kind: found.kind, id: found.id };
   const { prefixes, kinds } = lookup.manager;
+  for (const one of kinds) {
+    const id = lookup.manager.collection(one).routeEnd?.idOf?.(end.channel);
+    if (id !== undefined) return { relation, kind: one, id, missingName: id };
+  }
   const { prefix = '', kind = NATIVE_KINDS.queue } =
     prefixes.find((one) => end.channel.startsWith(one.prefix)) ?? {};
   const chosen = kinds.find((one) => one === end.kind) ?? kind;
-  return { relation, kind: chosen, id: end.channel.slice(prefix.length) };
+  const id = end.channel.slice(prefix.length);
+  return { relation, kind: chosen, id, missingName: id };
 }
 
 export function requirementOf({ usesLog, channel }: Resource, access: Access): Requirement {

@@ -10,6 +10,8 @@ export const TAP_KIND = 'polymq.route-tap';
 /** Begins the names of the queues and subscriptions that taps create. */
 export const TAP_PREFIX = 'polymq-route-';
 
+export const ROUTE_LABEL_PREFIX = 'route ';
+
 export interface RouteRecord {
   /** Tells it from an earlier route of the same name. A change of its source gives it a new one. */
   readonly id: string;
@@ -28,5 +30,5 @@ export function deadLetterQueueOf(route: string): ChannelName {
 
 /** How traces and lists of consumers name a route. */
 export function routeLabel({ definition }: RouteRecord): string {
-  return `route ${definition.name}`;
+  return ROUTE_LABEL_PREFIX + definition.name;
 }

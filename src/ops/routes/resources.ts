@@ -66,7 +66,7 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
       usesLog: false,
       isVisibleTo: (client) => sees(client, source) && sees(client, target),
       routing: () => ({ links: links(), filter: filterText(definition.filter) }),
-      describe: () => ({ definition, links: links() }),
+      describe: () => ({ definition, links: links().map(({ missingName: _name, ...link }) => link) }),
       ...(running !== undefined && {
         flow: {
           channels: running.source.channels,

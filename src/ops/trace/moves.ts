@@ -21,3 +21,15 @@ export function withMovesLinked(journey: readonly TracedEvent[]): readonly Trace
   }
   return events;
 }
+
+/** Leaves out the `moved` events at a move's target whose source an earlier event of that copy already names. */
+export function withoutMoveLinks(journey: readonly TracedEvent[]): readonly TracedEvent[] {
+  const linked = new Set<string>();
+  return journey.filter(({ event, resource, messageId, source, target }) => {
+    if (source === undefined) return true;
+    const link = `${source} ${resource} ${messageId}`;
+    if (event === 'moved' && target === undefined && linked.has(link)) return false;
+    linked.add(link);
+    return true;
+  });
+}

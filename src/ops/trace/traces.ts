@@ -2,6 +2,7 @@ import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js'
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
 import type { PeerAnswers, Peers } from '../peers.js';
 import { withMovesLinked } from './moves.js';
+import type { WaitingRoute } from './route-waits.js';
 import type { NodeSearch } from './search/node-search.js';
 import type { SearchAnswer, SearchQuestion } from './search/question.js';
 import type { TraceRule } from './selection.js';
@@ -40,12 +41,14 @@ export type TraceCursor = Readonly<Record<string, number>>;
 /** Answers questions about traces from the stores of all nodes. */
 export class Traces {
   readonly tracer: Tracer;
+  readonly waitingRoutes: () => readonly WaitingRoute[];
   #peers: Pick<Peers, 'askAll'> | undefined;
   #search: NodeSearch | undefined;
   #loadDecoders = async (): Promise<readonly BodyDecoder[]> => [];
 
-  constructor(tracer: Tracer) {
+  constructor(tracer: Tracer, waitingRoutes: () => readonly WaitingRoute[] = () => []) {
     this.tracer = tracer;
+    this.waitingRoutes = waitingRoutes;
   }
 
   /** Starts to answer the other nodes, and takes over a rule that was set on them at run time. Never rejects. */

@@ -147,6 +147,96 @@ describe('a route', () => {
     },
   );
 
+  it('waits for a full queue behind an exchange, and repeats nothing to the other queues', async () => {
+    const limited = (name: string, overflow: string) =>
+      ['amqp-queue', { name, arguments: { 'x-max-length': 1, 'x-overflow': overflow } }] as const;
+    await create(['native-queue', { name: 'in' }], ['amqp-exchange', { name: 'x', type: 'fanout' }]);
+    await create(
+      ['amqp-queue', { name: 'all' }],
+      limited('full', 'reject-publish'),
+      limited('last', 'drop-head'),
+    );
+    for (const destination of ['all', 'full', 'last'])
+      await create(['amqp-binding', { source: 'x', destination }]);
+    for (const body of ['1', '2']) await publish('in', body);
+    await create(['route', { name: 'r', from: 'in', to: 'amqp.default.x' }]);
+    await poll(() => problemOf('r')).toContain('full');
+    expect(await bodies('amqp.default.all')).toEqual(['1']);
+    await api().call('POST', 'queues/amqp.default.full/purge', {});
+    await poll(() => bodies('amqp.default.full')).toEqual(['2']);
+    expect(await bodies('amqp.default.all')).toEqual(['1', '2']);
+    expect(await bodies('amqp.default.last')).toEqual(['2']);
+  });
+
+  it("dead-letters a message that is larger than its target's whole capacity", async () => {
+    await create(
+      ['native-queue', { name: 'in' }],
+      ['amqp-queue', { name: 'q', arguments: { 'x-max-length-bytes': 4 } }],
+    );
+    for (const body of ['large', 'fits']) await publish('in', body);
+    await create(['route', { name: 'r', from: 'in', to: 'amqp.default.q' }]);
+    await poll(() => bodies('amqp.default.q')).toEqual(['fits']);
+    await poll(() => shown('routes.r.dead-letters')).toMatchObject([
+      { body: 'large', attributes: { 'polymq-reason': expect.stringContaining('at most 4 bytes') } },
+    ]);
+  });
+
+  it.each([
+    ['sqs-queue', 'sqs.from'],
+    ['sns-topic', 'sns.from'],
+    ['kafka-topic', 'kafka.from'],
+    ['native-log', 'from'],
+  ])('is named in the trace of a message that waits for it at a %s', async (kind, from) => {
+    await create([kind, { name: 'from' }], ['route', { name: 'r', from, to: 'kafka.to' }]);
+    const { messageId } = await publish(from, 'x');
+    const tree = () => polymq({ POLYMQ_API: urlOf(broker(), 'api') }, 'trace', messageId);
+    const lines = async (start: RegExp) =>
+      (await tree())
+        .split('\n')
+        .map((line) => line.replace(/^[^a-z]+/, ''))
+        .filter((line) => start.test(line));
+    await poll(() => lines(/^(stuck|waiting)/)).toEqual([
+      "stuck  the route 'r' waits. Its target 'kafka.to' does not exist.",
+    ]);
+    await create(['kafka-topic', { name: 'to' }]);
+    await poll(() => lines(/^moved/)).toEqual([expect.stringMatching(/to kafka.to, .*by route r$/)]);
+    // Only the copy in the target waits.
+    expect(await lines(/^(stuck|waiting)/)).toEqual(['waiting  no consumer group subscribes to the topic']);
+  });
+
+  it.each([
+    ['servicebus.eu/orders', { name: 'eu/orders' }],
+    ['mqtt.~session.a/b', { name: 'a/b', kind: 'mqtt-session' }],
+    ['mqtt.~share.g~a/+', { name: 'g/a/+', kind: 'mqtt-shared-subscription' }],
+    ['eu/100%25', { name: 'eu/100%25' }],
+  ])('has its missing source %s in the topology', async (from, node) => {
+    await create(['route', { name: 'r', from, to: 'b' }]);
+    expect((await api().topology()).nodes).toContainEqual(
+      expect.objectContaining({ ...node, missing: true }),
+    );
+  });
+
+  it('can lead back to its exchange with another key, and to the queue of the same name', async () => {
+    await create(['amqp-exchange', { name: 'x', type: 'direct' }], ['amqp-queue', { name: 'x' }]);
+    const ends = { from: 'amqp.default.x', to: 'amqp.default.x', fromKind: 'amqp-exchange' };
+    await create([
+      'route',
+      { ...ends, name: 'back', toKind: 'amqp-exchange', filter: { key: 'old' }, key: 'new' },
+    ]);
+    await create(['route', { ...ends, name: 'on', filter: { key: 'new' } }]);
+    await publishTo('x', 'a', { routingKey: 'old' });
+    await poll(() => bodies('amqp.default.x')).toEqual(['a']);
+  });
+
+  it('still runs if it was stored with ends that are now refused', async () => {
+    await create(['native-queue', { name: 'a' }], ['route', { name: 'first', from: 'x', to: 'y' }]);
+    const value = { id: 'old', createdAt: 0, definition: { name: 'r', from: 'a', to: 'a' } };
+    await broker().broker.change([{ do: 'put', kind: 'polymq.route', key: 'r', value }]);
+    await publish('a', 'x');
+    await poll(() => bodies('routes.r.dead-letters')).toEqual(['x']);
+    await api().call('DELETE', pathOf('route', 'r'));
+  });
+
   it.each([
     ['queues', ['native-queue', { name: 'a' }], 'a'],
     ['an event bus', ['eventbridge-bus', { name: 'a' }], 'eventbridge.a'],
@@ -206,10 +296,21 @@ describe('a route', () => {
   it('is refused if it can never work', async () => {
     await create(['pubsub-topic', { name: 'top' }], ['pubsub-subscription', { name: 'sub', topic: 'top' }]);
     await create(['native-queue', { name: 'a' }], ['route', { from: 'a', to: 'b' }]);
+    await create(['native-queue', { name: 'self' }]);
+    await api().call('POST', 'aliases', { alias: 'other-name', channel: 'self' });
     for (const [definition, error] of [
       [{ from: 'a', to: 'b' }, /^409 The route 'a-to-b' exists/],
       [{ from: 'a', to: 'c' }, /'a-to-b' already moves the messages of queue 'a'/],
       [{ from: 'x', to: 'gcp.sub.sub' }, /^400 .* takes no messages/],
+      [{ from: 'gcp.top', to: 'gcp.top' }, /^400 .*back to its source/],
+      [{ from: 'self', to: 'self', key: 'k' }, /^400 .*back to its source/],
+      [{ from: 'self', to: 'other-name' }, /^400 .*back to its source/],
+      [{ from: 'later', to: 'later' }, /^400 .*back to its source/],
+      [{ from: 'mqtt.~state', to: 'b' }, /^400 .*internal/],
+      [{ from: 'x', to: 'mqtt.~state' }, /^400 .*internal/],
+      [{ from: 'sqs.polymq-route-0123456789abcdef', to: 'b' }, /^400 .*internal/],
+      [{ from: 'x', to: 'mqtt.~session.x' }, /^400 .*takes no messages/],
+      [{ from: 'mqtt.$share/g/a/+', to: 'b' }, /^400 .*mqtt.~share.g~a\/\+/],
       [{ from: 'x' }, /^400 .*to is missing/],
       [{ from: 'x y', to: 'b' }, /^400 .*white space/],
       [{ from: 'x', to: 'b', toKind: 'nothing' }, /^400 There are no resources of the kind/],

@@ -4,10 +4,24 @@ import { keysOf, PublishRouter } from '../connection/publish-router.js';
 import type { InProcessClient } from '../management/in-process-client.js';
 import { tableToJson } from '../mapping/json-headers.js';
 import { encodeRoute } from '../mapping/message-origin.js';
-import { routingTypeOf, type Binding, type Exchange } from '../topology/types.js';
+import { routingTypeOf, type Binding, type Exchange, type Queue } from '../topology/types.js';
 import { encodeProperties, type Properties } from '../wire/properties.js';
 
-/** Routes a message with the checks of basic.publish, and explains each binding on its way that does not take it. */
+/** Routes a message with the checks of basic.publish, and stores nothing. */
+export function routeOnly(
+  client: InProcessClient,
+  exchange: string,
+  routingKey: string,
+  properties: Properties,
+): { readonly queues: readonly Queue[]; readonly keys: readonly string[] } {
+  const router = new PublishRouter(client);
+  const args = { ticket: 0, exchange, routingKey, mandatory: false, immediate: false };
+  const publish = { args, route: encodeRoute(exchange, routingKey) };
+  const read = router.read(encodeProperties(properties));
+  return { queues: router.route(publish, read), keys: keysOf(publish, read) };
+}
+
+/** Says where a message would go, and explains each binding on its way that does not take it. */
 export function previewPublish(
   client: InProcessClient,
   exchange: string,
@@ -15,12 +29,7 @@ export function previewPublish(
   properties: Properties,
 ): readonly Destination[] {
   const { vhost, topology } = client;
-  const router = new PublishRouter(client);
-  const args = { ticket: 0, exchange, routingKey, mandatory: false, immediate: false };
-  const publish = { args, route: encodeRoute(exchange, routingKey) };
-  const read = router.read(encodeProperties(properties));
-  const queues = router.route(publish, read);
-  const keys = keysOf(publish, read);
+  const { queues, keys } = routeOnly(client, exchange, routingKey, properties);
   const first = vhost.exchanges.get(exchange);
   const visited = first === undefined ? [] : vhost.exchangesVisited(first, keys, () => properties);
   const reached = {

@@ -1,11 +1,15 @@
 import { percentDecode } from '../../../base/percent.js';
 import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import type { ConnectorResources } from '../../kit/resources/resources.js';
+import type { RouteEnd } from '../../kit/resources/route-ends.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
 import { EXCHANGE_KIND } from '../topology/records.js';
 
 /** A route reads an exchange through a queue whose binding takes every message, and passes its key to one as the routing key. */
-export function withAmqpRouteEnds(resources: ConnectorResources): ConnectorResources {
+export function withAmqpRouteEnds(
+  resources: ConnectorResources,
+  queuesReached: NonNullable<RouteEnd['queuesReached']>,
+): ConnectorResources {
   const exchanges = resources.collections.find(({ kind }) => kind === 'amqp-exchange');
   return withRouteEnds(resources, {
     'amqp-exchange': {
@@ -19,6 +23,7 @@ export function withAmqpRouteEnds(resources: ConnectorResources): ConnectorResou
         }
         return undefined;
       },
+      queuesReached,
       withKey: (routingKey) => ({ routingKey }),
       tap: {
         registryKinds: [EXCHANGE_KIND],

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
 import {
@@ -10,6 +11,7 @@ import {
   type Definition,
   type Preview,
   type Publish,
+  type PublishRequest,
   type TopicMessage,
   type Resource,
   type ResourceOperations,
@@ -27,7 +29,7 @@ import { bindingKey, resourceKey } from '../topology/records.js';
 import type { Binding } from '../topology/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
-import { previewPublish } from './preview.js';
+import { previewPublish, routeOnly } from './preview.js';
 import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
 import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
 import { withAmqpRouteEnds } from './route-ends.js';
@@ -74,7 +76,11 @@ export function runningResources(context: ConnectionContext): ConnectorResources
       'amqp-binding': { operations: bindingOperations(context) },
     },
   );
-  return withShovels(withAmqpRouteEnds(running), context.broker.registry, context);
+  return withShovels(
+    withAmqpRouteEnds(running, (request) => queuesReached(context, request)),
+    context.broker.registry,
+    context,
+  );
 }
 
 function exchangeOperations(context: ConnectionContext): ResourceOperations<Declared<'exchanges'>> {
@@ -184,6 +190,20 @@ function previewerOf(context: ConnectionContext): Preview {
       throw brokerErrorOf(caught);
     }
   };
+}
+
+async function queuesReached(context: ConnectionContext, request: PublishRequest): Promise<ChannelName[][]> {
+  const client = await clientOf(context, request, vhostOf(request.resource));
+  return request.messages.map((message) => {
+    try {
+      const { exchange, key, headers } = checked(context, request.resource, message);
+      const properties = hasOwnProperties(message) ? readable(propertyListOf(message)) : { headers };
+      return routeOnly(client, exchange, key, properties).queues.map(({ channel }) => channel);
+    } catch {
+      // The publish fails in the same way, and reports the error.
+      return [];
+    }
+  });
 }
 
 /** The exchange, routing key and headers of a message. Throws `invalid-argument` if AMQP cannot carry it. */

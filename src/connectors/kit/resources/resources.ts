@@ -148,6 +148,8 @@ export interface ResourceLink {
   readonly relation: 'source' | 'target' | 'dead-letter' | 'alternate';
   readonly kind: string;
   readonly id: string;
+  /** Set if the owner knows that the resource does not exist: the name to show for it. Only `routing` has it. */
+  readonly missingName?: string;
 }
 
 /** One link, or none if there is no id. */

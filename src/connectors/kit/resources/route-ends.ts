@@ -1,11 +1,18 @@
 // What routes need from a kind of resource besides `publish` and `format`. See docs/adr/0057-routes.md.
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Resource, TopicMessage } from './resources.js';
+import type { PublishRequest, Resource, TopicMessage } from './resources.js';
 import type { Tags } from '../../../core/message.js';
 
 export interface RouteEnd {
   /** Finds a resource by its name in access rules where `ConnectorResources.find` does not, such as an exchange. */
   readonly find?: (channel: ChannelName) => Resource | undefined;
+  /** The id that a resource of this kind would have under this name, if that is not the name without the protocol's prefix. */
+  readonly idOf?: (channel: ChannelName) => string | undefined;
+  /**
+   * For a target that stores a message in its other queues although one refuses it: the queues that each message would reach. A route
+   * waits for room in them, because every retry would repeat the message in the others.
+   */
+  readonly queuesReached?: (request: PublishRequest) => Promise<readonly (readonly ChannelName[])[]>;
   /** Why a name of this kind can never be a route's source or target, as the end of a sentence. Undefined for any other name. */
   readonly nameProblem?: (channel: ChannelName, side: 'source' | 'target') => string | undefined;
   /** For a source whose messages are not stored in a queue or in logs that a route can read. */

@@ -31,17 +31,14 @@ import {
   topicOfChannel,
 } from '../topics/names.js';
 import { readForwarded } from '../wire/properties.js';
-import { DESCRIPTIONS, RETAINED, SESSION, SHARE, TOPIC } from './kinds.js';
+import { DESCRIPTIONS, RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
+import { nameProblem, sessionIdOf, sharedSubscriptionIdOf } from './route-names.js';
 
 type Kind = keyof typeof DESCRIPTIONS;
 
 function basicsOf(kind: Kind, id: string, channel: ChannelName) {
   const { type, role } = DESCRIPTIONS[kind];
   return { kind, id, name: id, channel, type, role, usesLog: false };
-}
-
-export function shareIdOf(group: string, filter: string): string {
-  return `${group}/${filter}`;
 }
 
 /** A topic or a filter. In the topology, a topic leads to the filters with wildcards that match it. */
@@ -217,10 +214,14 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
   return {
     collections: [
       // Every name is a valid topic, so only one that is in use can be what a user meant.
-      { ...topics, named: (name) => (isInUse(name) ? [topicResource(name, services)] : []) },
+      {
+        ...topics,
+        named: (name) => (isInUse(name) ? [topicResource(name, services)] : []),
+        routeEnd: isEnabled ? { nameProblem } : {},
+      },
       collection(RETAINED, retainedTopics, (id) => services?.parts.retained.get(id), retainedResource),
-      sessions,
-      shares,
+      { ...sessions, routeEnd: { idOf: sessionIdOf } },
+      { ...shares, routeEnd: { idOf: sharedSubscriptionIdOf } },
     ],
     find(channel) {
       const topic = topicOfChannel(channel);

@@ -60,3 +60,7 @@ export const DESCRIPTIONS = {
     ],
   },
 } as const satisfies Record<string, KindDescription>;
+
+export function shareIdOf(group: string, filter: string): string {
+  return `${group}/${filter}`;
+}

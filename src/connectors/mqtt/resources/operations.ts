@@ -20,12 +20,13 @@ import { NO_IDS, type Message } from '../messages/message.js';
 import { pack } from '../messages/packed.js';
 import type { Services } from '../services.js';
 import { requireUsableFilter } from '../sessions/subscriptions.js';
-import { filterProblem, parseFilter, sharedFilter, textProblem, topicProblem } from '../topics/filters.js';
-import { sessionChannel, shareChannel, topicOfChannel } from '../topics/names.js';
+import { parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
+import { sessionChannel, shareChannel } from '../topics/names.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';
-import { readResources, shareIdOf } from './collections.js';
-import { RETAINED, SESSION, SHARE, TOPIC } from './kinds.js';
+import { readResources } from './collections.js';
+import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
 import { messageOf, previewOf, publishAs, publisherOf } from './publish.js';
+import { nameProblem } from './route-names.js';
 
 export function runningResources(services: Services): ConnectorResources {
   const stored = readResources(services.parts.context.ownBroker, true, services);
@@ -38,14 +39,7 @@ export function runningResources(services: Services): ConnectorResources {
     [TOPIC]: {
       publish: publisherOf(services),
       preview: previewOf(services),
-      routeEnd: {
-        tap: services.taps,
-        nameProblem(channel, side) {
-          const topic = topicOfChannel(channel);
-          if (topic === undefined) return undefined;
-          return textProblem(topic, side === 'source' ? filterProblem : topicProblem);
-        },
-      },
+      routeEnd: { tap: services.taps, nameProblem },
     },
     [RETAINED]: { operations: retainedOperations(services, current) },
     [SESSION]: { operations: sessionOperations(services) },

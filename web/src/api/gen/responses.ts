@@ -861,7 +861,7 @@ export type UnexpectedMessage = {
   readonly found: FoundMessage;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;
@@ -885,7 +885,7 @@ export type WaitTimeout = {
   /** The queue, subscription or log. */ readonly resource: string;
   readonly messageId: string;
   /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
   /** The consumer that the sentence names. */ readonly consumer?: string;

@@ -1,0 +1,35 @@
+// What the names of MQTT's resources mean as the ends of a route.
+import { unescape } from 'node:querystring';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { filterProblem, parseFilter, textProblem, topicProblem } from '../topics/filters.js';
+import {
+  SESSION_PREFIX,
+  SHARE_PREFIX,
+  shareChannel,
+  STATE_CHANNEL,
+  topicOfChannel,
+} from '../topics/names.js';
+import { shareIdOf } from './kinds.js';
+
+export function nameProblem(channel: ChannelName, side: 'source' | 'target'): string | undefined {
+  if (channel === STATE_CHANNEL) return 'is internal to the broker';
+  if (side === 'target' && (sessionIdOf(channel) ?? sharedSubscriptionIdOf(channel)) !== undefined)
+    return 'takes no messages. Route to a topic instead';
+  const topic = topicOfChannel(channel);
+  if (topic === undefined) return undefined;
+  const { group, filter } = parseFilter(topic);
+  if (side === 'source' && group !== undefined)
+    return `is a shared subscription. Its name in a route is '${shareChannel(group, filter)}'`;
+  return textProblem(topic, side === 'source' ? filterProblem : topicProblem);
+}
+
+export function sessionIdOf(channel: ChannelName): string | undefined {
+  return channel.startsWith(SESSION_PREFIX) ? unescape(channel.slice(SESSION_PREFIX.length)) : undefined;
+}
+
+export function sharedSubscriptionIdOf(channel: ChannelName): string | undefined {
+  if (!channel.startsWith(SHARE_PREFIX)) return undefined;
+  const parts = channel.slice(SHARE_PREFIX.length).split('~');
+  const [group = '', ...filter] = parts.map((part) => unescape(part));
+  return shareIdOf(group, filter.join('~'));
+}
