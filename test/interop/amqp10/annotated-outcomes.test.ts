@@ -14,7 +14,9 @@ describe('the outcome `modified` with annotations, on a quorum queue', () => {
   async function open(name: string) {
     const { port } = server().address('amqp');
     const [client, connection] = [await LinkClient.connect(port), await connect(`amqp://127.0.0.1:${port}`)];
-    onTestFinished(async () => void (await Promise.all([client.close(), connection.close()])));
+    onTestFinished(async () => {
+      await Promise.all([client.close(), connection.close()]);
+    });
     const channel = await connection.createChannel();
     await channel.assertQueue(`${name}-dead`);
     const deadLetters = { deadLetterExchange: '', deadLetterRoutingKey: `${name}-dead` };
@@ -37,9 +39,10 @@ describe('the outcome `modified` with annotations, on a quorum queue', () => {
       modified({ 'x-a': of.int(2) }, { deliveryFailed: true }),
       modified({ 'x-c': of.int(3) }, { undeliverableHere: true }),
     ]) {
-      const { header, annotations, settle } = await next();
+      const message = await next();
+      const { header, annotations } = message;
       counts.push([header.deliveryCount ?? 0, as.integer(annotations.get('x-delivery-count'))]);
-      settle(state);
+      message.settle(state);
     }
     expect(counts).toEqual([
       [0, 1],

@@ -142,7 +142,7 @@ describe("RabbitMQ's dialect", () => {
     expect((await client.end()).message).toContain('amqp:internal-error: Connection forced: ');
   });
 
-  it('ends an idle sender that a new token no longer allows', async () => {
+  it('ends the idle links that a new token no longer allows', async () => {
     const amqp = {
       users: [...USERS, { name: 'guest', password: 'guest' }],
       managementEnable: true,
@@ -155,15 +155,17 @@ describe("RabbitMQ's dialect", () => {
       expect((await fetch(url, { method: 'PUT', headers, body: JSON.stringify(body) })).ok).toBe(true);
     };
     await put('users/bob', { password: 'secret', tags: '' });
-    await put('permissions/%2F/bob', { configure: '', write: '.*', read: '' });
+    await put('permissions/%2F/bob', { configure: '.*', write: '.*', read: '.*' });
     const client = await connect(plainLogin('bob', 'secret'));
     const [kept, lost] = [
       await client.sender('/exchanges/amq.topic'),
       await client.sender('/exchanges/amq.direct'),
     ];
+    const receiver = await client.receiver('/queue/q');
     await put('permissions/%2F/bob', { configure: '', write: 'topic', read: '' });
     await client.manage('PUT', '/auth/tokens', Buffer.from('secret'));
-    expect((await lost.end()).condition).toBe('amqp:unauthorized-access');
+    for (const link of [lost, receiver])
+      expect((await link.end()).condition).toBe('amqp:unauthorized-access');
     expect(await kept.send('m')).toEqual({ kind: 'released' });
   });
 

@@ -27,6 +27,7 @@ import {
   requireTemporary,
   TEMPORARY_QUEUE,
 } from './nodes.js';
+import { addRecheck } from './rechecks.js';
 
 /** The messages of one link that may be on their way or unconfirmed. */
 const WINDOW = 4_000;
@@ -37,20 +38,6 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
   unroutable: RELEASED,
   refused: { kind: 'rejected' },
 };
-
-/** The links of each connection that have a target address. */
-const targets = new WeakMap<TranslatedConnection, Map<IncomingLink, Address>>();
-
-/** Ends the links whose user may no longer write to their targets. Without it, that happens at their next message. */
-export function recheckPublishers(connection: TranslatedConnection): void {
-  for (const [link, address] of targets.get(connection) ?? []) {
-    try {
-      requireWrite(connection.session, address);
-    } catch (caught) {
-      endLink(connection, link, caught);
-    }
-  }
-}
 
 /** Serves a link on which the client sends. Without a target address, each message names its own in `to`. */
 export async function attachPublisher(connection: TranslatedConnection, link: IncomingLink): Promise<void> {
@@ -68,9 +55,7 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
   if (address !== undefined) {
     await declareNamed(channel, address, target);
     checkTarget(connection, address);
-    const links = targets.get(connection) ?? new Map<IncomingLink, Address>();
-    targets.set(connection, links.set(link, address));
-    link.onEnd(() => void links.delete(link));
+    addRecheck(connection, link, () => requireWrite(connection.session, address));
   }
   if (broker.registry.get(STORE_FEATURE_KIND, MESSAGE_SECTIONS) === undefined)
     await broker.change([useStoreFeature(MESSAGE_SECTIONS)]);

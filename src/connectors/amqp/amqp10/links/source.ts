@@ -14,13 +14,15 @@ import {
   requireTemporary,
   TEMPORARY_QUEUE,
 } from './nodes.js';
+import { addRecheck } from './rechecks.js';
 
 /** Finds or declares the queue that a link reads, and gives the source for the answer. */
 export async function resolveSource(
-  { session, context }: TranslatedConnection,
+  connection: TranslatedConnection,
   channel: TranslatedChannel,
   link: OutgoingLink,
 ): Promise<{ readonly queue: Queue; readonly source: Terminus }> {
+  const { session, context } = connection;
   const { vhost } = session;
   let source = link.request.source ?? {};
   let name: string;
@@ -43,6 +45,7 @@ export async function resolveSource(
     if (address.queue === undefined) await bind(channel, name, address);
   }
   requirePermission(session, 'read', 'queue', name);
+  addRecheck(connection, link, () => requirePermission(session, 'read', 'queue', name));
   const queue = vhost.queues.get(name);
   if (queue === undefined) throw notFound('queue', name, vhost.name);
   // A browser would take the messages that it only wants to look at.

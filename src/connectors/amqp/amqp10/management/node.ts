@@ -9,7 +9,7 @@ import type { TranslatedConnection } from '../../translated/connection.js';
 import { ReplyError } from '../../wire/reply.js';
 import { amqpErrorOf, endLink } from '../errors.js';
 import { annotatedOutcomesApplied } from '../links/annotated-outcomes.js';
-import { recheckPublishers } from '../links/publisher-link.js';
+import { recheckLinks } from '../links/rechecks.js';
 import { deleteBinding, getBindings, postBinding } from './bindings.js';
 import { deleteExchange, putExchange } from './exchanges.js';
 import { deleteQueue, getQueue, purgeQueue, putQueue } from './queues.js';
@@ -104,6 +104,6 @@ async function putToken({ connection, segment, body }: Request): Promise<Answer>
     throw new StatusError(400, 'A new token must be the binary body of PUT /auth/tokens');
   if (!(await connection.renew(token.toString())))
     connection.closeConnection(new ReplyError(403, 'The new token is not valid, or belongs to another user'));
-  else recheckPublishers(connection);
+  else recheckLinks(connection);
   return NO_CONTENT;
 }

@@ -1,0 +1,23 @@
+/** As in RabbitMQ, a connection's new token makes the broker check the permissions of all its links again. */
+import type { Link } from '../../../kit/amqp10/dialect.js';
+import type { TranslatedConnection } from '../../translated/connection.js';
+import { endLink } from '../errors.js';
+
+const checks = new WeakMap<TranslatedConnection, Map<Link, () => void>>();
+
+/** `check` throws if the link's user lacks a permission that it needs. */
+export function addRecheck(connection: TranslatedConnection, link: Link, check: () => void): void {
+  const links = checks.get(connection) ?? new Map<Link, () => void>();
+  checks.set(connection, links.set(link, check));
+  link.onEnd(() => void links.delete(link));
+}
+
+export function recheckLinks(connection: TranslatedConnection): void {
+  for (const [link, check] of checks.get(connection) ?? []) {
+    try {
+      check();
+    } catch (caught) {
+      endLink(connection, link, caught);
+    }
+  }
+}
