@@ -148,7 +148,6 @@ function isLoop(parts: RouteParts, definition: RouteDefinition): boolean {
 function checkEnds(parts: RouteParts, definition: RouteRecord['definition']): void {
   const { manager, broker } = parts;
   const invalid = (text: string): BrokerError => new BrokerError('invalid-argument', text);
-  const isRunning = (kind: string): boolean => manager.collection(kind).operations !== undefined;
   // This throws for a kind that does not exist.
   for (const kind of [definition.fromKind, definition.toKind])
     if (kind !== undefined) manager.collection(kind);
@@ -159,11 +158,19 @@ function checkEnds(parts: RouteParts, definition: RouteRecord['definition']): vo
       `The route would take the messages of '${definition.from}' back to its source. Choose another target, or set fromKind or toKind if two resources have this name.`,
     );
   const target = findEnd(parts, targetName(definition));
-  if (target !== undefined && isRunning(target.kind) && manager.collection(target.kind).publish === undefined)
+  if (
+    target !== undefined &&
+    manager.isRunning(target.kind) &&
+    manager.collection(target.kind).publish === undefined
+  )
     throw invalid(`Cannot route to ${labelOf(target)}: it takes no messages. Route to its topic instead.`);
   const source = findEnd(parts, sourceName(definition));
   if (source === undefined) return;
-  if (isRunning(source.kind) && !isReadDirectly(parts, source) && tapOf(parts, source.kind) === undefined)
+  if (
+    manager.isRunning(source.kind) &&
+    !isReadDirectly(parts, source) &&
+    tapOf(parts, source.kind) === undefined
+  )
     throw invalid(`Cannot route from ${labelOf(source)}: its messages cannot be read or copied.`);
   if (source.role !== 'queue') return;
   for (const { key, value } of broker.registry.list<RouteRecord>(ROUTE_KIND)) {

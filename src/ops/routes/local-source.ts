@@ -131,7 +131,7 @@ export class LocalSource implements RouteSource {
     }
     if (source === undefined) return undefined;
     if (tapOf(parts, source.kind) !== undefined) return undefined;
-    const isRunning = parts.manager.collection(source.kind).operations !== undefined;
+    const isRunning = parts.manager.isRunning(source.kind);
     if (
       !isReadDirectly(parts, source) ||
       (!isRunning && parts.manager.prefixOf(source.channel) !== undefined)

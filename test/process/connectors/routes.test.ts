@@ -216,6 +216,20 @@ describe('a route', () => {
     );
   });
 
+  it('reads a Service Bus dead-letter queue, which cannot be its target', async () => {
+    const queue = { name: 'q', defaultMessageTimeToLive: 'PT1M', deadLetteringOnMessageExpiration: true };
+    const deadLetters = 'servicebus.q/$deadletterqueue';
+    await create(['servicebus-queue', queue], ['native-queue', { name: 'out' }]);
+    await create(['route', { name: 'r', from: deadLetters, to: 'out' }]);
+    expect(await problemOf('r')).toBeUndefined();
+    await publish('servicebus.q', 'late');
+    await api().call('POST', 'test/clock', { advanceMs: 61_000 });
+    await poll(() => bodies('out')).toEqual(['late']);
+    await expect(api().create('route', { from: 'out', to: deadLetters })).rejects.toThrow(
+      /^400 .*takes no messages/,
+    );
+  });
+
   it('can lead back to its exchange with another key, and to the queue of the same name', async () => {
     await create(['amqp-exchange', { name: 'x', type: 'direct' }], ['amqp-queue', { name: 'x' }]);
     const ends = { from: 'amqp.default.x', to: 'amqp.default.x', fromKind: 'amqp-exchange' };

@@ -79,6 +79,15 @@ export class ResourceManager {
     throw new BrokerError('invalid-argument', text);
   }
 
+  /** Whether the kind's connector runs on this node. A kind may have no operations even then, as a built-in queue does not. */
+  isRunning(kind: string): boolean {
+    return this.#connectors.some(
+      ({ collections }) =>
+        collections.some((one) => one.kind === kind) &&
+        collections.some(({ operations }) => operations !== undefined),
+    );
+  }
+
   /** Whether one connector has both kinds. */
   haveOneConnector(...kinds: readonly [string, string]): boolean {
     return this.#connectors.some(({ collections }) =>
