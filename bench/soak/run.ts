@@ -6,11 +6,8 @@ import { parseArgs } from 'node:util';
 import { productMain, RESULTS } from '../harness/paths.js';
 import { DURABLE, polymqLaunch, readyPorts, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Ports, type Server } from '../server/server.js';
-import { addAmqp } from './amqp.js';
-import { addAws } from './aws.js';
 import { Load } from './load.js';
-import { addNative, addRest } from './native.js';
-import { addPubSub } from './pubsub.js';
+import { PROTOCOLS } from './protocols.js';
 import { Recorder } from './recorder.js';
 import { checks, minuteLine, type Check } from './report.js';
 import { MINUTES_MIN } from './verdict.js';
@@ -20,7 +17,8 @@ const HELP = `npm run bench:soak -- [options]
 Runs a steady load on all protocols against one broker, and checks that memory, disk use and p99 latency stay flat.
 
   --minutes N   length of the load (default 60; a verdict on flatness needs ${MINUTES_MIN})
-  --rate N      factor for all rates (default 1, which is about 3,000 messages a second)
+  --rate N      factor for all rates (default 1, which is about 4,000 messages a second)
+  --only LIST   parts of the load (default: all): ${Object.keys(PROTOCOLS).join(', ')}
   --build DIR   run the broker in DIR/dist instead of this checkout's
 `;
 
@@ -34,6 +32,7 @@ const SETTINGS = { ...DURABLE, STORE_MAX_RETENTION: '2', CONNECTORS_PUB_SUB_KEEP
 interface Options {
   readonly minutes: number;
   readonly rate: number;
+  readonly only: readonly string[];
   readonly build: string | undefined;
 }
 
@@ -42,6 +41,7 @@ function readOptions(): Options | undefined {
     options: {
       minutes: { type: 'string', default: '60' },
       rate: { type: 'string', default: '1' },
+      only: { type: 'string', default: Object.keys(PROTOCOLS).join(',') },
       build: { type: 'string' },
       help: { type: 'boolean', default: false },
     },
@@ -51,22 +51,22 @@ function readOptions(): Options | undefined {
     if (value > 0 && Number.isFinite(value)) return value;
     throw new Error(`--${name} takes a number above 0, not ${values[name]}`);
   };
+  const only = values.only.split(',');
+  const unknown = only.find((name) => !Object.hasOwn(PROTOCOLS, name));
+  if (unknown !== undefined)
+    throw new Error(`--only takes ${Object.keys(PROTOCOLS).join(', ')}, not "${unknown}"`);
   return values.help
     ? undefined
-    : { minutes: positive('minutes'), rate: positive('rate'), build: values.build };
+    : { minutes: positive('minutes'), rate: positive('rate'), only, build: values.build };
 }
 
-async function addProtocols(load: Load, ports: Ports): Promise<void> {
+async function addProtocols(load: Load, ports: Ports, only: readonly string[]): Promise<void> {
   const port = (name: string): number => {
     if (ports[name] === undefined)
       throw new Error(`The broker has no ${name} port: ${JSON.stringify(ports)}`);
     return ports[name];
   };
-  await addAws(load, port('aws'));
-  await addPubSub(load, port('gcp'));
-  await addAmqp(load, port('amqp'));
-  await addNative(load, port('native-grpc'));
-  addRest(load, port('native-rest'));
+  for (const [name, add] of Object.entries(PROTOCOLS)) if (only.includes(name)) await add(load, port);
   load.every('metrics scrape', 1 / SCRAPE_SECONDS, async () => {
     const response = await fetch(`http://127.0.0.1:${port('api')}/metrics`);
     await response.arrayBuffer();
@@ -80,7 +80,7 @@ async function soak(
   load: Load,
   options: Options,
 ): Promise<boolean> {
-  await addProtocols(load, broker.ports);
+  await addProtocols(load, broker.ports, options.only);
   const recorder = new Recorder(broker.pid, broker.store, load);
   const at = new Date().toISOString();
   const path = join(RESULTS, `soak-${at.replaceAll(/[:.]/g, '-')}.json`);
