@@ -26,7 +26,8 @@ export async function sendToTopic(
   messages: readonly NewMessage[],
 ): Promise<Json<'SendResults'>> {
   manager.publisherOf(sender.client, topic);
-  const converted = messages.map((message) => topicMessageOf(topic, message));
+  const { takesDelay = false } = manager.collection(topic.kind);
+  const converted = messages.map((message) => topicMessageOf(topic, message, takesDelay));
   const { ids, error, vanished } = await publishAndWatch(manager, {
     ...sender,
     resource: topic,
@@ -80,12 +81,13 @@ export function rejectTopicOptions(channel: string, messages: readonly NewMessag
   );
 }
 
-function topicMessageOf(topic: Resource, message: NewMessage): TopicMessage {
+function topicMessageOf(topic: Resource, message: NewMessage, takesDelay: boolean): TopicMessage {
   const { delayMs = 0, expirationMs, groupId, deduplicationId } = message;
-  if (delayMs > 0 || expirationMs !== undefined) {
-    const option = delayMs > 0 ? 'A delay (--delay)' : 'An expiration (--expire)';
+  const refusesDelay = delayMs > 0 && !takesDelay;
+  if (refusesDelay || expirationMs !== undefined) {
+    const option = refusesDelay ? 'A delay (--delay)' : 'An expiration (--expire)';
     throw cannotPublish(topic, new BrokerError('invalid-argument', `${option} applies only to queues.`));
   }
   const { body, tags = NO_TAGS, metadata } = outgoing(topic.channel, '', message);
-  return { body, tags, metadata, groupId, deduplicationId };
+  return { body, tags, metadata, groupId, deduplicationId, ...(delayMs > 0 && { delayMs }) };
 }

@@ -215,6 +215,14 @@ describe('an operator', () => {
     });
   });
 
+  it('schedules a message on a topic with a delay', async () => {
+    const { topic, paths } = await topicWith({}, {});
+    const messages = [{ body: 'later', delayMs: HOUR_MS }, { body: 'now' }];
+    await namespace.api('POST', `${routeOf(topic)}/messages`, { messages });
+    expect((await bodiesIn(paths[0]!)).map(String)).toEqual(['now']);
+    expect(await peek(topic)).toMatchObject([{ state: 'scheduled' }]);
+  });
+
   it('sends typed properties, and learns why a message waits', async () => {
     const name = await namespace.create('queue', { requiresSession: true });
     const session = await namespace.client().acceptSession(name, 'one two');
