@@ -128,7 +128,7 @@ export const awsConfigSchema = v.object({
       '`accessKeyId=secretAccessKey,…`. When empty, signatures are not checked and every client is accepted.',
     { secret: true },
   ),
-  webhookAllow: allowListSetting('SNS HTTP and HTTPS subscriptions'),
+  webhookAllow: allowListSetting('SNS HTTP and HTTPS subscriptions and EventBridge API destinations'),
   webhookWarning: inDev(
     switchSetting(
       'Warn at start when `CONNECTORS_AWS_WEBHOOK_ALLOW` includes loopback or private addresses.',

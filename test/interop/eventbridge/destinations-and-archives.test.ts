@@ -117,6 +117,17 @@ describe('archives', () => {
     expect(await events.describeArchive({ ArchiveName: 'all' })).toMatchObject({ EventCount: 3 });
   });
 
+  it('say why they are disabled once their bus has been deleted', async () => {
+    await events.createArchive({ ArchiveName: 'all', EventSourceArn: Destination.Arn });
+    expect((await events.describeArchive({ ArchiveName: 'all' })).StateReason).toBeUndefined();
+    await events.deleteEventBus({ Name: 'a' });
+    await events.createEventBus({ Name: 'a' });
+    expect(await events.describeArchive({ ArchiveName: 'all' })).toMatchObject({
+      State: 'DISABLED',
+      StateReason: expect.stringContaining('bus was deleted'),
+    });
+  });
+
   it('forget events after their retention, and take their rule with them', async () => {
     await events.createArchive({ ArchiveName: 'all', EventSourceArn: Destination.Arn, RetentionDays: 1 });
     await put('a');

@@ -26,6 +26,8 @@ import { ruleCreation } from '../rules.js';
 const DAY_MS = 24 * 60 * 60 * 1000;
 const RETENTION_DAYS_MAX = 100_000;
 const ARCHIVE_NAME = { ...NAME, max: 48, pattern: '[\\.\\-_A-Za-z0-9]*[\\-_A-Za-z0-9]' };
+const BUS_DELETED =
+  'The event bus was deleted. This archive keeps its events, but gets none from a new bus of that name. Create another archive for those.';
 
 type Archive = RegistryEntry<ArchiveRecord>;
 
@@ -87,10 +89,12 @@ function stateOf(services: AwsServices, archive: Archive): 'ENABLED' | 'DISABLED
 function summaryOf(services: AwsServices, archive: Archive): object {
   const { key, value } = archive;
   const stats = services.broker.logStats(archiveChannel(key));
+  const state = stateOf(services, archive);
   return {
     ArchiveName: nameOfKey(key),
     EventSourceArn: busArn(services.config, value.bus),
-    State: stateOf(services, archive),
+    State: state,
+    StateReason: state === 'DISABLED' ? BUS_DELETED : undefined,
     RetentionDays: value.retentionDays,
     SizeBytes: stats?.bytes ?? 0,
     EventCount: stats?.events ?? 0,
