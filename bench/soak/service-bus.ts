@@ -23,8 +23,12 @@ export async function addServiceBus(load: Load, port: number): Promise<void> {
     receiver: ServiceBusReceiver,
     processMessage: (message: ServiceBusReceivedMessage) => Promise<void>,
   ): void => {
+    const processError = ({ error }: { error: Error }): Promise<void> => {
+      load.fail('Service Bus', error);
+      return Promise.resolve();
+    };
     receiver.subscribe(
-      { processMessage, processError: ({ error }) => Promise.resolve(load.fail('Service Bus', error)) },
+      { processMessage, processError },
       { autoCompleteMessages: false, maxConcurrentCalls: CONCURRENT_CALLS },
     );
   };
