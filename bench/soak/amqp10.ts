@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import rhea, { type Connection, type Delivery, type EventContext } from 'rhea';
 import { bodyText } from '../client/body.js';
 import type { Load } from './load.js';
@@ -7,6 +8,12 @@ import type { Load } from './load.js';
 const QUEUE = '/queue/soak-amqp10';
 const BATCH = 10;
 const CREDIT = 200;
+
+/**
+ * When rhea settles two neighbouring deliveries in one turn of the event loop, it can send the first one's outcome for both.
+ * An outcome other than `accepted` therefore waits for a turn of its own.
+ */
+export const ownDisposition = (): Promise<void> => setImmediate();
 
 /** Durable messages through a RabbitMQ address, and short-lived connections to a KubeMQ address. */
 export async function addAmqp10(load: Load, port: number): Promise<void> {
@@ -25,7 +32,7 @@ export async function addAmqp10(load: Load, port: number): Promise<void> {
   const receiver = (await open()).open_receiver({ source, autoaccept: false, credit_window: CREDIT });
   receiver.on('message', ({ message, delivery }: EventContext) => {
     if (flow.process(String(message?.body)) === 'ack') delivery?.accept();
-    else delivery?.release();
+    else void ownDisposition().then(() => delivery?.release());
   });
   await once(receiver, 'receiver_open');
   const send = await openSender(await open(), source);

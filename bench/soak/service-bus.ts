@@ -5,6 +5,7 @@ import {
 } from '@azure/service-bus';
 import { bodyText } from '../client/body.js';
 import { manageEntity } from '../client/service-bus.js';
+import { ownDisposition } from './amqp10.js';
 import type { Load } from './load.js';
 
 const QUEUE = 'soak';
@@ -39,9 +40,10 @@ export async function addServiceBus(load: Load, port: number): Promise<void> {
   // This opens the link, which concurrent first sends would each try to do.
   await sender.createMessageBatch();
   const receiver = client.createReceiver(QUEUE);
-  subscribe(receiver, (message) => {
+  subscribe(receiver, async (message) => {
     const outcome = flow.process(String(message.body), true);
     if (outcome === 'ack') return receiver.completeMessage(message);
+    await ownDisposition();
     return outcome === 'retry' ? receiver.abandonMessage(message) : receiver.deadLetterMessage(message);
   });
   const deadLetters = client.createReceiver(QUEUE, { subQueueType: 'deadLetter' });
