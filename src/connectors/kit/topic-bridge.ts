@@ -30,6 +30,8 @@ export interface BridgedSend extends Pick<OutgoingMessage, 'id' | 'clientId' | '
 export interface BridgedCopies {
   readonly messages: readonly OutgoingMessage[];
   readonly appends: readonly OutgoingMessage[];
+  /** Whether one of the queues is full and would refuse its copy. */
+  readonly isBlocked: boolean;
 }
 
 export interface BridgedExchange {

@@ -11,7 +11,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery } from '../../core/queue-types.js';
 import { VANISH_CAUSES, wouldVanish } from '../messages/reach.js';
-import { noRoomText, Room } from '../messages/room.js';
+import { noRoomText, Room } from '../../connectors/kit/delivery/room.js';
 import { ANSWER_BYTES_MAX } from './limits.js';
 import type { Sender } from './topics.js';
 

@@ -11,7 +11,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Json } from '../api/responses/json.js';
 import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
 import { refText } from './refs.js';
-import { noRoomText, Room } from './room.js';
+import { noRoomText, Room } from '../../connectors/kit/delivery/room.js';
 
 export type TakeResult = Json<'SelectionResults'>['results'][number] & {
   readonly to?: ChannelName | undefined;

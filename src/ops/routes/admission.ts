@@ -1,6 +1,6 @@
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import { Room } from '../messages/room.js';
+import { Room } from '../../connectors/kit/delivery/room.js';
 import type { Admission, RouteMessage } from './ends.js';
 
 /**

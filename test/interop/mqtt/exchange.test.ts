@@ -128,6 +128,20 @@ describe('an MQTT publish', () => {
       await client.publish('full/a', 'x', { qos: 2 }),
     ]).toEqual([0x97, 0x90, 0x10, 0, 0x97, 0x97]);
   });
+
+  it.for(['reject-publish', 'reject-publish-dlx'])(
+    'reaches nobody while a queue with %s is full, so that sending it again repeats nothing',
+    async (overflow) => {
+      const [channel, client, topic] = [await amqp(), await raw(), `held/${overflow}`];
+      const limit = { 'x-max-length': 1, 'x-overflow': overflow };
+      const full = await bound(channel, `held.${overflow}`, { arguments: limit });
+      const other = await bound(channel, `held.${overflow}`);
+      expect([await client.publish(topic, 'a'), await client.publish(topic, 'b')]).toEqual([0, 0x97]);
+      expect(await bodiesIn(channel, full)).toEqual(['a']);
+      expect(await client.publish(topic, 'b')).toBe(0);
+      expect(await bodiesIn(channel, other)).toEqual(['a', 'b']);
+    },
+  );
 });
 
 describe('a publish to the exchange', () => {

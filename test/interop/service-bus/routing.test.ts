@@ -215,6 +215,13 @@ describe('an operator', () => {
     });
   });
 
+  it('is told that a dead-letter queue cannot be deleted on its own', async () => {
+    const name = await namespace.create('queue', {});
+    await expect(
+      namespace.api('DELETE', `resources/servicebus-dead-letter-queue/${name.toLowerCase()}`),
+    ).rejects.toThrow('cannot be created, changed or deleted on their own');
+  });
+
   it('schedules a message on a topic with a delay', async () => {
     const { topic, paths } = await topicWith({}, {});
     const messages = [{ body: 'later', delayMs: HOUR_MS }, { body: 'now' }];

@@ -1,5 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
+import { Room } from '../../kit/delivery/room.js';
 import type {
   BridgedCopies,
   BridgedExchange,
@@ -18,7 +19,7 @@ import { encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.js';
 
-const NO_COPIES: BridgedCopies = { messages: [], appends: [] };
+const NO_COPIES: BridgedCopies = { messages: [], appends: [], isBlocked: false };
 /** What a content header frame has besides its property list. */
 const HEADER_FRAME_BYTES = 20;
 
@@ -103,7 +104,14 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
       if (type === 'stream') appends.push({ ...content, channel });
       else messages.push({ ...content, channel, copyOf: messages[0] });
     }
-    return { messages, appends };
+    return { messages, appends, isBlocked: queues.some((queue) => this.#refuses(queue, message.body)) };
+  }
+
+  #refuses({ channel, effective }: Queue, body: Uint8Array): boolean {
+    if (!effective.has('x-overflow')) return false;
+    const { broker } = this.#context;
+    if (broker.queueStats(channel)?.settings.overflow === 'drop-head') return false;
+    return !new Room(broker, channel, { alsoIfRejecting: true }).take(body);
   }
 
   /** As for a client, a virtual host exists from its first use. Returns the problem if there is one. */

@@ -194,11 +194,16 @@ export class ResourceManager {
       const text = 'Resources can be changed only on the node that leads the controller partition.';
       throw new BrokerError('unavailable', text);
     }
-    if (collection.operations === undefined) throw notRunning();
+    const connector = this.#connectors.find(({ collections }) => collections.includes(collection));
+    if (collection.operations === undefined) {
+      if (connector?.collections.some(({ operations }) => operations !== undefined) !== true)
+        throw notRunning();
+      const text = `Resources of the kind ${kind} cannot be created, changed or deleted on their own.`;
+      throw new BrokerError('invalid-argument', text);
+    }
     try {
       return await change(collection.operations);
     } catch (caught) {
-      const connector = this.#connectors.find(({ collections }) => collections.includes(collection));
       throw connector?.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
     }
   }

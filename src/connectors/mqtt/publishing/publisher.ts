@@ -140,6 +140,9 @@ export class Publisher {
     if (exchange === undefined || toExchange === 'never') return undefined;
     try {
       const copies = exchangeCopiesOf(exchange, source);
+      // A refused publisher sends again, which would repeat the message for the receivers that had taken it.
+      if (copies.isBlocked && source.message.qos > 0 && toExchange === undefined)
+        throw new BrokerError('limit', 'A queue of the exchange is full, so the message was not published');
       exchange.countPublish();
       return copies.messages.length + copies.appends.length === 0 ? undefined : copies;
     } catch (error) {

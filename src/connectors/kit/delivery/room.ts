@@ -1,5 +1,5 @@
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import type { Broker } from '../../../core/broker-api.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 /** How much a queue can take before it drops its oldest messages. Moves and redrives stop there, because they must lose nothing. */
 export class Room {
