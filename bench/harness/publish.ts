@@ -18,6 +18,8 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   kafka: 'Kafka',
   'kafka-sync': 'Kafka with sync',
   'own-amqp': 'Polymq’s AMQP 0-9-1',
+  'own-sns': 'Polymq’s SNS',
+  mosquitto: 'Mosquitto',
   nats: 'NATS',
   'nats-sync': 'NATS with sync',
   'fauxqs-sqlite': 'fauxqs with SQLite',
