@@ -196,8 +196,7 @@ export class ResourceManager {
     }
     const connector = this.#connectors.find(({ collections }) => collections.includes(collection));
     if (collection.operations === undefined) {
-      if (connector?.collections.some(({ operations }) => operations !== undefined) !== true)
-        throw notRunning();
+      if (!this.isRunning(kind)) throw notRunning();
       const text = `Resources of the kind ${kind} cannot be created, changed or deleted on their own.`;
       throw new BrokerError('invalid-argument', text);
     }
