@@ -38,8 +38,18 @@ export function enabledConnectors(config: Config): readonly Descriptor[] {
   );
 }
 
+/** A start asks for each connector's listeners many times, and each answer looks at all other connectors. */
+const listenersByConfig = new WeakMap<Config, Map<Descriptor, readonly ListenerDescription[]>>();
+
 /** A connector's own listeners and its shared ones. A shared one is enabled only while it has to open the port itself. */
 export function listenersOf(descriptor: Descriptor, config: Config): readonly ListenerDescription[] {
+  const known = listenersByConfig.get(config) ?? new Map<Descriptor, readonly ListenerDescription[]>();
+  const listeners = known.get(descriptor) ?? findListeners(descriptor, config);
+  listenersByConfig.set(config, known.set(descriptor, listeners));
+  return listeners;
+}
+
+function findListeners(descriptor: Descriptor, config: Config): readonly ListenerDescription[] {
   const shared = (descriptor.sharedListeners ?? []).flatMap(({ name, title, on, defaultPort }) =>
     DESCRIPTORS.flatMap((other) =>
       other
