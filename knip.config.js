@@ -34,8 +34,6 @@ export default {
   ignoreDependencies: [
     '@cdktn/hcl2json',
     '@fontsource-variable/inter',
-    '@bufbuild/buf',
-    '@bufbuild/protoc-gen-es',
     'jest',
     'koffi',
     'light-my-request',

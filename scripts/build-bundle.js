@@ -1,14 +1,6 @@
 // Replaces the two programs in dist/, the command and the test kit's thread, with a bundle of the compiled modules (ADR-0045).
 // Node takes longer to find, read and link hundreds of files than to run them. The other modules stay in place, for those who import them.
-import {
-  chmodSync,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, normalize, relative, sep } from 'node:path';
 import { build } from 'rolldown';
 
@@ -143,5 +135,4 @@ writeFileSync(
   join(dist, 'bundle/LICENSES.txt'),
   licenceNotices(output.flatMap(({ moduleIds }) => moduleIds).filter(isLibrary)).join('\n'),
 );
-for (const name of PROGRAMS) rmSync(`${fileOf(name)}.map`, { force: true });
 chmodSync(fileOf('app/main'), 0o755);

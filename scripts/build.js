@@ -1,4 +1,7 @@
-// `npm run build`
-import { compile } from './compile.js';
+// `npm run build [-- --declarations]`
+import { parseArgs } from 'node:util';
+import { addDeclarations, compile } from './compile.js';
 
-process.exitCode = compile() ? 0 : 1;
+const { values } = parseArgs({ options: { declarations: { type: 'boolean' } } });
+
+process.exitCode = compile() && (!values.declarations || addDeclarations()) ? 0 : 1;

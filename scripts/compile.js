@@ -1,7 +1,7 @@
-// Builds dist/: the broker's modules with `tsc`, their bundle with Rolldown and the dashboard with Vite.
+// Builds dist/: the broker's modules and their bundle with Rolldown, the dashboard with Vite, and on request the declarations with `tsc`.
 // Shared by `npm run build`, `npm start` and `prepare`.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..');
@@ -9,6 +9,8 @@ export const main = join(root, 'dist/app/main.js');
 
 /** Written last, so a build that was interrupted does not count as complete. */
 const dashboard = join(root, 'dist/web/index.html');
+/** Written last of the declarations. */
+const commonJsDeclaration = join(root, 'dist/app/testing/index.d.cts');
 const tsc = join(root, 'node_modules/typescript/bin/tsc');
 const vite = join(root, 'node_modules/vite/bin/vite.js');
 
@@ -29,17 +31,35 @@ export function isBuilt() {
 
 /** Returns whether the build succeeded; errors have been printed. */
 export function compile() {
-  if (!hasBuildTools()) {
-    process.stderr.write(`${BUILD_TOOLS_MISSING}\n`);
-    return false;
-  }
+  if (!requireBuildTools()) return false;
   // Output of deleted source files must not end up in a package.
   rmSync(join(root, 'dist'), { recursive: true, force: true });
-  // `npm run check` checks the types; doing it here would double the time of a first start.
-  if (!run([tsc, '-p', 'tsconfig.build.json', '--noCheck'])) return false;
+  if (!run([join(root, 'scripts/build-modules.js')])) return false;
   if (!run([join(root, 'scripts/build-bundle.js')])) return false;
   if (!run([join(root, 'scripts/build-testing-entry.js')])) return false;
   return run([vite, 'build', 'web']);
+}
+
+/** Adds the type declarations to dist/, unless it has them. They take far longer than the build, and only other projects use them. */
+export function addDeclarations() {
+  if (existsSync(commonJsDeclaration)) return true;
+  if (!requireBuildTools() || !run([tsc, '-p', 'tsconfig.build.json'])) return false;
+  // A CommonJS declaration cannot import the types of an ES module in every version of TypeScript, so it has a copy of them.
+  const types = ['gen/config-types', 'types']
+    .map((name) => readFileSync(join(root, `dist/app/testing/${name}.d.ts`), 'utf8'))
+    .join('')
+    .replace(/^(import|export) (type )?\{.*\n/gm, '');
+  writeFileSync(
+    commonJsDeclaration,
+    `${types}export declare const startTestBroker: StartTestBroker;\nexport {};\n`,
+  );
+  return true;
+}
+
+function requireBuildTools() {
+  if (hasBuildTools()) return true;
+  process.stderr.write(`${BUILD_TOOLS_MISSING}\n`);
+  return false;
 }
 
 /** @param {string} path a file, or a folder; a folder's own time changes when a file in it is deleted */

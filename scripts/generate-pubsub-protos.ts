@@ -14,6 +14,7 @@ import {
   SourceCodeInfoSchema,
   type FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
+import { installProtobufTools } from './protobuf-tools.js';
 
 /**
  * Regenerates the Pub/Sub messages in src/connectors/gcp/wire/gen. The descriptors come from Google's Go module, because the protos in
@@ -76,12 +77,12 @@ try {
   const files = NAMES.map((name) =>
     embeddedDescriptor(readFileSync(join(Dir, `apiv1/pubsubpb/${name}.pb.go`), 'utf8')),
   );
-  const buf = join(root, 'node_modules/.bin/buf');
+  const { buf, protocGenEs } = installProtobufTools();
   const image = join(folder, 'image.binpb');
   const set = create(FileDescriptorSetSchema, { file: [...WELL_KNOWN.map(({ proto }) => proto), ...files] });
   writeFileSync(image, toBinary(FileDescriptorSetSchema, set));
   const plugin = {
-    local: join(root, 'node_modules/.bin/protoc-gen-es'),
+    local: protocGenEs,
     out: join(root, 'src/connectors/gcp/wire/gen'),
     opt: 'target=ts,import_extension=js,erasable_syntax=true',
   };

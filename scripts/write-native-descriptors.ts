@@ -5,11 +5,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
+import { installProtobufTools } from './protobuf-tools.js';
 
 const root = join(import.meta.dirname, '..');
 const folder = join(root, 'src/connectors/native/wire');
 const image = execFileSync(
-  join(root, 'node_modules/.bin/buf'),
+  installProtobufTools().buf,
   ['build', folder, '--exclude-source-info', '--as-file-descriptor-set', '-o', '-#format=binpb'],
   { maxBuffer: 16 * 1024 * 1024 },
 );

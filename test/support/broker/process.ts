@@ -51,11 +51,11 @@ process.on('exit', () => {
 
 /** Arguments for node that run the product: the build when it is as new as the sources, else the sources through tsx. */
 export function programArguments(): readonly string[] {
-  return isFresh() ? [built] : ['--import', 'tsx', join(root, 'src/app/main.ts')];
+  return isBuildFresh() ? [built] : ['--import', 'tsx', join(root, 'src/app/main.ts')];
 }
 
 let fresh: boolean | undefined;
-function isFresh(): boolean {
+export function isBuildFresh(): boolean {
   fresh ??= existsSync(built) && statSync(built).mtimeMs >= newestMs(join(root, 'src'));
   return fresh;
 }
