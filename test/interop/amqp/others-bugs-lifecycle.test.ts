@@ -8,10 +8,7 @@ import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';
 import { text, until } from './probes/probe.js';
 
-/**
- * Bugs of other brokers that involve time, restarts and repeated dead-lettering. reports.test.ts
- * lists the reports.
- */
+/** Bugs of other brokers that involve time, restarts and repeated dead-lettering. */
 let clock: ManualClock;
 let server: AmqpServer;
 let raw: RawAmqp;

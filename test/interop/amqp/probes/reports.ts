@@ -15,7 +15,7 @@ async function bodies(one: RawAmqp, queue: string): Promise<string> {
   return `${queue}: ${all.join(' ')}`;
 }
 
-/** Bugs that were reported for other brokers. See reports.test.ts. */
+/** Bugs that were reported for other brokers. */
 export const REPORTS_PROBES: Readonly<Record<string, Probe>> = {
   'consistent-hash: keys that are no weights': async (one) => {
     await one.exchange('p.weight', 'x-consistent-hash');
