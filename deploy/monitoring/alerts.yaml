@@ -88,6 +88,15 @@ groups:
             The node can neither accept nor deliver messages. Its log has the error. Repair the disk or NATS, and restart the node
             if it does not recover.
 
+      - alert: PolymqMessagesDropped
+        expr: increase(polymq_messages_dropped_total{reason=~"target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has dropped messages for the reason {{ $labels.reason }}.'
+          description: >-
+            The monitoring page of the manual explains each reason. With tracing on, the `dropped` events name the messages and
+            their resources.
+
       - alert: PolymqDamagedMessages
         expr: polymq_damaged_messages_total > 0
         labels: { severity: critical }

@@ -24,7 +24,7 @@ it("carries what events need from a node without partitions to the queue's leade
   await broker.settle({
     tokens,
     settlement: { kind: 'ack' },
-    report: { event: 'dropped', reason: 'unwanted' },
+    report: { event: 'dropped', dropReason: 'transformed', reason: 'unwanted' },
   });
   await broker.purge(channel, { ready: true, delayed: true, inFlight: true, client: 'operator' });
   expect(journeys.of('parent')).toMatchObject([
@@ -34,5 +34,6 @@ it("carries what events need from a node without partitions to the queue's leade
     { event: 'dropped', reason: 'unwanted' },
     { event: 'purged', messageId: 'b', client: 'operator' },
   ]);
+  expect(Object.fromEntries(events.drops)).toMatchObject({ transformed: 1, purged: 2 });
   expect(journeys.lines('c')).toEqual(['published q', 'enqueued q', 'purged q: the queue was purged']);
 });

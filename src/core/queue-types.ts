@@ -1,3 +1,4 @@
+import type { Drop } from './drop-reasons.js';
 import type { ChannelName } from './channel-name.js';
 import type { BrokerError } from './errors.js';
 import type { GroupLock } from './lock-types.js';
@@ -278,9 +279,13 @@ export type Settlement =
   | { readonly kind: 'move'; readonly channel: ChannelName };
 
 /** What a settlement means, where that is more than its kind says. It goes into the settlement's message events. */
-export interface SettleReport {
-  /** Replaces `acked`, for a message that is removed without having been consumed. */
-  readonly event?: 'dropped' | 'filtered' | 'moved' | 'dead-lettered' | undefined;
+export type SettleReport = SettleDetails & (Removal | { readonly event?: undefined });
+
+/** Replaces `acked`, for a message that is removed without having been consumed. */
+export type Removal =
+  { readonly event: 'filtered' | 'moved' | 'dead-lettered' } | ({ readonly event: 'dropped' } & Drop);
+
+interface SettleDetails {
   readonly reason?: string | undefined;
   readonly target?: ChannelName | undefined;
   readonly targetKind?: 'log' | undefined;

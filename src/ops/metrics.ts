@@ -20,6 +20,7 @@ export interface MetricsSources extends QueueSources {
   readonly cluster?: (() => ClusterStatus) | undefined;
   readonly security: () => SecurityStats;
   readonly version: string;
+  readonly drops: ReadonlyMap<string, number>;
 }
 
 export interface Metrics {
@@ -37,6 +38,9 @@ export function createMetrics(sources: MetricsSources): Metrics {
   // Read once for each scrape, and shared by all metrics.
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
+  metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
+    Array.from(sources.drops, ([reason, value]) => ({ labels: { reason }, value })),
+  );
   journalMetrics(metrics, sources.journal);
   connectorMetrics(metrics, () => statuses);
   securityMetrics(metrics, sources.security);

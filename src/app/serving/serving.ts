@@ -296,6 +296,7 @@ export class Serving {
       connectors: () => this.connectors,
       routeMetrics: () => this.#routes.metrics(),
       security: () => security.stats(),
+      drops: this.events.drops,
       clock: this.clock,
       version: VERSION,
     };

@@ -72,6 +72,8 @@ export interface MessageEvent {
   readonly status?: number;
   readonly delayMs?: number;
   readonly heldMs?: number;
+  /** Present if the broker discarded the message: the `reason` label of `polymq_messages_dropped_total`. */
+  readonly dropReason?: string;
 }
 
 /** The event that matched, with its message. */

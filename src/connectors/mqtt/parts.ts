@@ -34,7 +34,10 @@ export function createParts(config: MqttConfig, context: ServerContext): Parts {
   const counters = newCounters();
   const queues = new Queues(ownBroker);
   const state = new StateMap(ownBroker, queues, log);
-  const writer = new Writer(ownBroker, state, () => counters.dropped_messages_total++);
+  const writer = new Writer(ownBroker, state, (error) => {
+    counters.dropped_messages_total++;
+    context.events.countRefusedCopy(error);
+  });
   const warnedAt = new Map<string, number>();
   const warn = (message: string, error: unknown): void => {
     const now = realTime(clock).now();

@@ -1,3 +1,4 @@
+import type { DropReason } from '../drop-reasons.js';
 import type { Clock } from '../../base/clock.js';
 import {
   MessageEvents,
@@ -5,7 +6,7 @@ import {
   plainContentOf,
   type EventDetails,
   type EventDraft,
-  type MessageEventKind,
+  type PlainEventKind,
 } from '../ports/observer.js';
 import type { NewEvent, NewRequest } from './types.js';
 
@@ -40,11 +41,15 @@ export class LiveReports {
     this.#events.emit(event);
   }
 
-  ended(event: MessageEventKind, message: Reported, details: EventDetails): void {
+  ended(event: PlainEventKind, message: Reported, details: EventDetails): void {
     if (this.#events.isObserved) this.#events.emit(Object.assign(this.#event(event, message), details));
   }
 
-  #event(kind: MessageEventKind, message: Reported): EventDraft {
+  dropped(reason: DropReason, message: Reported, details: EventDetails): void {
+    this.#events.drop(reason, () => Object.assign(this.#event('published', message), details));
+  }
+
+  #event(kind: PlainEventKind, message: Reported): EventDraft {
     const event = newEvent(kind, this.#clock.now(), message.channel, message.id);
     event.resourceKind = 'kind' in message ? message.kind : 'events';
     event.publication = this.#publications.get(message);

@@ -155,6 +155,10 @@ export class PeerLink implements RouterLink {
   #send(member: string, peerMessage: PeerMessage): void {
     this.#peers.send(member, encodePeerMessage(peerMessage)).catch((error: unknown) => {
       this.#log.debug('Failed to send a live message to another node', { member, error });
+      if (peerMessage.type === 'message')
+        this.#router.reports.dropped('delivery-failed', peerMessage.message, {
+          reason: `it could not be sent to the node ${member}`,
+        });
     });
   }
 

@@ -84,7 +84,7 @@ export class LiveRouter implements SubscriberHost<Message> {
   }
 
   dropped(message: Message, isFirst: boolean, consumer: string | undefined): void {
-    this.reports.ended('dropped', message, {
+    this.reports.dropped('slow-subscriber', message, {
       consumer,
       reason: 'the subscriber reads too slowly, and its buffer is full',
     });
@@ -118,7 +118,7 @@ export class LiveRouter implements SubscriberHost<Message> {
     if (!isWild(interest.pattern)) this.activities.of(interest.kind, interest.pattern).subscribers--;
     const waiting = subscriber.takeWaiting();
     for (const message of waiting) {
-      if (interest.group === '') this.reports.ended('dropped', message, SUBSCRIBER_LEFT);
+      if (interest.group === '') this.reports.dropped('inactive-subscriber', message, SUBSCRIBER_LEFT);
       else if (this.isWanted(message)) this.#reroute(interest, message);
     }
     this.#removeIfEmpty(interest);
@@ -129,7 +129,7 @@ export class LiveRouter implements SubscriberHost<Message> {
   #reroute(interest: Interest<Message>, message: Message): void {
     const { kind, pattern, group } = interest;
     const picked = interest.pickLocal() ?? interest.pick();
-    if (picked === undefined) this.reports.ended('dropped', message, SUBSCRIBER_LEFT);
+    if (picked === undefined) this.reports.dropped('inactive-subscriber', message, SUBSCRIBER_LEFT);
     else if (typeof picked !== 'string') picked.offer(message);
     else this.link?.forward(picked, { kind, message, groups: [[pattern, group]], isRerouted: true });
   }
@@ -162,7 +162,7 @@ export class LiveRouter implements SubscriberHost<Message> {
         } else picked.offer(message);
       }
     }
-    if (reached === 0) this.reports.ended('dropped', message, NO_SUBSCRIBERS);
+    if (reached === 0) this.reports.dropped('unrouted', message, NO_SUBSCRIBERS);
     if (remote === undefined) return reached;
     for (const [member, groups] of remote)
       this.link?.forward(member, { kind, message, groups, isRerouted: false });
@@ -178,7 +178,9 @@ export class LiveRouter implements SubscriberHost<Message> {
         groups.some(([pattern, group]) => pattern === interest.pattern && group === interest.group)
       ) {
         // The group's local member may have left meanwhile. A message is rerouted only once, so it cannot loop.
-        if (isRerouted) interest.pickLocal()?.offer(message);
+        const local = isRerouted ? interest.pickLocal() : undefined;
+        if (local !== undefined) local.offer(message);
+        else if (isRerouted) this.reports.dropped('inactive-subscriber', message, SUBSCRIBER_LEFT);
         else this.#reroute(interest, message);
       }
     }

@@ -73,7 +73,12 @@ export class AppendReport {
     if (hasTopics || isFromClient) reportPublished(this.#core, arrival, client);
     if (!hasTopics) this.#core.events.emit(firstEvent('enqueued', arrival));
     else if (log.targets.length === 0)
-      reportNotEnqueued(this.#core, { ...arrival, provenance: undefined }, 'the topic has no subscriptions');
+      reportNotEnqueued(
+        this.#core,
+        { ...arrival, provenance: undefined },
+        'unrouted',
+        'the topic has no subscriptions',
+      );
   }
 
   #reportCopy(routed: Routed, sent: Sent, parent: Arrival): void {
@@ -90,7 +95,7 @@ export class AppendReport {
     const arrival = { at: parent.at, place, id, provenance, content, publication: parent.publication };
     if ('queue' in routed) reportEnqueued(core, arrival, routed.queue, routed.slot);
     else if (routed.base === undefined)
-      reportNotEnqueued(core, arrival, "the subscription's queue does not exist");
+      reportNotEnqueued(core, arrival, 'target-missing', "the subscription's queue does not exist");
     else {
       const event = firstEvent('filtered', arrival);
       event.reason = routed.target.explain?.(sent);

@@ -282,8 +282,10 @@ export class Appends {
   /** The batch is durable. */
   commit(operation: AppendOperation): void {
     const { runs } = operation;
-    for (const { log, end } of runs) {
+    for (const { log, first, end } of runs) {
       if (log.deleted) continue;
+      if (log.targets.length === 0 && this.#core.events.placeOf(log, 'log')?.view.hasTopics === true)
+        this.#core.events.countDrops('unrouted', end - first);
       log.committed = Math.max(log.committed, end - 1);
       log.batches?.commit(log.index.endOffset(end - 1));
     }

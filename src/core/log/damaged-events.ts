@@ -20,5 +20,10 @@ export function setAsideEvent(
   index.clear(sequence);
   log.bytes -= length;
   core.queues.live.remove(position, length);
+  core.events.drop('damaged', () => {
+    const resource = core.events.placeOf(log, 'log')?.resource;
+    const reason = `the stored bytes of sequence ${sequence} are damaged: ${damage.reason}`;
+    return resource && { at: core.clock.now(), resource, resourceKind: 'log', messageId: '', reason };
+  });
   reportDamage(core, { log: log.name, sequence }, damage);
 }

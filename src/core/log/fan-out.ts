@@ -52,6 +52,7 @@ export class FanOut {
         continue;
       }
       const base = this.#queues.channels.find(target.queue);
+      if (base === undefined) this.#core.events.countDrops('target-missing', run.end - run.first);
       for (let s = run.first; s < run.end; s++) {
         const queue =
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);

@@ -166,7 +166,12 @@ export class LogService {
     const { retentionCount, retentionBytes, retentionMs } = log.settings;
     if (retentionCount === 0 && retentionBytes === 0 && retentionMs === 0) return;
     const first = log.retainFrom(this.#core.clock.now());
+    const start = log.batches?.start ?? log.index.first;
     this.dropBefore(log, first);
+    const removed = (log.batches?.start ?? log.index.first) - start;
+    // The subscriptions of a topic keep their own copies.
+    if (removed > 0 && this.#core.events.placeOf(log, 'log')?.view.hasTopics === false)
+      this.#core.events.countDrops('log-retention', removed);
     if (retentionMs > 0 && log.index.first <= log.committed) {
       this.#ages.set(log.id, log.index.storedAt(log.index.first) + retentionMs);
     }

@@ -1,7 +1,7 @@
 import type { CoreContext } from '../core-context.js';
 import { expectCopy, reportArrived } from '../queue/reports/arrivals.js';
-import { reportLeaving } from '../queue/reports/departures.js';
-import { BULK_EVENTS_MAX, placeOf } from '../queue/reports/reporting.js';
+import { countDrops, reportDrop } from '../queue/reports/drops.js';
+import { BULK_EVENTS_MAX, isReporting, placeOf } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { EventLog } from './event-log.js';
 
@@ -23,19 +23,25 @@ export class RewindReport {
   /** `held` is the sequence of the queue's current copy; 0 = none. */
   staged(slot: number, held: number): void {
     if (held > 0) this.#kept.add(held);
-    else if (this.#log !== undefined && this.#restored++ < BULK_EVENTS_MAX)
+    else if (isReporting(this.#core) && this.#log !== undefined && this.#restored++ < BULK_EVENTS_MAX)
       expectCopy(this.#core, slot, { source: this.#core.events.placeOf(this.#log, 'log')?.resource });
   }
 
   removing(queue: Queue, slot: number): void {
     if (this.#kept.has(this.#core.queues.table.sequence(slot))) return;
-    if (++this.#removed <= BULK_EVENTS_MAX)
-      reportLeaving(this.#core, { queue, slot }, 'purged', { reason: 'a seek marked it as acknowledged' });
-    else if (this.#removed === BULK_EVENTS_MAX + 1)
+    if (++this.#removed <= BULK_EVENTS_MAX) {
+      reportDrop(this.#core, { queue, slot }, 'purged', () => ({
+        reason: 'a seek marked it as acknowledged',
+      }));
+      return;
+    }
+    countDrops(this.#core, queue, 'purged');
+    if (this.#removed === BULK_EVENTS_MAX + 1)
       this.#reportRest(queue, 'purged', 'a seek marked more messages as acknowledged');
   }
 
   arriving(queue: Queue, slot: number): void {
+    if (!isReporting(this.#core)) return;
     reportArrived(this.#core, queue, slot, 'a seek restored it');
     if (this.#restored <= BULK_EVENTS_MAX || this.#hasReportedRest) return;
     this.#hasReportedRest = true;
@@ -46,12 +52,8 @@ export class RewindReport {
     const { events, clock } = this.#core;
     const resource = placeOf(this.#core, queue)?.resource;
     if (resource === undefined) return;
-    events.report({
-      event,
-      at: clock.now(),
-      resource,
-      messageId: '',
-      reason: `${what} than are listed singly`,
-    });
+    const rest = { at: clock.now(), resource, messageId: '', reason: `${what} than are listed singly` };
+    if (event === 'purged') events.traceCountedDrop('purged', rest);
+    else events.report({ event, ...rest });
   }
 }

@@ -15,7 +15,6 @@ import { State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { eachOld, isOld, planOf, type Plan, type RewindScope } from './rewind-plan.js';
-import { isReporting } from '../queue/reports/reporting.js';
 import { RewindReport } from './rewind-report.js';
 import { inSlices, type Sliced } from './slices.js';
 import { StagedCopies } from './staged-copies.js';
@@ -68,7 +67,7 @@ export class RewindWork {
   readonly #scope: RewindScope;
   readonly #slice: number;
   readonly #staged: StagedCopies;
-  readonly #report: RewindReport | undefined;
+  readonly #report: RewindReport;
   #restored = 0;
   #kept = 0;
   #removed = 0;
@@ -89,7 +88,7 @@ export class RewindWork {
     this.#host = parts.host;
     this.#slice = core.limits.rewindSliceMax;
     this.#staged = new StagedCopies(core, this.#slice);
-    this.#report = isReporting(core) ? new RewindReport(core, log) : undefined;
+    this.#report = new RewindReport(core, log);
     const events = log === undefined ? 0 : Math.max(log.committed + 1 - log.index.first, 0);
     const held = groupedQueue.ready + groupedQueue.delayed.count + groupedQueue.inFlight.size;
     const first = groupedQueue.nextSequence;
@@ -280,7 +279,7 @@ export class RewindWork {
     const slot = queues.allocate(queue, enqueued, position, stored);
     queues.live.share(position);
     setExtras(this.#core, slot, enqueued);
-    this.#report?.staged(slot, held);
+    this.#report.staged(slot, held);
     this.#staged.add({ slot, queue, event, held });
   }
 
@@ -341,7 +340,7 @@ export class RewindWork {
     const { groupedQueue } = this.#scope;
     yield* eachOld(this.#core, this.#scope, (slot) => {
       const queue = queues.queueOf(slot);
-      this.#report?.removing(queue, slot);
+      this.#report.removing(queue, slot);
       queues.remove(queue, slot);
       this.#removed++;
     });

@@ -54,9 +54,9 @@ export class StagedCopies {
   }
 
   /** Enqueues all copies in reverse order, so that each insertion is at the head. */
-  *letIn(report: RewindReport | undefined): Sliced<void> {
+  *letIn(report: RewindReport): Sliced<void> {
     yield* this.#each((queue, slot) => {
-      report?.arriving(queue, slot);
+      report.arriving(queue, slot);
       if (queue.deleted) this.#core.queues.abandon(queue, slot);
       else this.#core.queues.arrive(queue, slot);
     });

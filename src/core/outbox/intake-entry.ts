@@ -1,3 +1,4 @@
+import { countDrops } from '../queue/reports/drops.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
@@ -114,10 +115,11 @@ export class IntakeEntry {
       const first = core.queues.dedupIds.recall(queue.groupedQueue, envelope.dedupId, at);
       if (instead !== undefined) this.#deadLetter(view, instead);
       else if (first === undefined) this.#enqueue(queue, message, { handling: envelope, at, view });
-      else if (isReporting(core)) {
-        const arrival = reportReceived(core, queue.name, view, envelope);
+      else {
+        countDrops(core, queue, 'duplicate');
+        const arrival = isReporting(core) ? reportReceived(core, queue.name, view, envelope) : undefined;
         if (arrival !== undefined)
-          reportNotEnqueued(core, arrival, duplicateReason(envelope.dedupId, first.id));
+          reportNotEnqueued(core, arrival, 'duplicate', duplicateReason(envelope.dedupId, first.id));
       }
     }
   }

@@ -81,9 +81,10 @@ export class Intake {
     if (partition === undefined) {
       const { core } = this.#parts;
       const message = new MessageView(outboxMessage.content, core.translators);
+      core.events.countDrops('deleted', 1);
       const arrival = isReporting(core) ? reportReceived(core, to, message, envelope) : undefined;
       if (arrival !== undefined)
-        reportNotEnqueued(core, arrival, 'its target was deleted while it was on its way');
+        reportNotEnqueued(core, arrival, 'deleted', 'its target was deleted while it was on its way');
       return undefined;
     }
     if (partition !== this.#peerPartitions.partition) {

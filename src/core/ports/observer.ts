@@ -1,3 +1,5 @@
+import type { BrokerError } from '../errors.js';
+import { DROP_REASONS, refusedCopyReason, type DropReason } from '../drop-reasons.js';
 import { isInternal, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
 import type { LogReaders } from './log-readers.js';
@@ -21,6 +23,9 @@ export const MESSAGE_EVENT_KINDS = [
 ] as const;
 
 export type MessageEventKind = (typeof MESSAGE_EVENT_KINDS)[number];
+
+/** The kinds that need no reason from the table of drops. The others are reported through `MessageEvents.drop`. */
+export type PlainEventKind = Exclude<MessageEventKind, 'dropped' | 'purged'>;
 
 export type { ConsumerConnection };
 
@@ -49,6 +54,8 @@ export interface MessageEvent {
   readonly suggestion?: ChannelName | undefined;
   /** Why it happened, as a specific sentence fragment in the protocol's own terms. */
   readonly reason?: string | undefined;
+  /** Present if the broker discarded the message. */
+  readonly dropReason?: DropReason | undefined;
   /** Who published, purged or moved the message. */
   readonly client?: string | undefined;
   /** The consumer, or the endpoint of a push. An endpoint has no credentials in it. */
@@ -123,15 +130,21 @@ export function plainContentOf(
   return { body: message.body, attributes: message.tags, readProperties };
 }
 
+/** An event that is not a drop. */
+type PlainEvent = MessageEvent & { readonly event: PlainEventKind; readonly dropReason?: undefined };
+
+/** The event of a drop. Its kind follows from the reason. */
+export type DropEvent = Omit<MessageEvent, 'event' | 'dropReason'>;
+
 /** An event that is being built. */
-export type EventDraft = { -readonly [K in keyof MessageEvent]: MessageEvent[K] };
+export type EventDraft = { -readonly [K in keyof PlainEvent]: PlainEvent[K] };
 
 /** The fields of an event that depend on its kind. */
-export type EventDetails = Omit<MessageEvent, 'event' | 'at' | 'resource' | 'messageId'>;
+export type EventDetails = Omit<DropEvent, 'at' | 'resource' | 'messageId'>;
 
 /** All events are made here, so that they have one object shape. */
 export function newEvent(
-  event: MessageEventKind,
+  event: PlainEventKind,
   at: number,
   resource: ChannelName,
   messageId: string,
@@ -147,6 +160,7 @@ export function newEvent(
     target: undefined,
     suggestion: undefined,
     reason: undefined,
+    dropReason: undefined,
     client: undefined,
     consumer: undefined,
     connection: undefined,
@@ -212,6 +226,7 @@ export class MessageEvents {
   isObserved = false;
   /** How often the recorded events have been cleared. What limits the rate of events starts again then. */
   clearings = 0;
+  readonly #drops = new Map(Object.keys(DROP_REASONS).map((reason) => [reason as DropReason, 0]));
   #observers: readonly MessageObserver[] = [];
   readonly #onError: (error: unknown) => void;
   readonly #views: { readonly owns: (name: ChannelName) => boolean; readonly view: ProtocolView }[] = [];
@@ -234,7 +249,43 @@ export class MessageEvents {
     return ++this.#publications;
   }
 
-  emit(event: MessageEvent): void {
+  /** The number of messages that this node has dropped, for every reason. */
+  get drops(): ReadonlyMap<DropReason, number> {
+    return this.#drops;
+  }
+
+  /** Counts a discarded message and traces it. Call it whether or not events are observed: `describe` runs only if they are. */
+  drop(reason: DropReason, describe: () => DropEvent | undefined): void {
+    this.countDrops(reason, 1);
+    const event = this.isObserved ? describe() : undefined;
+    if (event !== undefined) this.traceCountedDrop(reason, event);
+  }
+
+  /** The first half of `drop`, for messages that are traced later or in bulk. */
+  countDrops(reason: DropReason, count: number): void {
+    this.#drops.set(reason, (this.#drops.get(reason) ?? 0) + count);
+  }
+
+  /** Counts a copy that its sender gives up after `send` refused it. The core has traced it, and a full queue has counted it too. */
+  countRefusedCopy(error: BrokerError): void {
+    if (error.kind !== 'limit') this.countDrops(refusedCopyReason(error), 1);
+  }
+
+  /** The second half of `drop`. A test lists the files that may call it. */
+  traceCountedDrop(
+    dropReason: DropReason,
+    details: DropEvent,
+    event: MessageEventKind = DROP_REASONS[dropReason].event,
+  ): void {
+    const blank = newEvent('expired', details.at, details.resource, details.messageId);
+    this.#notify({ ...blank, ...details, event, dropReason });
+  }
+
+  emit(event: PlainEvent): void {
+    this.#notify(event);
+  }
+
+  #notify(event: MessageEvent): void {
     for (const observer of this.#observers) {
       try {
         observer(event);
@@ -246,7 +297,12 @@ export class MessageEvents {
 
   /** Emits an event with a few details. Code that runs for every message fills in a `newEvent` instead. */
   report(event: MessageEvent): void {
-    this.emit(Object.assign(newEvent(event.event, event.at, event.resource, event.messageId), event));
+    this.emit(
+      Object.assign(
+        newEvent(event.event as PlainEventKind, event.at, event.resource, event.messageId),
+        event,
+      ),
+    );
   }
 
   /** Sets the view of the channels that `owns` accepts. */

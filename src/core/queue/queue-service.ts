@@ -55,8 +55,7 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../queue-types.js';
-import { reportRemoval } from './reports/departures.js';
-import { isReporting } from './reports/reporting.js';
+import { reportRemoval } from './reports/drops.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -348,9 +347,8 @@ export class QueueService {
       if (member !== undefined || below < groupedQueue.nextSequence)
         this.#removeEach(groupedQueue, { bits, member, gone });
     };
-    const purged = { event: 'purged', reason: 'the queue was purged', client: scope.client } as const;
-    if (isReporting(this.#core)) reportRemoval(this.#core, groupedQueue, purged, remove);
-    else remove();
+    const purged = { dropReason: 'purged', reason: 'the queue was purged', client: scope.client } as const;
+    reportRemoval(this.#core, groupedQueue, purged, remove);
     this.dispatcher.serveDirty();
     if (!groupedQueue.settings.durable) return gone;
     return new Promise((resolve, reject) => {
@@ -419,8 +417,8 @@ export class QueueService {
     this.#core.queues.groupStates.clear(groupedQueue);
     this.#lapsed.forget(groupedQueue);
     const remove = (): void => this.#core.queues.dropGroupedQueue(groupedQueue);
-    const deleted = { event: 'dropped', reason: 'the queue was deleted' } as const;
-    if (report && isReporting(this.#core)) reportRemoval(this.#core, groupedQueue, deleted, remove);
+    const deleted = { dropReason: 'deleted', reason: 'the queue was deleted' } as const;
+    if (report) reportRemoval(this.#core, groupedQueue, deleted, remove);
     else remove();
   }
 

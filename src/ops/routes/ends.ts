@@ -1,4 +1,5 @@
 // The two ends of a route. `Route` knows only these interfaces, so an end need not be in this broker.
+import type { Removal } from '../../core/queue-types.js';
 import type { PublishResult, TopicMessage } from '../../connectors/kit/resources/resources.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Tags } from '../../core/message.js';
@@ -33,8 +34,9 @@ export interface Place {
 }
 
 /** Why a route is finished with a message. */
-export interface Result extends Partial<Place> {
-  readonly event: 'moved' | 'filtered' | 'dead-lettered' | 'dropped';
+export type Result = Removal & ResultDetails;
+
+interface ResultDetails extends Partial<Place> {
   readonly reason: string;
   /** The id of a moved message at the target. */
   readonly copyId?: string | undefined;

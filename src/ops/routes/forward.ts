@@ -42,6 +42,7 @@ export class Forwarder {
       else if (message.hops >= DEAD_LETTER_HOPS_MAX)
         results.set(message, {
           event: 'dropped',
+          dropReason: 'loop',
           reason: `${this.#label} found it in a loop of dead-letter queues`,
         });
       else if (message.hops >= HOPS_MAX)

@@ -135,8 +135,7 @@ export class LogReader implements RouteSource {
       settle: async (results) => {
         const finished = new Set(Array.from(results.keys(), (message) => taken.get(message)));
         for (const partition of partitions) this.#advance(partition, finished);
-        if (this.#reading.parts.events.isObserved)
-          for (const [message, result] of results) this.#report(message, result);
+        for (const [message, result] of results) this.#report(message, result);
       },
     };
   }
@@ -149,12 +148,13 @@ export class LogReader implements RouteSource {
   }
 
   /** Makes the events that the core makes when a queue's message is settled. */
-  #report({ source, id }: RouteMessage, { event, reason, target, targetKind, copyId }: Result): void {
+  #report({ source, id }: RouteMessage, result: Result): void {
     const { events, clock } = this.#reading.parts;
+    if (!events.isObserved && result.event !== 'dropped') return;
+    const { reason, target, targetKind, copyId } = result;
     const at = clock.now();
     const consumer = routeLabel(this.#record);
-    events.report({
-      event,
+    const details = {
       at,
       resource: source,
       resourceKind: 'log',
@@ -162,7 +162,9 @@ export class LogReader implements RouteSource {
       consumer,
       reason,
       target,
-    });
+    } as const;
+    if (result.event === 'dropped') events.drop(result.dropReason, () => details);
+    else events.report({ event: result.event, ...details });
     if (!copyId || target === undefined) return;
     const link = { messageId: copyId, parentId: id, source };
     events.report({ event: 'moved', at, resource: target, resourceKind: targetKind, ...link });

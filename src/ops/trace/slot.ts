@@ -90,6 +90,7 @@ export function newSlot(): Slot {
     status: undefined,
     delayMs: undefined,
     heldMs: undefined,
+    dropReason: undefined,
     traceContext: undefined,
     publication: undefined,
     queueSlot: undefined,
@@ -128,6 +129,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.status = event.status;
   slot.delayMs = event.delayMs;
   slot.heldMs = event.heldMs;
+  slot.dropReason = event.dropReason;
   slot.traceContext = shortened(event.traceContext);
   slot.publication = event.publication;
   slot.queueSlot = event.queueSlot;
@@ -148,7 +150,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
 /** A copy of the event, without what only the store and its readers need. */
 export function eventOf(entry: TraceEntry): TracedEvent {
   const { event, at, resource, resourceKind, messageId, parentId, source, target, reason, client } = entry;
-  const { consumer, attempt, status, delayMs, heldMs, traceContext, sequence } = entry;
+  const { consumer, attempt, status, delayMs, heldMs, traceContext, sequence, dropReason } = entry;
   return {
     event,
     at,
@@ -167,6 +169,7 @@ export function eventOf(entry: TraceEntry): TracedEvent {
     status,
     delayMs,
     heldMs,
+    dropReason,
     traceContext,
     sequence,
   };

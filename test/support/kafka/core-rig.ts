@@ -1,5 +1,6 @@
 // The Kafka connector's background parts on a broker in memory, without sockets.
 import * as v from 'valibot';
+import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { SeededIds } from '../../../src/base/ids.js';
 import { nextTurn } from '../../../src/base/turn.js';
@@ -27,6 +28,7 @@ export class CoreRig {
   });
   readonly ids = new SeededIds(1);
   readonly log = new RecordingLog();
+  readonly events = new MessageEvents();
   journal!: MemoryJournal;
   broker!: OpenBroker;
   /** How many more writes `ownBroker` makes before it refuses all. */
@@ -38,7 +40,12 @@ export class CoreRig {
 
   async open(image?: MemoryImage): Promise<this> {
     this.journal = new MemoryJournal({ extentBytes: 64 * 1024, ...(image && { image }) });
-    this.broker = await openBroker({ clock: this.clock, log: this.log, journal: this.journal });
+    this.broker = await openBroker({
+      clock: this.clock,
+      log: this.log,
+      journal: this.journal,
+      events: this.events,
+    });
     this.broker.registerTranslator(FORMAT, translator);
     this.writesLeft = Infinity;
     return this;
@@ -63,7 +70,7 @@ export class CoreRig {
         append: (batch: NewBatch) => this.#write(() => batches.append(batch)),
       }),
     };
-    return { clock, ids, log, ownBroker };
+    return { events: this.events, clock, ids, log, ownBroker };
   }
 
   async #write<T>(write: () => Promise<T>): Promise<T> {

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
+import { dropOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import type { AwsConfig } from '../config.js';
 import { COMMON_ERRORS } from '../errors.js';
 import { configFor, configOfKey, keyOf, namespaceOf } from '../namespaces/namespaces.js';
@@ -153,7 +153,7 @@ export class EventBridge implements RunningService {
   /** Turns a message that another protocol has sent to a bus's queue into an event. */
   async acceptMessage(queue: ChannelName, delivery: Delivery): Promise<Outcome> {
     const { message } = delivery;
-    const drop = (reason: string): Outcome => ({ kind: 'done', report: { event: 'dropped', reason } });
+    const drop = (reason: string): Outcome => dropOutcome('undeliverable', reason);
     if (!queue.startsWith(BUS_PREFIX)) return drop('this queue takes no messages from clients');
     if (message.body.length > EVENT_BYTES_MAX)
       return drop(`an event may have at most ${EVENT_BYTES_MAX} bytes`);

@@ -5,7 +5,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { EventDetails, MessageEventKind, MessageEvents } from '../../../core/ports/observer.js';
+import type { EventDetails, PlainEventKind, MessageEvents } from '../../../core/ports/observer.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, type LoopSignals } from '../../kit/delivery/delivery-loop.js';
@@ -142,7 +142,14 @@ export class WebhookSender {
     try {
       const post = this.#queue.post(delivery);
       if (post === undefined)
-        return { kind: 'done', report: { event: 'dropped', reason: 'it cannot be posted to the endpoint' } };
+        return {
+          kind: 'done',
+          report: {
+            event: 'dropped',
+            dropReason: 'undeliverable',
+            reason: 'it cannot be posted to the endpoint',
+          },
+        };
       counters.posts++;
       const result = await (target?.send(post, signals) ??
         http.post({ ...post, timeoutMs: RESPONSE_TIMEOUT_MS, signal: stopping, reportsUnsent: true }));
@@ -169,7 +176,7 @@ export class WebhookSender {
     return { kind: 'failed', report: { reason }, policy };
   }
 
-  #report(event: MessageEventKind, { message }: Delivery, details: EventDetails): void {
+  #report(event: PlainEventKind, { message }: Delivery, details: EventDetails): void {
     const { events, clock } = this.#context;
     const place = events.isObserved ? events.placeNamed(this.#queue.channel) : undefined;
     if (place === undefined) return;
@@ -196,7 +203,7 @@ export class WebhookSender {
     });
     if (deadLetter === undefined) {
       counters.dropped++;
-      return { kind: 'drop', reason };
+      return { kind: 'drop', dropReason: 'delivery-failed', reason };
     }
     const target = broker.baseOf(deadLetter.channel);
     this.#report('dead-lettered', delivery, { reason, target, attempt: delivery.receiveCount });

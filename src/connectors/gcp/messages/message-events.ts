@@ -29,7 +29,7 @@ export const GCP_VIEW: ProtocolView = {
 
 /** How message events report a message that a subscription's transform dropped or failed on. */
 export const TRANSFORM_REPORTS: Readonly<Record<'drop' | 'refuse', SettleReport>> = {
-  drop: { event: 'dropped', reason: "the subscription's transform dropped it" },
+  drop: { event: 'dropped', dropReason: 'transformed', reason: "the subscription's transform dropped it" },
   refuse: { reason: "the subscription's transform failed" },
 };
 
@@ -79,8 +79,8 @@ export function reportDroppedByTopic(
 ): void {
   const content = (): MessageContent => publishedContent(message);
   const shared = { at: clock.now(), resource, resourceKind: 'log', messageId } as const;
-  events.report({ ...shared, event: 'published', client: client?.clientId, content });
-  events.report({ ...shared, event: 'dropped', reason: "the topic's transform dropped it" });
+  if (events.isObserved) events.report({ ...shared, event: 'published', client: client?.clientId, content });
+  events.drop('transformed', () => ({ ...shared, reason: "the topic's transform dropped it" }));
 }
 
 export function publishedContent({ data, attributes, orderingKey }: PublishedMessage): MessageContent {

@@ -17,7 +17,7 @@ const PERIOD_MS_MIN = 1_000;
 const FAILURE_PAUSE_MS = 5 * 60_000;
 const PARTITIONS_PER_TURN = 256;
 
-type CompactorContext = Pick<ServerContext, 'placement' | 'clock' | 'log'> & {
+type CompactorContext = Pick<ServerContext, 'placement' | 'clock' | 'log' | 'events'> & {
   readonly ownBroker: Pick<Broker, 'batches' | 'logStats' | 'registry'>;
 };
 
@@ -39,10 +39,10 @@ export class Compactor {
   #isStopped = false;
 
   constructor(config: KafkaConfig, context: CompactorContext, keyBytesMax = KEY_MAP_BYTES_MAX) {
-    const { ownBroker, clock } = context;
+    const { ownBroker, clock, events } = context;
     this.#config = config;
     this.#context = context;
-    this.#parts = { ownBroker, clock, keyBytesMax };
+    this.#parts = { ownBroker, clock, events, keyBytesMax };
     this.#unwatch = ownBroker.registry.watch(TOPIC_KIND, (name) => {
       if (this.#rulesOf(findTopic(ownBroker.registry, name)) !== undefined) this.#schedule(PERIOD_MS_MIN);
     });

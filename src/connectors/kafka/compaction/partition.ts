@@ -1,3 +1,4 @@
+import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Clock } from '../../../base/clock.js';
 import type { BatchSpan } from '../../../core/batch-types.js';
 import type { Broker } from '../../../core/broker-api.js';
@@ -15,6 +16,7 @@ const HORIZONS_PER_RETENTION = 8;
 export interface CompactionParts {
   readonly ownBroker: Pick<Broker, 'batches' | 'logStats'>;
   readonly clock: Clock;
+  readonly events: MessageEvents;
   readonly keyBytesMax: number;
 }
 
@@ -122,7 +124,7 @@ export class CompactedPartition {
   }
 
   async #compact(to: number, rules: TopicRules, check: () => void): Promise<void> {
-    const { ownBroker, clock, keyBytesMax } = this.#parts;
+    const { ownBroker, clock, events, keyBytesMax } = this.#parts;
     const progress = this.#progress;
     const { logId, expiredBefore, oversized } = progress;
     const { batchBytesMax } = rules;
@@ -133,6 +135,7 @@ export class CompactedPartition {
       keyBytesMax,
       batchBytesMax,
       check,
+      onRemoved: (records: number) => events.countDrops('compacted', records),
     };
     do {
       const pass = new Pass({ ...fixed, from: progress.cleanEnd, to, expiredBefore, oversized });

@@ -24,6 +24,8 @@ export interface PassRequest {
   readonly oversized: Set<number>;
   /** Throws if compaction must not go on. */
   readonly check: () => void;
+  /** Is told how many records each rewrite has removed, apart from aborted ones. */
+  readonly onRemoved: (records: number) => void;
 }
 
 export interface PassResult {
@@ -46,6 +48,8 @@ export class Pass {
   /** A replaced value has stayed, so no later tombstone may go. */
   #keepsTombstones = false;
   #hasExpiring = false;
+  /** The records that the next rewrite removes. */
+  #removed = 0;
   #end: number;
 
   constructor(request: PassRequest) {
@@ -78,6 +82,8 @@ export class Pass {
     let bytes = 0;
     const write = async (): Promise<void> => {
       if (edits.remove.length + edits.replace.length > 0) await batches.rewrite({ channel, logId, ...edits });
+      this.#request.onRemoved(this.#removed);
+      this.#removed = 0;
       edits = { remove: [], replace: [] };
       bytes = 0;
     };
@@ -107,15 +113,21 @@ export class Pass {
   async #keptOf(batch: StoredBatch): Promise<Kept> {
     const { oversized, batchBytesMax } = this.#request;
     this.#keepsTombstones ||= oversized.has(batch.offset);
+    let removed = 0;
     const kept = await this.#walker.filter(batch, (offset, key, isTombstone) => {
-      if (key === null) return true;
-      if (this.#keys.hasLater(key, offset)) return false;
-      return !isTombstone || !this.#hasExpired(offset) || this.#keepsTombstones;
+      const isRemoved =
+        key !== null &&
+        (this.#keys.hasLater(key, offset) ||
+          (isTombstone && this.#hasExpired(offset) && !this.#keepsTombstones));
+      if (isRemoved) removed++;
+      return !isRemoved;
     });
     if (kept === 'none') oversized.delete(batch.offset);
     // zstd finds repetitions over far longer distances than gzip does.
-    if (typeof kept === 'string' || kept.body.length <= Math.max(batch.body.length, batchBytesMax))
+    if (typeof kept === 'string' || kept.body.length <= Math.max(batch.body.length, batchBytesMax)) {
+      this.#removed += removed;
       return kept;
+    }
     oversized.add(batch.offset);
     this.#keepsTombstones = true;
     return 'all';

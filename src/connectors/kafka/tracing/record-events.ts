@@ -1,8 +1,9 @@
+import type { DropReason } from '../../../core/drop-reasons.js';
 import { nextTurn } from '../../../base/turn.js';
 import type { BatchPlace, BatchPage, NewBatch, StoredBatch } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { newEvent, type EventDetails, type MessageEventKind } from '../../../core/ports/observer.js';
+import { newEvent, type EventDetails, type PlainEventKind } from '../../../core/ports/observer.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { channelOf, topicOfChannel } from '../topics/names.js';
 import type { EndReason, TransactionEnd } from '../transactions/transaction.js';
@@ -14,10 +15,9 @@ export const TRACED_LIMITS = { records: 10_000, pagesRead: 256 } as const;
 const PENDING_MAX = 1_000;
 
 /** One event that each record of a range gets. */
-interface Step extends EventDetails {
-  readonly event: MessageEventKind;
-  readonly at: number;
-}
+type Step = EventDetails & { readonly at: number } & (
+    { readonly event: PlainEventKind } | { readonly drop: DropReason }
+  );
 
 /** The offsets `[from, to)` of a partition's log. */
 interface Range {
@@ -66,7 +66,7 @@ export class RecordEvents {
     const publication = this.#context.events.nextPublication();
     this.#emitAll(log, records, [
       { event: 'published', at, client, publication },
-      { event: 'dropped', at, reason, publication },
+      { drop: 'duplicate', at, reason, publication },
     ]);
   }
 
@@ -111,7 +111,7 @@ export class RecordEvents {
     const step: Step =
       outcome === 'commit'
         ? { event: 'enqueued', at, reason: 'its transaction was committed' }
-        : { event: 'dropped', at, reason: ABORTS[reason] };
+        : { drop: 'aborted', at, reason: ABORTS[reason] };
     const ownBatchesOf = ({ batches }: BatchPage): StoredBatch[] =>
       batches.filter((batch) => batch.kind === 'transactional' && batch.producerId === producerId);
     for (const { topic, partition, firstOffset: from, markerOffset: to } of partitions) {
@@ -198,6 +198,17 @@ export class RecordEvents {
     resource = resourceOf(log),
   ): void {
     for (const step of steps) {
+      if ('drop' in step) {
+        const { drop, ...details } = step;
+        this.#context.events.traceCountedDrop(drop, {
+          ...details,
+          resource,
+          resourceKind: 'log',
+          messageId: id,
+          content,
+        });
+        continue;
+      }
       const event = Object.assign(newEvent(step.event, step.at, resource, id), step);
       event.resourceKind = 'log';
       event.content = content;

@@ -76,6 +76,7 @@ export class RecordTraces {
   }
 
   produced(batch: NewBatch, outcome: BatchPlace): void {
+    if (outcome.outcome === 'duplicate') this.#events.countDrops('duplicate', batch.count);
     if (this.#events.isObserved) this.reports.produced(batch, outcome);
   }
 

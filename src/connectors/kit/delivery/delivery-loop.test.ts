@@ -196,7 +196,9 @@ describe('the outcome of an attempt', () => {
     const failed: Outcome = {
       kind: 'failed',
       policy: ({ receiveCount }) =>
-        receiveCount < 2 ? { kind: 'retry', delayMs: 5_000 } : { kind: 'drop', reason: 'retries exhausted' },
+        receiveCount < 2
+          ? { kind: 'retry', delayMs: 5_000 }
+          : { kind: 'drop', dropReason: 'delivery-failed', reason: 'retries exhausted' },
     };
     await rig.end(0, failed);
     await rig.advance(4_999);

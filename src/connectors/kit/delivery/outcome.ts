@@ -1,3 +1,4 @@
+import type { Drop, DropReason } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
@@ -22,7 +23,7 @@ export type RetryPolicy = (delivery: Delivery) => RetryDecision;
 export type RetryDecision =
   /** Without `delayMs`, the queue's back-off applies. */
   | { readonly kind: 'retry'; readonly delayMs?: number | undefined }
-  | { readonly kind: 'drop'; readonly reason: string }
+  | ({ readonly kind: 'drop' } & Drop)
   | DeadLetterDecision;
 
 interface DeadLetterDecision {
@@ -60,10 +61,14 @@ export async function applyOutcome(
     if (decision.kind === 'retry') {
       await broker.settle({ tokens, settlement: requeue(true, decision.delayMs), report });
     } else if (decision.kind === 'drop') {
-      const dropped: Outcome = { kind: 'done', report: { event: 'dropped', reason: decision.reason } };
-      await applyOutcome(broker, tokens, dropped, isAckDurable);
+      await applyOutcome(broker, tokens, dropOutcome(decision.dropReason, decision.reason), isAckDurable);
     } else await deadLetter(broker, delivery, decision);
   }
+}
+
+/** Discards the messages of an attempt. */
+export function dropOutcome(dropReason: DropReason, reason: string): Outcome {
+  return { kind: 'done', report: { event: 'dropped', dropReason, reason } };
 }
 
 /** Returns messages to their old position, so that a message group keeps its order. */

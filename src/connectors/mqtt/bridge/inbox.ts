@@ -21,7 +21,11 @@ const WINDOW = { messages: 1024, bytes: 16 * MIB };
 const FAILED = "Failed to pass an exchange's messages to MQTT subscribers, and will try again";
 const NO_TOPIC: Outcome = {
   kind: 'done',
-  report: { event: 'dropped', reason: 'it has no routing key that is valid as an MQTT topic' },
+  report: {
+    event: 'dropped',
+    dropReason: 'undeliverable',
+    reason: 'it has no routing key that is valid as an MQTT topic',
+  },
 };
 
 /**

@@ -1,3 +1,4 @@
+import type { Drop } from '../../../core/drop-reasons.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import { connectionOf } from '../../kit/net/consumer-connection.js';
@@ -10,9 +11,15 @@ import type { Acknowledgement, Connect, Publish } from '../wire/packets.js';
 import { MqttError, protocolError, REASON } from '../wire/reasons.js';
 import type { Connection } from './connection.js';
 
-const TOO_SLOW =
-  'the client reads too slowly, and QoS 0 messages are not queued (CONNECTORS_MQTT_MAX_BUFFERED_BYTES)';
-const TOO_LARGE = "the packet would exceed the client's Maximum Packet Size";
+const TOO_SLOW: Drop = {
+  dropReason: 'slow-subscriber',
+  reason:
+    'the client reads too slowly, and QoS 0 messages are not queued (CONNECTORS_MQTT_MAX_BUFFERED_BYTES)',
+};
+const TOO_LARGE: Drop = {
+  dropReason: 'undeliverable',
+  reason: "the packet would exceed the client's Maximum Packet Size",
+};
 /** A longer topic gets no alias, because the connection would have to remember it. */
 const ALIASED_LENGTH_MAX = 1024;
 
@@ -61,14 +68,14 @@ export class Peer implements Link {
     );
   }
 
-  sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): string | undefined {
+  sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): Drop | undefined {
     if (this.isCongested) return TOO_SLOW;
     if (this.#aliasesMax > 0 || subscriptionIds.length > 0)
       return this.send(copy.publishOf(retain, subscriptionIds));
     return this.#write(copy.packetOf(this.connection.version, retain));
   }
 
-  send(publish: OutgoingPublish): string | undefined {
+  send(publish: OutgoingPublish): Drop | undefined {
     const { version } = this.connection;
     const { topic } = publish;
     if (this.#aliasesMax === 0 || topic.length > ALIASED_LENGTH_MAX)
@@ -118,7 +125,7 @@ export class Peer implements Link {
     this.connection.fail(error);
   }
 
-  #write(packet: Buffer | undefined): string | undefined {
+  #write(packet: Buffer | undefined): Drop | undefined {
     const { connection } = this;
     if (packet === undefined || packet.length > connection.packetBytesMax) return TOO_LARGE;
     connection.output.write(packet);

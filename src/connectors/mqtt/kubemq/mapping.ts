@@ -1,3 +1,4 @@
+import { topicChannel } from '../topics/names.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -220,8 +221,17 @@ export class KubeMqMapping implements Mapping {
   ): void {
     const forwarded = encodeProperties({ ...properties, user: userPropertiesOf(tags) });
     const copy = new DirectCopy({ topic, payload: body, qos: 0, retain: false, forwarded, expiresAt: 0 }, 0);
-    if (link.send(copy.publishOf(false, subscriptionIds)) !== undefined)
-      this.#parts.counters.dropped_messages_total++;
+    const refusal = link.send(copy.publishOf(false, subscriptionIds));
+    if (refusal === undefined) return;
+    const { counters, context } = this.#parts;
+    counters.dropped_messages_total++;
+    context.events.drop(refusal.dropReason, () => ({
+      at: context.clock.now(),
+      resource: topicChannel(topic),
+      messageId: '',
+      consumer: link.clientId,
+      reason: refusal.reason,
+    }));
   }
 
   #readEvents(

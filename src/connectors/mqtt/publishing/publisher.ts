@@ -1,3 +1,4 @@
+import type { Drop } from '../../../core/drop-reasons.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -39,7 +40,10 @@ type MayRead = (user: string | undefined) => boolean;
 
 const NO_LOCAL = 'the publisher subscribed with No Local';
 const NOT_ALLOWED = 'the access rules do not let the subscriber read this topic';
-const NOT_CONNECTED = 'no client is connected, and QoS 0 messages are not queued';
+const NOT_CONNECTED: Drop = {
+  dropReason: 'inactive-subscriber',
+  reason: 'no client is connected, and QoS 0 messages are not queued',
+};
 
 /** Passes messages to the subscriptions that match them. It does not check the publisher's access. */
 export class Publisher {
@@ -95,7 +99,7 @@ export class Publisher {
         counters.published_messages_total++;
         if (direct.length > 0) this.#sendDirect(new DirectCopy(message, now), direct, trace);
         if (!isMatched) counters.unmatched_messages_total++;
-        if (!isMatched) trace?.unmatched();
+        if (!isMatched) context.events.drop('unrouted', () => trace?.unmatched());
       } else change?.undo();
       publication.done(error ?? fullQueueError(publication, bridged, refused), isMatched);
     };
@@ -127,7 +131,7 @@ export class Publisher {
       // As in RabbitMQ, an exchange's transient message waits in the queue of a QoS 1 subscription too, and keeps its place there.
       const qos = fromInbox === undefined ? qosFor(message, subscription) : subscription.qos;
       if (refusal !== NO_LOCAL) isSubscribed = true;
-      if (refusal !== undefined) trace?.missed('filtered', subscriber.channel, refusal);
+      if (refusal !== undefined) trace?.filtered(subscriber.channel, refusal);
       else if (!subscriber.queues(qos)) direct.push(subscription);
       else (queued ??= new QueuedCopies(source)).add(subscriber, optionsFor(message, subscription));
     }
@@ -160,7 +164,8 @@ export class Publisher {
     const subscribers = Array.from(subscriptionsFor(tree, message.topic, undefined), (subscription) => {
       const { subscriber, filter } = subscription;
       const isReached = subscriber.queues(qosFor(message, subscription)) || subscriber.link !== undefined;
-      const reason = refusalOf(subscription, undefined, may) ?? (isReached ? undefined : NOT_CONNECTED);
+      const reason =
+        refusalOf(subscription, undefined, may) ?? (isReached ? undefined : NOT_CONNECTED.reason);
       return { channel: subscriber.channel, via: filter, reason };
     });
     const { exchange, plan } = context.bridge ?? {};
@@ -233,10 +238,12 @@ export class Publisher {
     }
   }
 
-  #noteDirect(subscriber: Subscriber, refusal: string | undefined, trace: PublishTrace | undefined): void {
+  #noteDirect(subscriber: Subscriber, refusal: Drop | undefined, trace: PublishTrace | undefined): void {
     if (refusal === undefined) return trace?.delivered(subscriber);
     this.#parts.counters.dropped_messages_total++;
-    trace?.missed('dropped', subscriber.channel, refusal);
+    this.#parts.context.events.drop(refusal.dropReason, () =>
+      trace?.droppedCopy(subscriber.channel, refusal.reason),
+    );
   }
 }
 

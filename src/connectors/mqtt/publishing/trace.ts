@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Provenance } from '../../../core/message.js';
-import type { MessageEvent, MessageEvents } from '../../../core/ports/observer.js';
+import type { DropEvent, MessageEvent, MessageEvents } from '../../../core/ports/observer.js';
 import type { Message } from '../messages/message.js';
 import { contentOf } from '../messages/view.js';
 import { topicChannel } from '../topics/names.js';
@@ -40,18 +40,18 @@ export class PublishTrace {
     });
   }
 
-  unmatched(): void {
+  unmatched(): DropEvent {
     const kept =
       this.#message.retain && this.#message.payload.length > 0 ? '; it is retained for later ones' : '';
-    this.#events.report({
-      ...this.#common,
-      event: 'dropped',
-      reason: `no subscription matches the topic${kept}`,
-    });
+    return { ...this.#common, reason: `no subscription matches the topic${kept}` };
   }
 
-  missed(event: 'filtered' | 'dropped', target: ChannelName, reason: string): void {
-    if (this.#hasRoom()) this.#events.report({ ...this.#common, event, target, reason });
+  filtered(target: ChannelName, reason: string): void {
+    if (this.#hasRoom()) this.#events.report({ ...this.#common, event: 'filtered', target, reason });
+  }
+
+  droppedCopy(target: ChannelName, reason: string): DropEvent | undefined {
+    return this.#hasRoom() ? { ...this.#common, target, reason } : undefined;
   }
 
   /** For a QoS 0 copy that went straight to the connection. */

@@ -1,3 +1,4 @@
+import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
@@ -247,7 +248,7 @@ export class Deliveries {
     const isOwn = subscription === undefined;
     const now = this.#parts.context.clock.now();
     if (isOwn && qos === 2 && !delivery.redelivered && isExpired(copy, now)) {
-      this.#drop(pending, 'its Message Expiry Interval has passed');
+      this.#drop(pending, { dropReason: 'expired', reason: 'its Message Expiry Interval has passed' });
       return;
     }
     if ((isOwn || share !== undefined) && !this.#link.mayRead(copy.topic)) {
@@ -278,16 +279,16 @@ export class Deliveries {
     else this.#inFlight.set(packetId, pending);
   }
 
-  #drop(pending: Pending, reason: string): void {
+  #drop(pending: Pending, drop: Drop): void {
     this.#parts.counters.dropped_messages_total++;
-    pending.source.drop(pending, reason);
+    pending.source.drop(pending, drop);
   }
 
   /** A member that may not read a topic must not be able to destroy the other members' messages. */
   #refuse(pending: Pending): void {
     const reason = 'the access rules do not let the client read this topic';
     const { source } = pending;
-    if (source.options.share === undefined) this.#drop(pending, reason);
+    if (source.options.share === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
     else source.release([pending], { uncounted: true, delayMs: OTHER_MEMBER_MS }, reason);
   }
 

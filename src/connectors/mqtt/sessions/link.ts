@@ -1,3 +1,4 @@
+import type { Drop } from '../../../core/drop-reasons.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { DirectCopy } from '../publishing/copies.js';
@@ -17,9 +18,9 @@ export interface Link {
   /** Whether the access rules let the client read this topic. */
   mayRead(topic: string): boolean;
   /** Returns why the message is dropped, or undefined if it was sent. */
-  sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): string | undefined;
+  sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): Drop | undefined;
   /** Like `sendDirect`, but also while the connection is congested. */
-  send(publish: OutgoingPublish): string | undefined;
+  send(publish: OutgoingPublish): Drop | undefined;
   acknowledge(type: Acknowledgement['type'], packetId: number, reason?: number): void;
   describeConnection(): ConsumerConnection | undefined;
   /** Tells the client the reason if its version can, and closes the connection. The session is detached before it returns. */

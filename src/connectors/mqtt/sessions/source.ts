@@ -1,3 +1,4 @@
+import type { Drop } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Consumer, Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
@@ -53,8 +54,8 @@ export class Source {
     this.#settle(acked, { kind: 'ack' });
   }
 
-  drop(pending: Pending, reason: string): void {
-    this.#settle([pending], { kind: 'ack' }, { event: 'dropped', reason });
+  drop(pending: Pending, drop: Drop): void {
+    this.#settle([pending], { kind: 'ack' }, { event: 'dropped', ...drop });
   }
 
   /** An `uncounted` delivery was never sent, and must not get the DUP flag. */

@@ -37,13 +37,13 @@ function bytesOf({ body, origin }: OutgoingMessage): number {
 export class Writer {
   readonly #broker: Broker;
   readonly #state: StateMap;
-  readonly #onRefusedCopy: () => void;
+  readonly #onRefusedCopy: (error: BrokerError) => void;
   #waiting: Write[] = [];
   /** Of the batch that is under way. */
   readonly #refused = new Set<OutgoingMessage>();
   #isRunning = false;
 
-  constructor(broker: Broker, state: StateMap, onRefusedCopy: () => void) {
+  constructor(broker: Broker, state: StateMap, onRefusedCopy: (error: BrokerError) => void) {
     this.#broker = broker;
     this.#state = state;
     this.#onRefusedCopy = onRefusedCopy;
@@ -132,7 +132,7 @@ export class Writer {
       if (outcome.ok) {
         if (isState) this.#state.stored(message, outcome);
       } else if (!isState && (outcome.error.kind === 'limit' || outcome.error.kind === 'not-found')) {
-        this.#onRefusedCopy();
+        this.#onRefusedCopy(outcome.error);
         if (outcome.error.kind === 'limit') this.#refused.add(message);
       } else failure = outcome.error;
     }

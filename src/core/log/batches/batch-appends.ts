@@ -38,8 +38,19 @@ function confirmDuplicate(core: CoreContext, log: BatchLog, original: RecentBatc
   });
 }
 
+function countTransaction(
+  events: CoreContext['events'],
+  { batches: { openRecords } }: BatchLog,
+  { kind, producerId, count }: NewBatch,
+): void {
+  const before = openRecords.get(producerId) ?? 0;
+  if (kind === 'transactional') openRecords.set(producerId, before + count);
+  else openRecords.delete(producerId);
+  if (kind === 'abort') events.countDrops('aborted', before);
+}
+
 function write(
-  { pipeline, queues, clock }: CoreContext,
+  { pipeline, queues, clock, events }: CoreContext,
   host: Pick<AppendHost, 'appended'>,
   log: BatchLog,
   batch: NewBatch,
@@ -68,6 +79,7 @@ function write(
       }
       log.committed = sequence;
       batches.commit(end);
+      if (batch.kind !== 'records') countTransaction(events, log, batch);
       host.appended(log);
       for (const subscription of log.subscriptions) subscription.wake();
       resolve({ outcome: 'stored', offset, storedAt, startOffset: batches.start });

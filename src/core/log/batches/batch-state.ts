@@ -37,6 +37,8 @@ export class BatchState {
   revision = 0;
   /** Called when more can be read, or the log is gone. */
   readonly waiters = new Set<() => void>();
+  /** The records that each open transaction has stored through this leader, by producer. An abort counts them as dropped. */
+  readonly openRecords = new Map<number, number>();
   /** In the order of their markers. */
   #aborted: Aborted[] = [];
   /** The transactions whose markers are not yet durable, in the order of their markers. */

@@ -12,8 +12,7 @@ import { DamagedBytes } from '../../ports/journal.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { Mover } from '../dead-letter/mover.js';
 import { MessageOut } from '../dispatch/delivery.js';
-import { reportLeaving } from '../reports/departures.js';
-import { isReporting } from '../reports/reporting.js';
+import { reportDrop } from '../reports/drops.js';
 import { refuseWhenFarBehind } from '../state/backlog.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
@@ -113,7 +112,7 @@ export class Browser {
     const { queues } = this.#core;
     const queue = queues.queueOf(slot);
     if (to === undefined) {
-      if (isReporting(this.#core)) reportLeaving(this.#core, { queue, slot }, 'purged', { reason, client });
+      reportDrop(this.#core, { queue, slot }, 'purged', () => ({ reason, client }));
       this.#parts.effects.remove(queue.groupedQueue, [sequence]);
       queues.remove(queue, slot);
       return { status: 'taken' };

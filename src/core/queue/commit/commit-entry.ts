@@ -3,8 +3,8 @@ import { bodyBytesAt } from '../../message-codec.js';
 import type { Position } from '../../ports/journal.js';
 import { writeGroupState, writeReplace } from '../../records/commit-records.js';
 import { GroupHold } from '../dispatch/group-holds.js';
-import { reportLeasesEnded } from '../reports/deliveries.js';
-import { reportLeaving } from '../reports/departures.js';
+import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
+import { reportDrop } from '../reports/drops.js';
 import { isReporting, placeOf } from '../reports/reporting.js';
 import { placeBack } from '../settle/returns.js';
 import { Effects } from '../state/effects.js';
@@ -59,8 +59,7 @@ export class CommitEntry {
     for (const { token, outcome } of this.#plan.duplicates)
       core.faults?.settleDuplicate(token, { kind: outcome === 'ack' ? 'ack' : 'reject' });
     for (const message of this.#plan.cancellations) {
-      if (isReporting(core))
-        reportLeaving(core, message, 'purged', { reason: 'it was cancelled before it was due' });
+      reportDrop(core, message, 'purged', () => ({ reason: 'it was cancelled before it was due' }));
       queues.remove(message.queue, message.slot);
     }
     for (const [{ groupedQueue, name }, content] of this.#plan.states) {
@@ -89,7 +88,8 @@ export class CommitEntry {
   #settle(settlement: PlannedSettlement, base: Position): void {
     const { queue, slot, given, content, delayedTo } = settlement;
     const { queues } = this.#core;
-    if (isReporting(this.#core)) this.#report(settlement);
+    if (given.outcome === 'ack') reportAcked(this.#core, queue.groupedQueue, [slot], given.report);
+    else if (isReporting(this.#core)) this.#reportReturned(settlement);
     if (queue.isOrdered) this.#hold.add(queue);
     if (given.outcome === 'ack') {
       queue.groupedQueue.acknowledged++;
@@ -119,7 +119,7 @@ export class CommitEntry {
     this.#stored.push({ slot, content });
   }
 
-  #report({ queue, slot, given: { outcome, report } }: PlannedSettlement): void {
+  #reportReturned({ queue, slot, given: { outcome, report } }: PlannedSettlement): void {
     const parked = placeOf(this.#core, queue)?.view.parkedTerm ?? 'parked';
     const reasons = {
       ack: undefined,
@@ -128,8 +128,8 @@ export class CommitEntry {
       park: `${parked}, so only a receive by its sequence number gets it`,
     };
     reportLeasesEnded(this.#core, queue.groupedQueue, [slot], {
-      event: outcome === 'ack' ? (report?.event ?? 'acked') : 'nacked',
-      report: { ...report, reason: report?.reason ?? reasons[outcome] },
+      event: 'nacked',
+      report: { target: report?.target, client: report?.client, reason: report?.reason ?? reasons[outcome] },
     });
   }
 }

@@ -1,3 +1,4 @@
+import { countDrops, reportDrop } from '../reports/drops.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import { BrokerError } from '../../errors.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -11,7 +12,13 @@ import type { Death, HeldDeadLetter } from './held-dead-letters.js';
 import type { PendingDeadLetters } from './pending-dead-letters.js';
 import { copyOf, type Mover } from './mover.js';
 import type { DeadLetter, DeadLetterCopy, DeadLetterReason } from '../../queue-types.js';
-import { provenanceFrom, reportDeadLetter, reportHeld, reportRefused } from '../reports/departures.js';
+import {
+  lostDeadLetter,
+  provenanceFrom,
+  reportDeadLetter,
+  reportHeld,
+  reportRefused,
+} from '../reports/departures.js';
 import { isReporting } from '../reports/reporting.js';
 
 /** Most full queues that pass one dead letter on to their own dead-letter targets; further ones drop it. */
@@ -89,7 +96,11 @@ export class DeadLetterRoutes {
       this.#keep(from);
       return undefined;
     }
-    const reported = this.#reported(from, routable, copies, 'its dead-letter exchange routed it to no queue');
+    const reported = this.#reported(from, routable, copies);
+    if (copies.length === 0)
+      reportDrop(this.#core, from, 'dead-letter-unrouted', () =>
+        lostDeadLetter(this.#core, from, letter.reason, 'its dead-letter exchange routed it to no queue'),
+      );
     return this.#leave(from, routable.view, this.#withinBounds(routable.view, reported, from.queue));
   }
 
@@ -98,15 +109,14 @@ export class DeadLetterRoutes {
     from: DeadLetterPlace,
     { reason, view }: Routable,
     copies: readonly DeadLetterCopy[],
-    whyNowhere?: string,
   ): readonly DeadLetterCopy[] {
     const core = this.#core;
-    if (!isReporting(core) || (copies.length === 0 && whyNowhere === undefined)) return copies;
+    if (!isReporting(core)) return copies;
     const provenance = provenanceFrom(core, from.queue, view);
     // A message that was read from disk may not be tracked yet.
     core.queues.tracked.track(from.slot, provenance?.parentId ?? '');
     const targets = copies.map(({ channel }) => this.#channels.resolve(channel));
-    reportDeadLetter(core, from, reason, { targets, whyNowhere });
+    reportDeadLetter(core, from, reason, targets);
     return copies.map((copy) => ({ ...copy, provenance }));
   }
 
@@ -185,6 +195,7 @@ export class DeadLetterRoutes {
       if (target === undefined) return [{ ...copy, refusable: true }];
       const { overflow, deadLetter } = target.groupedQueue.settings;
       const report = (onward: readonly DeadLetterCopy[]): void => {
+        if (onward.length === 0) countDrops(this.#core, target, 'queue-full');
         if (isReporting(this.#core))
           reportRefused(this.#core, target, { message: view, provenance: copy.provenance }, onward);
       };
@@ -263,7 +274,9 @@ export class DeadLetterRoutes {
     if (toQueues.length > 0) this.#mover.resend(view, toQueues, undefined);
     if (toLogs.length === 0) return;
     this.#forward(view, toLogs, undefined, (written) => {
-      if (!written) this.#core.log.error('Failed to store a dead letter', { channel: queue.name });
+      if (written) return;
+      countDrops(this.#core, queue, 'not-stored', toLogs.length);
+      this.#core.log.error('Failed to store a dead letter', { channel: queue.name });
     });
   }
 

@@ -1,3 +1,4 @@
+import { countDrops, reportDrop } from '../reports/drops.js';
 import { afterJump } from '../../../base/clock.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
@@ -18,8 +19,7 @@ import type { Mover } from './mover.js';
 import type { DeadLetterCopy, DeadLetterReason, DeadLetterTarget } from '../../queue-types.js';
 import {
   provenanceFrom,
-  reportDeadLetter,
-  reportRetentionEnded,
+  reportDropWithoutTarget,
   reportSendRefused,
   reportTtlEnded,
 } from '../reports/departures.js';
@@ -107,7 +107,9 @@ export class DeadLetters {
   /** Removes a message that is past the retention period. */
   retire(queue: Queue, slot: number): void {
     queue.groupedQueue.expired++;
-    if (isReporting(this.#core)) reportRetentionEnded(this.#core, { queue, slot });
+    reportDrop(this.#core, { queue, slot }, 'retention', () => ({
+      reason: `it is older than the retention period of ${queue.groupedQueue.settings.retentionMs / 1000} s`,
+    }));
     this.#drop(queue, slot);
   }
 
@@ -125,15 +127,13 @@ export class DeadLetters {
    */
   moveToDeadLetter(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     const { groupedQueue } = queue;
-    if (reason === 'expired') {
-      groupedQueue.expired++;
-      if (isReporting(this.#core)) reportTtlEnded(this.#core, { queue, slot });
-    }
+    if (reason === 'expired') groupedQueue.expired++;
     const target = this.#targetOf(queue, slot, reason);
     if (target === undefined) {
       this.#dropWithoutTarget(queue, slot, reason);
       return undefined;
     }
+    if (reason === 'expired' && isReporting(this.#core)) reportTtlEnded(this.#core, { queue, slot });
     groupedQueue.deadLettered++;
     const leaving =
       'route' in target && groupedQueue.settings.deadLetter?.atLeastOnce === true
@@ -222,11 +222,7 @@ export class DeadLetters {
   }
 
   #dropWithoutTarget(queue: Queue, slot: number, reason: DeadLetterReason): void {
-    // An expired message has had its last event.
-    if (reason !== 'expired' && isReporting(this.#core)) {
-      const nowhere = { targets: [], whyNowhere: 'the queue has no dead-letter target' };
-      reportDeadLetter(this.#core, { queue, slot }, reason, nowhere);
-    }
+    reportDropWithoutTarget(this.#core, { queue, slot }, reason);
     this.#drop(queue, slot);
   }
 
@@ -269,6 +265,7 @@ export class DeadLetters {
       copies = 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
       if (copies !== undefined) queue.groupedQueue.deadLettered++;
     }
+    if (copies?.length === 0) countDrops(this.#core, queue, 'queue-full');
     if (copies === undefined || !isReporting(this.#core)) return copies;
     reportSendRefused(this.#core, queue, { message: view, provenance }, copies);
     const onward = provenanceFrom(this.#core, queue, view);
@@ -277,7 +274,10 @@ export class DeadLetters {
 
   /** Dead-letters a message that a full queue rejected, if the queue is set to, without enqueuing it first. */
   refuse(queue: Queue, message: OutgoingMessage): void {
-    if (targetOfRefused(queue) === undefined && !isReporting(this.#core)) return;
+    if (targetOfRefused(queue) === undefined && !isReporting(this.#core)) {
+      countDrops(this.#core, queue, 'queue-full');
+      return;
+    }
     const w = new ByteWriter(message.body.length + 256);
     encodeMessage(w, message, queue.groupedQueue.base.id, 0);
     const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);

@@ -1,3 +1,4 @@
+import { countDrops } from '../reports/drops.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import type { TakeOrder } from '../../browse-types.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -132,7 +133,7 @@ export class Mover {
   #report(queue: Queue, slot: number, { cause, target: name }: MoveOrder): Provenance | undefined {
     const core = this.#core;
     const target = resourceNamed(core, this.#channels.resolve(name));
-    if (typeof cause === 'string') reportDeadLetter(core, { queue, slot }, cause, { targets: [target] });
+    if (typeof cause === 'string') reportDeadLetter(core, { queue, slot }, cause, [target]);
     else
       reportLeaving(core, { queue, slot }, 'moved', { target, reason: cause?.reason, client: cause?.client });
     return provenanceFrom(core, queue, slot);
@@ -234,8 +235,10 @@ export class Mover {
     const store = this.#core.queues;
     this.#underWay.landed(target.groupedQueue);
     if (isReporting(this.#core)) reportArrived(this.#core, target, slot);
-    if (target.deleted) store.abandon(target, slot);
-    else store.land(target, slot);
+    if (target.deleted) {
+      countDrops(this.#core, target, 'deleted');
+      store.abandon(target, slot);
+    } else store.land(target, slot);
   }
 
   #carry(m: { queue: Queue; slot: number; target: Queue; order: Move; body: Uint8Array }): void {

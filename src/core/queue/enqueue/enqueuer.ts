@@ -1,3 +1,4 @@
+import { countDrops } from '../reports/drops.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
@@ -16,7 +17,7 @@ import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
 import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
 import { reportSent } from '../reports/arrivals.js';
-import { isReporting } from '../reports/reporting.js';
+import { isReporting, placeNamed } from '../reports/reporting.js';
 
 /** Estimated bytes that an entry needs for each message, besides its content. */
 const ENQUEUE_RECORD_BYTES = 128;
@@ -294,7 +295,11 @@ export class Enqueuer {
     let stored: OutgoingMessage | undefined;
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
-      if (!(outcome instanceof Acceptance)) continue;
+      if (!(outcome instanceof Acceptance)) {
+        if (outcome?.ok === true && placeNamed(this.#core, outcome.channel) !== undefined)
+          this.#core.events.countDrops('duplicate', 1);
+        continue;
+      }
       const message = messages[i] as OutgoingMessage;
       const { queue } = outcome;
       if (message.dedupId !== undefined) {
@@ -302,6 +307,7 @@ export class Enqueuer {
         const known = this.#core.queues.dedupIds.recall(queue.groupedQueue, message.dedupId, now);
         if (known !== undefined) {
           outcomes[i] = duplicateOf(known);
+          countDrops(this.#core, queue, 'duplicate');
           continue;
         }
       }
@@ -345,6 +351,7 @@ export class Enqueuer {
   land(queue: Queue, slot: number): boolean {
     const store = this.#core.queues;
     if (queue.deleted) {
+      countDrops(this.#core, queue, 'deleted');
       store.abandon(queue, slot);
       return false;
     }

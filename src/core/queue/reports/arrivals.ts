@@ -1,3 +1,4 @@
+import { refusedCopyReason, type DropReason } from '../../drop-reasons.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage, Provenance, StoredMessage } from '../../message.js';
 import { newEvent, type EventDraft, type EventPlace, type MessageContent } from '../../ports/observer.js';
@@ -55,16 +56,20 @@ export function reportPublished(core: CoreContext, arrival: Arrival, client: str
   core.events.emit(event);
 }
 
-export function reportNotEnqueued(core: CoreContext, arrival: Arrival, reason: string): void {
-  const event = firstEvent('dropped', arrival);
-  event.reason = reason;
-  core.events.emit(event);
+/** Traces a drop that is counted where it is decided. */
+export function reportNotEnqueued(
+  core: CoreContext,
+  arrival: Arrival,
+  dropReason: DropReason,
+  reason: string,
+): void {
+  core.events.traceCountedDrop(dropReason, { ...firstEvent('enqueued', arrival), reason });
 }
 
 /** Reports a pending message as it enters its queue, and tracks it from then on. */
 export function reportEnqueued(core: CoreContext, arrival: Arrival, queue: Queue, slot: number): void {
   if (queue.deleted) {
-    reportNotEnqueued(core, arrival, 'the queue was deleted');
+    reportNotEnqueued(core, arrival, 'deleted', 'the queue was deleted');
     return;
   }
   const { table, tracked } = core.queues;
@@ -114,10 +119,15 @@ function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: S
   if (place === undefined || id === undefined) return;
   const arrival = { ...arrivalOf(new Sent(core, message, id), place, core.clock.now()), id };
   if (!isCopy) reportPublished(core, arrival, message.clientId);
-  const reason = outcome.ok
-    ? duplicateReason(message.dedupId, outcome.id)
-    : `the queue refused it: ${outcome.error.message}`;
-  reportNotEnqueued(core, arrival, reason);
+  if (outcome.ok) reportNotEnqueued(core, arrival, 'duplicate', duplicateReason(message.dedupId, outcome.id));
+  // The connector counts this one, because only it knows whether the copy has somewhere else to go.
+  else
+    reportNotEnqueued(
+      core,
+      arrival,
+      refusedCopyReason(outcome.error),
+      `the queue refused it: ${outcome.error.message}`,
+    );
 }
 
 /** Notes where the pending message in a slot comes from, for `reportArrived`. */

@@ -1,8 +1,9 @@
+import { countDrops, dropReasonOf } from './drops.js';
 import type { CoreContext } from '../../core-context.js';
 import { newEvent, type EventDraft, type EventPlace } from '../../ports/observer.js';
 import type { Delivery, Receiver, Settlement, SettleReport } from '../../queue-types.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import { idIn, placeOf } from './reporting.js';
+import { idIn, isReporting, placeOf } from './reporting.js';
 import type { Tracked } from './tracked-messages.js';
 
 /** Reports a message that has just been leased. One that needs no acknowledgement is reported as `acked` too. */
@@ -47,6 +48,18 @@ function leaseOf({ queues }: CoreContext, slot: number): Tracked | undefined {
   return tracked?.delivery === queues.table.count(slot) ? tracked : undefined;
 }
 
+/** Reports acknowledgements. Call it whether or not events are observed, because a report can make them drops. */
+export function reportAcked(
+  core: CoreContext,
+  groupedQueue: GroupedQueue,
+  slots: readonly number[],
+  report: SettleReport | undefined,
+): void {
+  const dropReason = dropReasonOf(report);
+  if (dropReason !== undefined) countDrops(core, groupedQueue.base, dropReason, slots.length);
+  if (isReporting(core)) reportLeasesEnded(core, groupedQueue, slots, { event: 'acked', report });
+}
+
 /** Reports the end of leases, before their messages change state. */
 export function reportLeasesEnded(
   core: CoreContext,
@@ -64,11 +77,14 @@ export function reportLeasesEnded(
   if (place === undefined) return;
   const at = core.clock.now();
   const { report } = end;
+  const removal = end.event === 'acked' ? report : undefined;
+  const dropReason = dropReasonOf(removal);
+  const kind = removal?.event === 'dropped' ? undefined : removal?.event;
   for (const slot of slots) {
     const lease = leaseOf(core, slot);
     if (end.onlyDelivered === true && lease?.isIntermediary === true) continue;
     const id = lease?.id ?? idIn(core, place, slot) ?? '';
-    const event = newEvent(end.event, at, place.resource, id);
+    const event = newEvent(kind ?? end.event, at, place.resource, id);
     event.attempt = core.queues.table.receives(slot);
     event.delayMs = end.delayMs;
     event.queueSlot = slot;
@@ -82,7 +98,8 @@ export function reportLeasesEnded(
       event.target = report.target;
       event.client = report.client;
     }
-    core.events.emit(event);
+    if (dropReason === undefined) core.events.emit(event);
+    else core.events.traceCountedDrop(dropReason, event, removal?.event);
     const copyId = report?.copyIds?.[core.queues.table.sequence(slot)];
     if (copyId === undefined || event.target === undefined) continue;
     const link = {

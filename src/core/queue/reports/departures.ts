@@ -1,11 +1,12 @@
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { Provenance, StoredMessage } from '../../message.js';
-import type { EventDetails, MessageEventKind } from '../../ports/observer.js';
+import type { EventDetails, PlainEventKind } from '../../ports/observer.js';
 import type { DeadLetterReason, QueueSettings } from '../../queue-types.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { firstEvent, reportPublished, storedArrival } from './arrivals.js';
-import { BULK_EVENTS_MAX, idIn, placeOf, resourceNamed } from './reporting.js';
+import type { Queue } from '../state/grouped-queue.js';
+import { firstEvent, reportNotEnqueued, reportPublished, storedArrival } from './arrivals.js';
+import { reportDrop } from './drops.js';
+import { idIn, placeOf, resourceNamed } from './reporting.js';
 
 /** A message in a queue. */
 interface Held {
@@ -17,7 +18,7 @@ interface Held {
 export function reportLeaving(
   core: CoreContext,
   { queue, slot }: Held,
-  event: MessageEventKind,
+  event: PlainEventKind,
   details: EventDetails,
 ): void {
   const place = placeOf(core, queue);
@@ -38,17 +39,43 @@ export function provenanceFrom(
   return { source: place.resource, parentId };
 }
 
-export function reportTtlEnded(core: CoreContext, held: Held): void {
-  const { table } = core.queues;
-  const ageMs = (table.extras.get(held.slot)?.expiresAt ?? 0) - table.enqueuedAt(held.slot);
-  reportLeaving(core, held, 'expired', {
-    reason: `its TTL ended ${Math.max(ageMs, 0)} ms after it was enqueued`,
-  });
+function ttlDetails({ queues: { table } }: CoreContext, { slot }: Held): EventDetails {
+  const ageMs = (table.extras.get(slot)?.expiresAt ?? 0) - table.enqueuedAt(slot);
+  return { reason: `its TTL ended ${Math.max(ageMs, 0)} ms after it was enqueued` };
 }
 
-export function reportRetentionEnded(core: CoreContext, held: Held): void {
-  const seconds = held.queue.groupedQueue.settings.retentionMs / 1000;
-  reportLeaving(core, held, 'expired', { reason: `it is older than the retention period of ${seconds} s` });
+/** For a message that goes on to a dead-letter target. */
+export function reportTtlEnded(core: CoreContext, held: Held): void {
+  reportLeaving(core, held, 'expired', ttlDetails(core, held));
+}
+
+const DROP_WITHOUT_TARGET = {
+  expired: 'expired',
+  rejected: 'rejected',
+  overflow: 'overflow',
+  'max-receives': 'delivery-limit',
+} as const;
+
+/** Call it whether or not events are observed. */
+export function reportDropWithoutTarget(core: CoreContext, held: Held, reason: DeadLetterReason): void {
+  reportDrop(core, held, DROP_WITHOUT_TARGET[reason], () =>
+    reason === 'expired'
+      ? ttlDetails(core, held)
+      : lostDeadLetter(core, held, reason, 'the queue has no dead-letter target'),
+  );
+}
+
+/** The details of a dead letter that has nowhere to go. */
+export function lostDeadLetter(
+  core: CoreContext,
+  held: Held,
+  reason: DeadLetterReason,
+  why: string,
+): EventDetails {
+  return {
+    reason: `${causeOf(core, held, reason)}, and ${why}`,
+    attempt: core.queues.table.receives(held.slot),
+  };
 }
 
 function fullReason({ maxLength, maxLengthBytes }: QueueSettings): string {
@@ -75,20 +102,15 @@ function causeOf(core: CoreContext, { queue, slot }: Held, reason: DeadLetterRea
   }
 }
 
-/** Reports a dead letter once for each target. With none, it is dropped, and `whyNowhere` completes the reason. */
+/** Reports a dead letter once for each target. */
 export function reportDeadLetter(
   core: CoreContext,
   held: Held,
   reason: DeadLetterReason,
-  {
-    targets,
-    whyNowhere,
-  }: { readonly targets: readonly ChannelName[]; readonly whyNowhere?: string | undefined },
+  targets: readonly ChannelName[],
 ): void {
   const cause = causeOf(core, held, reason);
   const attempt = core.queues.table.receives(held.slot);
-  if (targets.length === 0)
-    reportLeaving(core, held, 'dropped', { reason: `${cause}, and ${whyNowhere ?? ''}`, attempt });
   for (const target of targets)
     reportLeaving(core, held, 'dead-lettered', {
       reason: cause,
@@ -115,10 +137,12 @@ export function reportRefused(
   const place = placeOf(core, queue);
   if (place === undefined) return;
   const arrival = storedArrival(core, message, place, provenance);
-  for (const target of targets.length === 0 ? [undefined] : targets) {
-    const event = firstEvent(target === undefined ? 'dropped' : 'dead-lettered', arrival);
-    event.reason = `${fullReason(queue.groupedQueue.settings)} and refuses new messages`;
-    event.target = target && resourceNamed(core, target.channel);
+  const reason = `${fullReason(queue.groupedQueue.settings)} and refuses new messages`;
+  if (targets.length === 0) reportNotEnqueued(core, arrival, 'queue-full', reason);
+  for (const target of targets) {
+    const event = firstEvent('dead-lettered', arrival);
+    event.reason = reason;
+    event.target = resourceNamed(core, target.channel);
     core.events.emit(event);
   }
 }
@@ -136,43 +160,4 @@ export function reportSendRefused(...[core, queue, sent, targets]: Parameters<ty
   reportPublished(core, arrival, message.clientId);
   const { publication } = arrival;
   reportRefused(core, queue, { message, provenance: { ...provenance, publication } }, targets);
-}
-
-/**
- * Runs `remove`, which takes many messages out of a queue, and reports them. Messages beyond `BULK_EVENTS_MAX`, and those that are not
- * tracked, share one event without an id.
- */
-export function reportRemoval(
-  core: CoreContext,
-  groupedQueue: GroupedQueue,
-  {
-    event,
-    reason,
-    client,
-  }: { readonly event: MessageEventKind; readonly reason: string; readonly client?: string | undefined },
-  remove: () => void,
-): void {
-  const { tracked, table } = core.queues;
-  const listed: { readonly messageId: string; readonly queueSlot: number }[] = [];
-  const before = table.used;
-  tracked.onRelease = ({ id }, queueSlot) => {
-    if (id !== '' && listed.push({ messageId: id, queueSlot }) === BULK_EVENTS_MAX)
-      tracked.onRelease = undefined;
-  };
-  try {
-    remove();
-  } finally {
-    tracked.onRelease = undefined;
-  }
-  const resource = placeOf(core, groupedQueue.base)?.resource;
-  if (resource === undefined) return;
-  const shared = { event, at: core.clock.now(), resource, client };
-  for (const message of listed) core.events.report({ ...shared, ...message, reason });
-  const rest = before - table.used - listed.length;
-  if (rest > 0)
-    core.events.report({
-      ...shared,
-      messageId: '',
-      reason: `${reason}; messages not listed singly: ${rest}`,
-    });
 }

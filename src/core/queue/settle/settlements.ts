@@ -13,7 +13,7 @@ import type { Mover } from '../dead-letter/mover.js';
 import { acknowledgeInOrder, restoreBatches } from '../dispatch/ordered-batches.js';
 import { note, type Returns } from './returns.js';
 import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.js';
-import { reportLeasesEnded, reportNacked } from '../reports/deliveries.js';
+import { reportAcked, reportNacked } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 
 /** The leases of one queue that a call settles. */
@@ -198,8 +198,7 @@ export class Settlements {
         const refuse = inOrder === 'refuse';
         const acked =
           inOrder === undefined ? slots : acknowledgeInOrder(store, groupedQueue, { slots, refuse });
-        if (reports)
-          reportLeasesEnded(this.#core, groupedQueue, acked, { event: report?.event ?? 'acked', report });
+        reportAcked(this.#core, groupedQueue, acked, report);
         this.#ack(groupedQueue, acked, batch.hold);
         return;
       }

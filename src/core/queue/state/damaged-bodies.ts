@@ -6,8 +6,7 @@ import { Effects } from './effects.js';
 import type { GroupedQueue } from './grouped-queue.js';
 import { State } from './message-table.js';
 import { readStored } from './stored-bytes.js';
-import { reportLeaving } from '../reports/departures.js';
-import { isReporting } from '../reports/reporting.js';
+import { placeOf } from '../reports/reporting.js';
 
 /*
  * What happens to a message whose stored bytes are damaged: it is taken out of its queue or log, logged and counted. The
@@ -43,10 +42,12 @@ export function setAsidePicked(core: CoreContext, slot: number, damage: DamagedB
     return;
   }
   const sequence = queues.table.sequence(slot);
-  if (isReporting(core) && queues.tracked.at(slot) !== undefined)
-    reportLeaving(core, { queue, slot }, 'dropped', {
-      reason: `its stored bytes are damaged: ${damage.reason}`,
-    });
+  core.events.drop('damaged', () => {
+    const resource = placeOf(core, queue)?.resource;
+    const messageId = queues.tracked.at(slot)?.id ?? '';
+    const reason = `its stored bytes are damaged: ${damage.reason}`;
+    return resource && { at: core.clock.now(), resource, messageId, queueSlot: slot, reason };
+  });
   new Effects(core.pipeline).remove(queue.groupedQueue, [sequence]);
   queues.remove(queue, slot);
   reportDamage(core, { queue: queue.name, sequence }, damage);

@@ -23,6 +23,9 @@ export const MessageEvent = object({
   ),
   suggestion: v.optional(text('On a send to a name that does not exist: the nearest existing channel.')),
   reason: v.optional(text()),
+  dropReason: v.optional(
+    text('If the broker discarded the message: the `reason` label of `polymq_messages_dropped_total`.'),
+  ),
   client: v.optional(text('Who published, purged or moved the message.')),
   consumer: v.optional(text('The consumer, or the endpoint of a push.')),
   connection: v.optional(ConsumerConnection),

@@ -186,6 +186,7 @@ export type FaultList = {
   /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
   /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
+  /** If the broker discarded the message: the `reason` label of `polymq_messages_dropped_total`. */ readonly dropReason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
   readonly connection?: ConsumerConnection;
@@ -327,6 +328,7 @@ export type MessageEvent = {
   /** Where a dead-lettered or moved message went, or the queue that a message did not reach. */ readonly target?: string;
   /** On a send to a name that does not exist: the nearest existing channel. */ readonly suggestion?: string;
   readonly reason?: string;
+  /** If the broker discarded the message: the `reason` label of `polymq_messages_dropped_total`. */ readonly dropReason?: string;
   /** Who published, purged or moved the message. */ readonly client?: string;
   /** The consumer, or the endpoint of a push. */ readonly consumer?: string;
   readonly connection?: ConsumerConnection;

@@ -1,3 +1,4 @@
+import type { DropReason } from '../../../../core/drop-reasons.js';
 import { StepLimitError, type StepBudget } from '../../../../base/step-budget.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
@@ -99,6 +100,7 @@ export class Router {
     const append: OutgoingMessage[] = [...(options.append ?? [])];
     for (const route of routes) {
       if (services.events.isObserved) this.#report(route);
+      this.#reportDrops(route);
       for (const { record } of route.rules)
         if (record.archive !== undefined) append.push(...this.#archived(record.archive, route.arrival));
     }
@@ -169,11 +171,9 @@ export class Router {
   }
 
   #report({ arrival, ruleSet, rules }: Route): void {
-    const { events, clock, clients, broker } = this.#services;
+    const { events, clock } = this.#services;
     const { bus, event, senderId } = arrival;
     const about = { at: clock.now(), resource: busChannel(bus), messageId: event.id };
-    const drop = (reason: string, details?: EventDetails): void =>
-      events.report({ event: 'dropped', ...about, reason, ...details });
     const missed =
       arrival.rule === undefined && ruleSet !== undefined && ruleSet.size > rules.length
         ? ruleSet
@@ -192,13 +192,33 @@ export class Router {
     if (!isKept)
       for (const { reason } of missed?.read(event.text) ?? [])
         events.report({ event: 'filtered', ...about, reason });
-    if (ruleSet === undefined) {
-      const keys = keysOf(broker.registry.scan(BUS_KIND, ''), ({ key }) => key);
-      const suggestion = clients.clientOf(senderId).suggest({ typed: bus, keys, channelOf: busChannel });
-      drop('the event bus does not exist; EventBridge accepts such events and discards them', { suggestion });
-    } else if (rules.length === 0)
-      drop(ruleSet.size === 0 ? 'the event bus has no rules with a pattern' : 'no rule matches the event');
+  }
+
+  #reportDrops({ arrival: { bus, event, senderId }, ruleSet, rules }: Route): void {
+    const { events, clock, clients, broker } = this.#services;
+    const drop = (dropReason: DropReason, describe: () => EventDetails): void =>
+      events.drop(dropReason, () => ({
+        at: clock.now(),
+        resource: busChannel(bus),
+        messageId: event.id,
+        ...describe(),
+      }));
+    if (ruleSet === undefined)
+      drop('target-missing', () => {
+        const keys = keysOf(broker.registry.scan(BUS_KIND, ''), ({ key }) => key);
+        const suggestion = clients.clientOf(senderId).suggest({ typed: bus, keys, channelOf: busChannel });
+        return {
+          reason: 'the event bus does not exist; EventBridge accepts such events and discards them',
+          suggestion,
+        };
+      });
+    else if (rules.length === 0)
+      drop('unrouted', () => ({
+        reason:
+          ruleSet.size === 0 ? 'the event bus has no rules with a pattern' : 'no rule matches the event',
+      }));
     for (const { name, record } of rules)
-      if (record.targets.length === 0) drop(`rule ${name} matches, but has no targets`);
+      if (record.targets.length === 0)
+        drop('unrouted', () => ({ reason: `rule ${name} matches, but has no targets` }));
   }
 }

@@ -62,15 +62,13 @@ function plan(services: AwsServices, one: HandOver, last: LastBody): Planned | u
   const { kind, key } = destinationOf(config, one.target.Arn);
   if (kind === 'other') {
     const reason = `${one.sender}: Polymq cannot deliver to this kind of target, only to SQS, SNS, buses, functions and API destinations`;
-    if (events.isObserved)
-      events.report({
-        event: 'dropped',
-        at: clock.now(),
-        resource: one.queue,
-        messageId: one.id,
-        consumer: key,
-        reason,
-      });
+    events.drop('undeliverable', () => ({
+      at: clock.now(),
+      resource: one.queue,
+      messageId: one.id,
+      consumer: key,
+      reason,
+    }));
     return undefined;
   }
   const message =

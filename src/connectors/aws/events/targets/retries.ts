@@ -48,7 +48,7 @@ function giveUp(job: Job, failure: Failure, counters: TargetCounters, exhausted?
       target: target.Arn,
       reason: whole,
     });
-    return { kind: 'drop', reason: whole };
+    return { kind: 'drop', dropReason: 'delivery-failed', reason: whole };
   }
   const details = {
     reason,

@@ -42,6 +42,6 @@ function publishTo(call: Call, recipient: Recipient, structureKey: string): stri
   const reason = recipientProblem(services, recipient);
   const isStructured = publication.structured !== undefined;
   if (reason === undefined) capture(services, { recipient, content: { ...publication, text }, isStructured });
-  else if (services.events.isObserved) reportTopicDrop(services, '', messageId, reason);
+  else reportTopicDrop(services, '', messageId, { dropReason: 'inactive-subscriber', reason });
   return messageId;
 }

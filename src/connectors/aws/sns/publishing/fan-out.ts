@@ -1,3 +1,4 @@
+import type { Drop } from '../../../../core/drop-reasons.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
@@ -19,6 +20,7 @@ import { textFor } from './publication.js';
 import type { Content, Publication } from './publication.js';
 import {
   provenanceOf,
+  reportCopyDrop,
   reportDuplicate,
   reportMissed,
   reportPublished,
@@ -141,8 +143,7 @@ async function deliverInOrder(
     const outcome = outcomes[i];
     if (outcome?.ok !== true)
       throw outcome?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
-    if (outcome.duplicate && services.events.isObserved)
-      reportDuplicate(services, topic.name, publications[i] as Publication, outcome.id);
+    if (outcome.duplicate) reportDuplicate(services, topic.name, publications[i] as Publication, outcome.id);
     return { MessageId: outcome.id, SequenceNumber: sequenceNumber(createdAt, outcome.sequence) };
   });
 }
@@ -171,7 +172,7 @@ function addCopies(
     hasSubscriptions = true;
     if (!subscription.confirmed || !subscription.live) {
       const reason = subscription.confirmed ? NOT_LIVE : 'the subscription is not confirmed';
-      if (isObserved) reportMissed(services, subscription, messageId, { event: 'dropped', reason });
+      reportCopyDrop(services, subscription, messageId, { dropReason: 'inactive-subscriber', reason });
       continue;
     }
     const text = textFor(publication, subscription.structureKey);
@@ -197,8 +198,11 @@ function addCopies(
     const draft = draftOrDeadLetter(services, subscription, content);
     if (draft !== undefined) into.push({ draft, subscription, content });
   }
-  if (isObserved && !hasSubscriptions)
-    reportTopicDrop(services, topic.name, messageId, 'the topic has no subscriptions');
+  if (!hasSubscriptions)
+    reportTopicDrop(services, topic.name, messageId, {
+      dropReason: 'unrouted',
+      reason: 'the topic has no subscriptions',
+    });
 }
 
 /** The subscriptions that get a copy or a dead letter of a publication, each with the queue that it goes to, if any. */
@@ -250,12 +254,11 @@ function draftOrDeadLetter(
   content: Content,
 ): QueueDraft | OutgoingMessage | undefined {
   const draft = draftFor(services, subscription, content);
-  if (typeof draft !== 'string') return draft;
-  const deadLetter = deadLetterDraft(services, subscription, content, draft);
+  if (!('dropReason' in draft)) return draft;
+  const deadLetter = deadLetterDraft(services, subscription, content, draft.reason);
   if (deadLetter !== undefined) return deadLetter;
   services.counters.fanOutDropped++;
-  if (services.events.isObserved)
-    reportMissed(services, subscription, content.messageId, { event: 'dropped', reason: draft });
+  reportCopyDrop(services, subscription, content.messageId, draft);
   return undefined;
 }
 
@@ -281,9 +284,13 @@ function draftFor(
   services: CopyServices,
   subscription: Subscription,
   content: Content,
-): QueueDraft | OutgoingMessage | string {
+): QueueDraft | OutgoingMessage | Drop {
   const { queueName, raw, key, record } = subscription;
-  if (subscription.captured) return recipientProblem(services, record) ?? 'the endpoint takes no messages';
+  if (subscription.captured)
+    return {
+      dropReason: 'inactive-subscriber',
+      reason: recipientProblem(services, record) ?? 'the endpoint takes no messages',
+    };
   if (queueName === undefined) {
     const copy = webhookCopy(deliveryChannel(key), services.config, record.topic, content);
     const provenance = provenanceOf(services, subscription, content);
@@ -292,16 +299,23 @@ function draftFor(
       : { ...copy, provenance: { ...provenance, consumer: endpointName(record.endpoint) } };
   }
   const queue = services.queues.find(queueName);
-  if (queue === undefined) return `the subscribed queue '${queueName}' does not exist`;
+  if (queue === undefined)
+    return { dropReason: 'target-missing', reason: `the subscribed queue '${queueName}' does not exist` };
   if (raw && content.attributes.length > ATTRIBUTES_MAX)
-    return `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`;
+    return {
+      dropReason: 'undeliverable',
+      reason: `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`,
+    };
   const body = queueBody(services, subscription, content);
   let bytes = body.length;
   if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);
   const plainBody = raw && contentBytes(content).plain;
   return bytes <= queue.messageBytesMax
     ? { queue, subscription, content, body, plainBody }
-    : `its ${bytes} bytes exceed the queue's MaximumMessageSize of ${queue.messageBytesMax}`;
+    : {
+        dropReason: 'undeliverable',
+        reason: `its ${bytes} bytes exceed the queue's MaximumMessageSize of ${queue.messageBytesMax}`,
+      };
 }
 
 /** Queue deliveries are signed only if configured, because signing costs more than everything else. */
@@ -363,10 +377,20 @@ async function handleRefused(
     if (copy === undefined || outcome?.ok !== false) continue;
     if (isPassing(outcome.error)) throw outcome.error;
     const deadLetter = deadLetterDraft(services, copy.subscription, copy.content, outcome.error.message);
-    if (deadLetter === undefined) services.counters.fanOutDropped++;
+    if (deadLetter === undefined) countRefused(services, outcome.error);
     else deadLetters.push(queueCopy(services, deadLetter, md5Hex(deadLetter.body)));
   }
-  if (deadLetters.length > 0) await services.broker.send(deadLetters);
+  if (deadLetters.length === 0) return;
+  for (const outcome of await services.broker.send(deadLetters)) {
+    if (outcome.ok) continue;
+    if (isPassing(outcome.error)) throw outcome.error;
+    countRefused(services, outcome.error);
+  }
+}
+
+function countRefused({ counters, events }: AwsServices, error: BrokerError): void {
+  counters.fanOutDropped++;
+  events.countRefusedCopy(error);
 }
 
 function isPassing({ kind }: BrokerError): boolean {

@@ -1,5 +1,11 @@
+import type { Drop } from '../../../../core/drop-reasons.js';
 import type { Provenance } from '../../../../core/message.js';
-import { newEvent, type EventDetails, type EventDraft } from '../../../../core/ports/observer.js';
+import {
+  newEvent,
+  type DropEvent,
+  type EventDetails,
+  type EventDraft,
+} from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../kit/outgoing/post-events.js';
 import { topicResource } from '../../access/requirements.js';
 import { attributeTexts } from '../../messages/event-views.js';
@@ -24,13 +30,15 @@ export function reportDuplicate(
   firstId: string,
 ): void {
   const { events } = services;
-  const published = publishedEvent(services, topic, duplicate);
-  published.messageId = firstId;
-  published.publication = events.nextPublication();
-  events.emit(published);
-  const { at, resource, publication } = published;
-  const reason = `duplicate of message ${firstId}, which had the same deduplication id "${duplicate.dedupId ?? ''}"`;
-  events.report({ event: 'dropped', at, resource, messageId: firstId, publication, reason });
+  events.drop('duplicate', () => {
+    const published = publishedEvent(services, topic, duplicate);
+    published.messageId = firstId;
+    published.publication = events.nextPublication();
+    events.emit(published);
+    const { at, resource, publication } = published;
+    const reason = `duplicate of message ${firstId}, which had the same deduplication id "${duplicate.dedupId ?? ''}"`;
+    return { at, resource, messageId: firstId, publication, reason };
+  });
 }
 
 function publishedEvent({ clock }: Services, topic: string, publication: Publication): EventDraft {
@@ -54,26 +62,38 @@ export function reportTopicDrop(
   { events, clock }: Services,
   topic: string,
   messageId: string,
-  reason: string,
+  { dropReason, reason }: Drop,
 ): void {
-  events.report({ event: 'dropped', at: clock.now(), resource: topicResource(topic), messageId, reason });
+  events.drop(dropReason, () => ({ at: clock.now(), resource: topicResource(topic), messageId, reason }));
 }
 
 /** Reports that a subscription gets no copy of a message. */
 export function reportMissed(
-  { events, clock }: Services,
-  { record, queueName }: Subscription,
+  services: Services,
+  subscription: Subscription,
   messageId: string,
-  details: EventDetails & { readonly event: 'filtered' | 'dropped' | 'dead-lettered' },
+  details: EventDetails & { readonly event: 'filtered' | 'dead-lettered' },
 ): void {
-  events.report({
+  services.events.report({ ...copyEvent(services, subscription, messageId), ...details });
+}
+
+export function reportCopyDrop(
+  services: Services,
+  subscription: Subscription,
+  messageId: string,
+  { dropReason, reason }: Drop,
+): void {
+  services.events.drop(dropReason, () => ({ ...copyEvent(services, subscription, messageId), reason }));
+}
+
+function copyEvent({ clock }: Services, { record, queueName }: Subscription, messageId: string): DropEvent {
+  return {
     at: clock.now(),
     resource: topicResource(record.topic),
     messageId,
     consumer: endpointName(record.endpoint),
     target: queueName === undefined ? undefined : queueChannel(queueName),
-    ...details,
-  });
+  };
 }
 
 /** Links a subscription's copy to its publish. Undefined while events are not observed. */

@@ -60,10 +60,9 @@ async function publishStepwise(
     messageIds: kept.map(({ i }) => messageIds[i] ?? ''),
     publishTime: clock.now(),
   });
-  if (services.events.isObserved)
-    for (const [i, message] of published.entries())
-      if (messages[i] === undefined)
-        reportDroppedByTopic(services, topicChannel(topic.id), messageIds[i] ?? '', message);
+  for (const [i, message] of published.entries())
+    if (messages[i] === undefined)
+      reportDroppedByTopic(services, topicChannel(topic.id), messageIds[i] ?? '', message);
   counters.published += kept.length;
   return encodePublishResponse(messageIds);
 }

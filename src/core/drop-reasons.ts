@@ -1,0 +1,47 @@
+import type { BrokerError } from './errors.js';
+
+/**
+ * Every reason for which the broker discards a message. The names are released as labels of `polymq_messages_dropped_total`, and
+ * docs/monitoring.md explains them. `event` is the kind of the trace event. `isChosen` is false where the loss is a fault that nobody
+ * asked for, and deploy/monitoring alerts on those.
+ */
+export const DROP_REASONS = {
+  unrouted: { event: 'dropped', isChosen: true },
+  filtered: { event: 'filtered', isChosen: true },
+  transformed: { event: 'dropped', isChosen: true },
+  duplicate: { event: 'dropped', isChosen: true },
+  aborted: { event: 'dropped', isChosen: true },
+  expired: { event: 'expired', isChosen: true },
+  retention: { event: 'expired', isChosen: true },
+  'log-retention': { event: 'expired', isChosen: true },
+  compacted: { event: 'dropped', isChosen: true },
+  overflow: { event: 'dropped', isChosen: true },
+  'queue-full': { event: 'dropped', isChosen: true },
+  rejected: { event: 'dropped', isChosen: true },
+  'delivery-limit': { event: 'dropped', isChosen: true },
+  purged: { event: 'purged', isChosen: true },
+  deleted: { event: 'dropped', isChosen: true },
+  'inactive-subscriber': { event: 'dropped', isChosen: true },
+  'access-denied': { event: 'dropped', isChosen: true },
+  'target-missing': { event: 'dropped', isChosen: false },
+  'dead-letter-unrouted': { event: 'dropped', isChosen: false },
+  undeliverable: { event: 'dropped', isChosen: false },
+  'delivery-failed': { event: 'dropped', isChosen: false },
+  'slow-subscriber': { event: 'dropped', isChosen: false },
+  loop: { event: 'dropped', isChosen: false },
+  'not-stored': { event: 'dropped', isChosen: false },
+  damaged: { event: 'dropped', isChosen: false },
+} as const;
+
+export type DropReason = keyof typeof DROP_REASONS;
+
+/** Why one message is dropped: the row of the table, and the sentence for its trace. */
+export interface Drop {
+  readonly dropReason: DropReason;
+  readonly reason: string;
+}
+
+/** For a copy that a queue refused, although it was not full. */
+export function refusedCopyReason({ kind }: BrokerError): DropReason {
+  return kind === 'not-found' ? 'deleted' : 'undeliverable';
+}

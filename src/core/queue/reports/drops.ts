@@ -1,0 +1,77 @@
+import type { CoreContext } from '../../core-context.js';
+import { DROP_REASONS, type Drop, type DropReason } from '../../drop-reasons.js';
+import type { EventDetails } from '../../ports/observer.js';
+import type { SettleReport } from '../../queue-types.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { BULK_EVENTS_MAX, idIn, isReporting, placeOf } from './reporting.js';
+
+/* Unlike the rest of this folder, these functions are called whether or not events are observed. */
+
+/** Counts messages of a queue that are traced elsewhere. A queue that holds the broker's own state counts nothing. */
+export function countDrops(core: CoreContext, queue: Queue, reason: DropReason, count = 1): void {
+  if (core.leadership.held && placeOf(core, queue) !== undefined) core.events.countDrops(reason, count);
+}
+
+/** Counts and traces a message that is discarded from its queue. Call it while the slot is in use. */
+export function reportDrop(
+  core: CoreContext,
+  { queue, slot }: { readonly queue: Queue; readonly slot: number },
+  reason: DropReason,
+  describe: () => EventDetails,
+): void {
+  const place = placeOf(core, queue);
+  if (place === undefined || !core.leadership.held) return;
+  core.events.drop(reason, () => ({
+    at: core.clock.now(),
+    resource: place.resource,
+    messageId: idIn(core, place, slot) ?? '',
+    queueSlot: slot,
+    ...describe(),
+  }));
+}
+
+/** Undefined if an acknowledgement with this report discards nothing. */
+export function dropReasonOf(report: SettleReport | undefined): DropReason | undefined {
+  if (report?.event === 'filtered') return 'filtered';
+  if (report?.event !== 'dropped') return undefined;
+  // A node of another release may send no reason, or one that this release lacks.
+  return report.dropReason in DROP_REASONS ? report.dropReason : 'undeliverable';
+}
+
+/**
+ * Runs `remove`, which discards many messages of a queue, and counts and traces them. Messages beyond `BULK_EVENTS_MAX`, and those that
+ * are not tracked, share one event without an id.
+ */
+export function reportRemoval(
+  core: CoreContext,
+  { base }: GroupedQueue,
+  { dropReason, reason, client }: Drop & { readonly client?: string | undefined },
+  remove: () => void,
+): void {
+  const { tracked, table } = core.queues;
+  const resource = isReporting(core) ? placeOf(core, base)?.resource : undefined;
+  const listed: { readonly messageId: string; readonly queueSlot: number }[] = [];
+  const before = table.used;
+  if (resource !== undefined)
+    tracked.onRelease = ({ id }, queueSlot) => {
+      if (id !== '' && listed.push({ messageId: id, queueSlot }) === BULK_EVENTS_MAX)
+        tracked.onRelease = undefined;
+    };
+  try {
+    remove();
+  } finally {
+    tracked.onRelease = undefined;
+  }
+  const count = before - table.used;
+  countDrops(core, base, dropReason, count);
+  if (resource === undefined) return;
+  const shared = { at: core.clock.now(), resource, client };
+  for (const message of listed) core.events.traceCountedDrop(dropReason, { ...shared, ...message, reason });
+  const rest = count - listed.length;
+  if (rest > 0)
+    core.events.traceCountedDrop(dropReason, {
+      ...shared,
+      messageId: '',
+      reason: `${reason}; messages not listed singly: ${rest}`,
+    });
+}
