@@ -7,6 +7,7 @@ export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */
   readonly retentionMs: number;
   readonly retentionCount: number;
+  /** A batch log keeps at least this much, and any other log at most. */
   readonly retentionBytes: number;
   /** The log has no settings of its own and uses the broker's `logRetention`, read at each start. */
   readonly inherited?: true;

@@ -4,6 +4,9 @@ import { EventIndex } from './event-index.js';
 import type { Subscription } from './subscription.js';
 import { FORGET_POSITION, type FanOutTarget, type LogSettings } from '../log-types.js';
 
+/** An allowance for the broker's own header of each batch, which its producer does not know of. */
+const UNCOUNTED_HEADER_BYTES = 48;
+
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog {
   readonly id: number;
@@ -73,9 +76,20 @@ export class EventLog {
     if (retentionBytes > 0) {
       let bytes = this.bytes;
       for (let s = this.index.first; s < first; s++) bytes -= this.index.length(s);
-      while (bytes > retentionBytes && first < last) bytes -= this.index.length(first++);
+      for (let s = last + 1; s < this.index.end && this.batches !== undefined; s++)
+        bytes -= this.index.length(s);
+      while (first < last && this.#isOverSize(bytes, first)) bytes -= this.index.length(first++);
     }
     return first;
+  }
+
+  /** Whether the event `first` goes, if the log has `bytes` from there on. In a batch log the limit is a floor for what remains. */
+  #isOverSize(bytes: number, first: number): boolean {
+    const { retentionBytes } = this.settings;
+    if (this.batches === undefined) return bytes > retentionBytes;
+    const rest = bytes - this.index.length(first);
+    const headers = Math.min((this.committed - first) * UNCOUNTED_HEADER_BYTES, rest / 2);
+    return rest - headers >= retentionBytes;
   }
 }
 

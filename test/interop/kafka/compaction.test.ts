@@ -1,5 +1,6 @@
 import { CompressionTypes } from 'kafkajs';
 import { describe, expect, it, vi } from 'vitest';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
 import { useServer } from '../../support/broker/server.js';
 import { batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
 
@@ -25,8 +26,8 @@ it('compacts and expires tombstones within one jump of the clock, and kafkajs re
   await send(false, ['b', '5']);
   await server().testApi!.advance({ advanceMs: 2 * DAY_MS });
   const { records, highWatermark } = await fetchFrom(await wireOf(server()), 'table', 0);
-  // Offsets 3 and 6 are the markers of the transactions that still have records.
-  expect([records.map(({ offset }) => offset), highWatermark]).toEqual([[1, 3, 4, 6], 9]);
+  // Offsets 3 and 6 are the markers of the transactions that still have records, and 8 is the last batch.
+  expect([records.map(({ offset }) => offset), highWatermark]).toEqual([[1, 3, 4, 6, 8], 9]);
 
   const seen: string[] = [];
   const consumer = await connected(kafka.consumer({ groupId: 'reader', maxWaitTimeInMs: 50 }));
@@ -38,6 +39,28 @@ it('compacts and expires tombstones within one jump of the clock, and kafkajs re
   await send(true, ['d', '6']);
   await vi.waitFor(() => expect(seen).toEqual(['1:2', '4:4', '9:6']), 20_000);
 });
+
+it.each([0, 1])(
+  'takes kafkajs to the end of a partition whose last batches are gone and that has %i left',
+  async (left) => {
+    const topic = `gap-${left}`;
+    const kafka = kafkaOf(server());
+    const producer = await connected(kafka.producer());
+    for (const value of ['0', '1', '2']) await producer.send({ topic, messages: [{ value, partition: 0 }] });
+    const { batches } = server().broker;
+    const channel = channelOf(topic);
+    const { logId } = await batches.measure({ channel, offset: 0, committedOnly: false });
+    await batches.rewrite({ channel, logId, remove: [0, 1, 2].slice(left), replace: [] });
+    const seen: string[] = [];
+    let reached = '';
+    const consumer = await connected(kafka.consumer({ groupId: topic, maxWaitTimeInMs: 50 }));
+    consumer.on(consumer.events.END_BATCH_PROCESS, ({ payload }) => (reached = payload.lastOffset));
+    await consumer.subscribe({ topic, fromBeginning: true });
+    await consumer.run({ eachMessage: async ({ message }) => void seen.push(message.offset) });
+    await expect.poll(() => reached).toBe('2');
+    expect(seen).toEqual(['0'].slice(0, left));
+  },
+);
 
 describe('in real time', () => {
   const running = useServer({ connectors: ['kafka'] });

@@ -69,11 +69,11 @@ describe('damaged bytes in a Kafka partition', () => {
     damage(store, 'the last', 8);
     const log = warningLog();
     const server = await start(store, log);
-    // An empty batch takes the client past the end.
+    // A filler takes the client past the end. Its marker lies before the offset that was asked for.
     expect(await fetchFrom(await wireOf(server), 'orders', 6)).toMatchObject({
       errorCode: 0,
       highWatermark: 7,
-      values: [],
+      records: [{ offset: 5 }],
     });
     expect(await consumed(server)).toEqual(['3:committed', '5:the middle', '7:new']);
     expect(log.lines.filter((line) => line.includes('kafka.orders'))).toHaveLength(2);

@@ -144,11 +144,4 @@ export const DIFFERENCES: readonly Difference[] = [
     'InitProducerId: own epoch during a transaction',
     '{producerId=#1 producerEpoch=4 ongoingTxnProducerId=-1 ongoingTxnProducerEpoch=-1}',
   ],
-
-  // A transaction's offsets apply when it commits, and replace those that a plain commit has stored in the meantime.
-  [
-    'transactional-offsets',
-    'OffsetFetch: the later commit wins',
-    '{groups=[{groupId=transactional-offsets topics=[{name=transactional-offsets partitions=[{committedOffset=2 committedLeaderEpoch=-1}]}]}]}',
-  ],
 ];

@@ -293,7 +293,7 @@ describe('changes to a topic', () => {
     }
     clock.advance(2_000);
     await alter(wire, 'timed', 'retention.ms', '1000');
-    await alter(wire, 'sized', 'retention.bytes', '1500');
+    await alter(wire, 'sized', 'retention.bytes', '1000');
     const startOf = async (name: string) => (await fetchFrom(wire, name, 2, { partition: 1 })).logStartOffset;
     await expect.poll(async () => [await startOf('timed'), await startOf('sized')]).toEqual([2, 1]);
   });

@@ -144,10 +144,34 @@ describe('what is kept', () => {
     await rig.write('a=1 b=1', 'a');
     expect(await rig.after(3 * DAY_MS)).toEqual(['1:b=1', '2:a']);
     expect(await rig.after(DAY_MS - 1_000)).toEqual(['1:b=1', '2:a']);
-    expect(await rig.after(1_000)).toEqual(['1:b=1']);
+    await rig.write('c=1');
+    expect(await rig.after(1_000)).toEqual(['1:b=1', '3:c=1']);
+    expect(rig.events.drops.get('compacted')).toBe(2);
+    await rig.advance(DAY_MS);
     rig.reads = 0;
     await rig.advance(DAY_MS);
     expect(rig.reads).toBe(0);
+  });
+
+  it('the last record of a partition, until another follows', async () => {
+    const rig = await start({ 'min.cleanable.dirty.ratio': '0' });
+    await rig.write('a=1 b=1', 'a b');
+    await rig.advance(DAY_MS);
+    expect(await rig.after(3 * DAY_MS)).toEqual(['3:b']);
+    await rig.write('c=1');
+    expect(await rig.after(DAY_MS)).toEqual(['4:c=1']);
+  });
+
+  it('at least retention.bytes', async () => {
+    const rig = await start({ 'cleanup.policy': 'delete', 'retention.bytes': '10000' });
+    for (const size of [6_000, 6_000, 6_000, ...Array<number>(200).fill(10)]) {
+      await rig.write(`k=${'x'.repeat(size)}`);
+      const batches = await rig.batches();
+      const bytes = batches.reduce((sum, { body }) => sum + body.length, 0);
+      if (batches[0]!.offset > 0) expect(bytes).toBeGreaterThanOrEqual(10_000);
+      expect(bytes - batches[0]!.body.length).toBeLessThan(20_000);
+      expect(rig.events.drops.get('log-retention')).toBe(batches[0]!.offset);
+    }
   });
 
   it("other protocols' messages by their key, and all without one", async () => {
@@ -316,6 +340,7 @@ describe('against a model', () => {
     await check();
     const table = tableOf(written);
     const stored = await rig.stored();
+    expect(stored.pop()).toBe(`${end - 1}:abort`);
     expect(stored.filter((text) => !text.endsWith('commit'))).toEqual(
       table.map(({ offset, text }) => `${offset}:${text}`),
     );

@@ -51,6 +51,8 @@ export class Pass {
   /** The records that the next rewrite removes. */
   #removed = 0;
   #end: number;
+  /** Of the partition, when it was last read. */
+  #lastOffset = -1;
 
   constructor(request: PassRequest) {
     this.#request = request;
@@ -136,7 +138,8 @@ export class Pass {
   #hasExpired(offset: number): boolean {
     const { from, expiredBefore } = this.#request;
     this.#hasExpiring ||= offset >= from && offset < this.#end;
-    return offset < expiredBefore;
+    // Kafka never compacts its active segment, and readers wait for the last offset to know that they have caught up.
+    return offset < expiredBefore && offset !== this.#lastOffset;
   }
 
   /** The batches from the one that holds `offset`, up to the end of the pass. */
@@ -153,6 +156,7 @@ export class Pass {
         committedOnly: true,
       });
       if (page.logId !== logId) throw new BrokerError('not-found', `Log '${channel}' was deleted`);
+      this.#lastOffset = page.offsets.end - 1;
       const isAborted = abortedIn(page);
       for (const batch of page.batches) {
         if (batch.offset >= this.#end) return;

@@ -14,6 +14,7 @@ import { requireGroupId } from './limits.js';
 import {
   isOfCurrentTopic,
   keyPrefixOf,
+  committedOffset,
   offsetChanges,
   OFFSETS_KIND,
   staleOffsetKeys,
@@ -49,7 +50,8 @@ export interface CommitEvent extends CommittedOffset {
 export class GroupCoordinator {
   readonly context: GroupContext;
   /** The transaction coordinator sets this. It returns the offsets that open transactions are about to commit for a group. */
-  pendingOffsets: (groupId: string) => readonly Pick<NewOffset, 'topicId' | 'partition'>[] = () => [];
+  pendingOffsets: (groupId: string) => readonly Pick<NewOffset, 'topicId' | 'partition' | 'order'>[] =
+    () => [];
   /** Called for each partition once its commit is durable. It must not throw. */
   onCommit: ((event: CommitEvent) => void) | undefined;
   readonly #registry: RegistryView;
@@ -63,6 +65,7 @@ export class GroupCoordinator {
   #expiry: Timer | undefined;
   #hasWarnedOfLimit = false;
   #topicsVersion = 0;
+  #lastOrder = 0;
 
   constructor(config: KafkaConfig, { ownBroker, clock, ids, log }: CoordinatorContext) {
     this.#registry = ownBroker.registry;
@@ -167,6 +170,16 @@ export class GroupCoordinator {
     group.validateCommit(member, isTransactional);
   }
 
+  /** Ranks offsets after all that the group has been sent so far, also through an earlier leader. */
+  ordered(commit: GroupCommit): GroupCommit {
+    const { groupId, offsets } = commit;
+    const stored = offsets.map((one) => committedOffset(this.#registry, groupId, one));
+    for (const earlier of [...stored, ...this.pendingOffsets(groupId)])
+      this.#lastOrder = Math.max(this.#lastOrder, earlier?.order ?? 0);
+    const order = ++this.#lastOrder;
+    return { ...commit, offsets: offsets.map((one) => ({ ...one, order })) };
+  }
+
   /** Commits offsets after all earlier commits, and atomically with `alsoChanges`, such as the end of a transaction. */
   async commit(commits: readonly GroupCommit[], alsoChanges: readonly EntryChange[] = []): Promise<void> {
     // The limit has been checked, and a transaction that has been decided must not fail on it.
@@ -180,6 +193,8 @@ export class GroupCoordinator {
         const hasMembers = (this.#groups.get(commit.groupId)?.summary.memberCount ?? 0) > 0;
         for (const change of offsetChanges(this.#registry, commit, this.context.clock.now())) {
           const old = batch.get(change.kind, change.key) as CommittedOffset | undefined;
+          // As in Kafka, the offset that was sent last wins, whenever its transaction commits.
+          if ((old?.order ?? 0) > (change.value.order ?? Infinity)) continue;
           // Idle consumers repeat their commits. The time of a commit matters only in an empty group, so this saves the write.
           const value =
             hasMembers && old?.offset === change.value.offset

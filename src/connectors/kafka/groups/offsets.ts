@@ -17,6 +17,8 @@ export interface NewOffset extends TopicPartition {
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
+  /** Rises with the time at which offsets were sent. Only those of a transaction, and those that compete with one, have it. */
+  readonly order?: number;
 }
 
 export interface GroupCommit {
@@ -88,10 +90,21 @@ export function offsetChanges(
 ): (EntryChange & { readonly value: CommittedOffset })[] {
   return offsets
     .filter((one) => isOfCurrentTopic(registry, one))
-    .map(({ topic, topicId, partition, offset, leaderEpoch, metadata }) => ({
+    .map(({ topic, topicId, partition, offset, leaderEpoch, metadata, order }) => ({
       do: 'put',
       kind: OFFSETS_KIND,
       key: offsetKeyOf(groupId, { topicId, partition }),
-      value: { groupId, topic, topicId, partition, offset, leaderEpoch, metadata, clientId, committedAt },
+      value: {
+        groupId,
+        topic,
+        topicId,
+        partition,
+        offset,
+        leaderEpoch,
+        metadata,
+        clientId,
+        committedAt,
+        ...(order !== undefined && { order }),
+      },
     }));
 }

@@ -96,7 +96,8 @@ function offsetOperations(
     requireCommitSize(request);
     if (version >= MEMBER_EPOCH_FROM && generation >= 0) requireGroup(coordinator, groupId);
     coordinator.validateCommit(request, { isTransactional: false });
-    await coordinator.commit([request]);
+    const hasRivals = coordinator.pendingOffsets(groupId).length > 0;
+    await coordinator.commit([hasRivals ? coordinator.ordered(request) : request]);
   };
   return {
     commitOffsets,

@@ -1,11 +1,13 @@
-import type { BatchPage, StoredBatch } from '../../../core/batch-types.js';
+import { NO_PRODUCER, type BatchPage, type StoredBatch } from '../../../core/batch-types.js';
 import { buildBatch } from '../wire/batch/build.js';
 import { buildControlBatch } from '../wire/batch/control.js';
-import { setBaseOffset, setLeaderEpoch } from '../wire/batch/header.js';
+import { AT, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.js';
 import { recordOfMessage } from './translator.js';
 
 /** A log is never truncated when its leader changes, so clients need not tell leaders apart. */
 export const LEADER_EPOCH = 0;
+
+const OFFSET_DELTA_MAX = 2 ** 31 - 1;
 
 const ABORT_MARKER: Omit<StoredBatch, 'producerId' | 'offset'> = {
   kind: 'abort',
@@ -32,12 +34,31 @@ export function wireBatchOf(batch: StoredBatch): Uint8Array {
   return body;
 }
 
-/** The batches of a page that was read from `offset`. Where only removed records follow, an empty batch takes the client past them. */
+/** The batches of a page that was read from `offset`. Where only removed records follow, a filler takes the client past them. */
 export function wireBatchesOf(page: BatchPage, offset: number): Uint8Array[] {
   const { next } = page;
   const batches = page.aborted.length === 0 ? page.batches : withAbortMarkers(page);
   if (batches.length > 0 || next <= offset) return batches.map(wireBatchOf);
-  return [buildBatch([], { baseOffset: next - 1, partitionLeaderEpoch: LEADER_EPOCH })];
+  return [fillerOf(offset, next)];
+}
+
+/**
+ * A batch that spans the removed offsets `[from, to)`. It cannot be empty, because kafka-go would start again from the beginning and
+ * kafkajs would never advance. Its one record is a marker of no producer. That lies before `from` if it can, since kafka-go shows markers.
+ */
+function fillerOf(from: number, to: number): Uint8Array {
+  const baseOffset = from === 0 ? to - 1 : from - 1;
+  const batch = buildControlBatch({
+    outcome: 'commit',
+    producerId: NO_PRODUCER,
+    producerEpoch: -1,
+    timestamp: 0,
+    baseOffset,
+    partitionLeaderEpoch: LEADER_EPOCH,
+  });
+  batch.writeInt32BE(Math.min(to - 1 - baseOffset, OFFSET_DELTA_MAX), AT.lastOffsetDelta);
+  updateCrc(batch);
+  return batch;
 }
 
 /** Replaces abort markers that were set aside as damaged. Without its marker, a client would drop the producer's next transaction too. */

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { groupOperations } from '../groups/operations.js';
 import { CoreRig } from '../../../../test/support/kafka/core-rig.js';
 import { GroupCoordinator } from '../groups/coordinator.js';
 import { committedOffset } from '../groups/offsets.js';
@@ -334,5 +335,37 @@ describe('records without a transaction', () => {
       await rig.ask.abortIfLate({ topic: 'a', partition: 0, producerId: producer.producerId, lateOffset: 0 }),
     ).toBe(false);
     expect(rig.transaction?.state).toBe('Ongoing');
+  });
+});
+
+describe.each([false, true])('the offset that was sent last wins (with crashes: %s)', (crashes) => {
+  it.each([
+    ['plain end', 3],
+    ['plain resend end', 7],
+    ['plain end plain', 3],
+    ['end plain', 3],
+    ['rival end', 5],
+    ['plain rival end', 5],
+    ['rival resend end', 7],
+  ])('after a transaction has sent 7: %s', async (script, expected) => {
+    const { rig, producer } = await begun();
+    const place = { topic: 'a', topicId: findTopic(rig.broker.registry, 'a')!.id, partition: 0 };
+    const steps: Record<string, () => Promise<void>> = {
+      plain: () =>
+        groupOperations(rig.groups).setOffsets({ groupId: 'g', offsets: [{ ...place, offset: 3 }] }),
+      resend: () => rig.addOffset(producer),
+      end: () => rig.ask.end({ ...producer, commits: true }),
+      async rival() {
+        const rival = await rig.init(null, 'rival');
+        await rig.ask.addGroup({ ...rival, groupId: 'g' });
+        await rig.addOffset(rival, { offsets: [{ ...place, offset: 5, leaderEpoch: -1, metadata: '' }] });
+        await rig.ask.end({ ...rival, commits: true });
+      },
+    };
+    for (const step of script.split(' ')) {
+      if (crashes) await rig.crash();
+      await steps[step]!();
+    }
+    expect(await rig.visible()).toEqual({ ...COMMITTED, offset: expected });
   });
 });

@@ -71,7 +71,10 @@ export function transactionOperations(coordinator: TransactionCoordinator): Tran
       }),
     addOffsets: (request) =>
       asHolder(request, async (transaction) => {
-        const next = withinLimit(withOffsets(transaction, request), ErrorCode.INVALID_COMMIT_OFFSET_SIZE);
+        const next = withinLimit(
+          withOffsets(transaction, coordinator.groups.ordered(request)),
+          ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
+        );
         coordinator.groups.validateCommit(request, { isTransactional: true });
         await coordinator.save(request.transactionalId, next);
       }),
