@@ -23,6 +23,8 @@ export class WebSocketStream extends Duplex {
     this.#messages = messages;
     socket.on('message', (data: RawData, isBinary: boolean) => this.#onMessage(data, isBinary));
     socket.once('close', () => {
+      // What came before the close is in memory already, so even a paused reader gets it: each `read` emits `data`.
+      while (this.read() !== null);
       this.push(null);
       this.destroy();
     });
@@ -62,6 +64,11 @@ export class WebSocketStream extends Duplex {
   }
 
   #send(bytes: Buffer, done?: (error?: Error | null) => void): void {
+    // A failed write would destroy the stream together with its unread input. The close event follows.
+    if (this.#socket.readyState !== this.#socket.OPEN) {
+      done?.();
+      return;
+    }
     this.bytesWritten += bytes.length;
     const binary = this.#messages !== 'text' || !isUtf8(bytes);
     this.#socket.send(bytes, { binary, compress: false }, done);

@@ -121,9 +121,15 @@ export class Connection implements KitSession {
   destroy(): void {
     this.output.close();
     this.context.socket.destroy();
-    if (this.#isHeld && this.#state === 'open') this.#state = 'gone';
+    if (this.#state === 'open') this.#readRest();
     else if (this.#state !== 'gone') this.fail(undefined);
     if (this.isClosed) this.#timer?.cancel();
+  }
+
+  #readRest(): void {
+    this.#state = 'gone';
+    for (let chunk: unknown; (chunk = this.#stream.read()) !== null;) this.#framer.push(chunk as Buffer);
+    if (!this.#isHeld) this.#read();
   }
 
   describe(): ReturnType<KitSession['describe']> {

@@ -68,7 +68,7 @@ export class WebSockets {
             hasLoggedIn: () => !needsLogin || connection?.peer !== undefined,
           });
           const stream = new WebSocketStream(webSocket);
-          // A write to a WebSocket that is closing fails, and the socket's close event follows.
+          // A write to a broken connection fails, and the socket's close event follows.
           connection = new Connection(
             context,
             shared,

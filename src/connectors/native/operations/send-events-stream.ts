@@ -115,9 +115,8 @@ class EventStream {
       this.#gatheredBytes = 0;
       const storing = this.#service.placement === undefined ? this.#store(events) : this.#storeApart(events);
       for (const result of await storing) this.#writer.write(result);
-      // Reading resumes only after the client has read its results.
-      if (!(await this.#writer.ready())) break;
-      this.#resume();
+      // Reading resumes only after the client has read its results. If it has left, what it sent is still stored.
+      if (await this.#writer.ready()) this.#resume();
     }
     this.#isStoring = false;
     this.#endWhenDone();
