@@ -49,6 +49,8 @@ export interface QueueSettings {
   readonly overflow: 'drop-head' | 'reject' | 'reject-dead-letter';
   /** Caps each message's `expirationMs`; 0 = no TTL, `NOTHING` = zero. Expiry follows `deadLetter`. */
   readonly messageTtlMs: number;
+  /** The topic of the same name, if the queue was made for sends that reached none of its subscribers. The core only stores this. */
+  readonly standsInFor?: { readonly kind: string; readonly id: string };
   /** Unconsumed messages older than this are dropped, never dead-lettered; 0 = kept. */
   readonly retentionMs: number;
   /** Longest delay in an ordered group, from enqueue time, also for waiting messages. Absent: no limit. */

@@ -129,12 +129,15 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   app.get('/api/v1/overview', (request) => overviewOf(options.overview, clients.brokerOf(request)));
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
-  queueRoutes(app, clients, options.resources);
+  queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);
   await nextTurn();
   messageRoutes(app, { clients, source: options.resources, ids: options.ids });
   publishRoutes(app, clients, options.resources, options.resourceAdmin?.service);
   partitionRoutes(app, clients, options.resources);
-  logRoutes(app, clients, options.clock, options.resources);
+  logRoutes(app, clients, options.clock, {
+    source: options.resources,
+    service: options.resourceAdmin?.service,
+  });
   await nextTurn();
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
   if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);

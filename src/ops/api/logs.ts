@@ -1,5 +1,8 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
+import { sendTargetOf, unheardWarning } from '../messages/implicit-topics.js';
+import type { ResourceService } from '../resources/resource-service.js';
+import { probeFor } from './publish.js';
 import type { Clock } from '../../base/clock.js';
 import type { Broker } from '../../core/broker-api.js';
 import { channelName } from '../../core/channel-name.js';
@@ -35,7 +38,10 @@ export function logRoutes(
   app: FastifyInstance,
   clients: ApiClients,
   clock: Clock,
-  source: ResourceSource | undefined,
+  {
+    source,
+    service,
+  }: { readonly source: ResourceSource | undefined; readonly service: ResourceService | undefined },
 ): void {
   app.get('/api/v1/logs', async (request): Promise<Json<'LogList'>> => {
     const broker = clients.brokerOf(request);
@@ -56,7 +62,11 @@ export function logRoutes(
     const sender = clients.senderOf(request);
     const client = clients.clientOf(request);
     const resources = await Resources.open(source, client);
-    const topic = resources.topicOf(channel);
+    const { topic, unheard } = await sendTargetOf(
+      resources,
+      channel,
+      probeFor({ clients, source, service }, request),
+    );
     const hasTopicOptions = messages.some(isForTopic);
     if (topic !== undefined && (!topic.usesLog || hasTopicOptions))
       return reply
@@ -68,10 +78,12 @@ export function logRoutes(
       // A partition that a topic does not have must not become a plain log.
       { createMissing: topic?.partitions === undefined },
     );
+    const warnings =
+      unheard === undefined ? [...resources.warningsFor(channel, 'log')] : [unheardWarning(unheard, 'log')];
+    if (messages.some(({ delayMs = 0, expirationMs }) => delayMs > 0 || expirationMs !== undefined))
+      warnings.push('delayMs and expirationMs apply only to queues, so they were ignored.');
     const results = stored.map(({ id, sequence }) => ({ id, sequence }));
-    return reply
-      .status(201)
-      .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'log')));
+    return reply.status(201).send(withWarnings<Json<'SendResults'>>({ results }, warnings));
   });
 
   readRoute(app, clients, clock, source);

@@ -1,8 +1,10 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
+import type { Json } from './responses/json.js';
+import type { Probe } from '../messages/implicit-topics.js';
 import { structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName } from '../../core/channel-name.js';
-import { canPublishHere, runPublish, type PublishCall } from '../messages/publish.js';
+import { canPublishHere, probeOf, runPublish, type PublishCall } from '../messages/publish.js';
 import type { ResourceService } from '../resources/resource-service.js';
 import type { ResourceKey } from '../resources/types.js';
 import type { ApiClients } from './clients.js';
@@ -36,6 +38,29 @@ export const publishBody = structure({
   dryRun: v.optional(v.boolean(), false),
 });
 
+interface Parts {
+  readonly clients: ApiClients;
+  readonly source: ResourceSource | undefined;
+  readonly service: ResourceService | undefined;
+}
+
+/** In a cluster, some connectors run only on the controller's leader. */
+async function runWhereServed(
+  { clients, source, service }: Parts,
+  request: FastifyRequest,
+  call: PublishCall,
+): Promise<unknown> {
+  const client = clients.clientOf(request);
+  const senderId = clients.senderOf(request);
+  return service === undefined || (await canPublishHere(source, client, call))
+    ? runPublish(source, { client, senderId }, call)
+    : service.run({ clientId: client.clientId, senderId, host: request.hostname }, call);
+}
+
+export function probeFor(parts: Parts, request: FastifyRequest): Probe {
+  return async (topic) => (await runWhereServed(parts, request, probeOf(topic))) as Json<'Destinations'>;
+}
+
 /** Publishes one message as a client of the resource's protocol would. */
 export function publishRoutes(
   app: FastifyInstance,
@@ -49,14 +74,8 @@ export function publishRoutes(
     reply: FastifyReply,
     to: PublishCall['to'],
   ): Promise<unknown> => {
-    const client = clients.clientOf(request);
-    const senderId = clients.senderOf(request);
     const call = { do: 'publish', to, message: readBody(publishBody, request.body) } as const;
-    // In a cluster, only the controller's leader runs the AMQP connector.
-    const answer =
-      service === undefined || (await canPublishHere(source, client, call))
-        ? await runPublish(source, { client, senderId }, call)
-        : await service.run({ clientId: client.clientId, senderId, host: request.hostname }, call);
+    const answer = await runWhereServed({ clients, source, service }, request, call);
     return reply.status(call.message.dryRun ? 200 : 201).send(answer);
   };
 

@@ -1,5 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
+import { createStandIn, sendTargetOf, unheardWarning } from '../messages/implicit-topics.js';
+import type { ResourceService } from '../resources/resource-service.js';
+import { probeFor } from './publish.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
@@ -48,6 +51,7 @@ export const moveBody = structure({ to: v.string(), max: v.optional(count, MESSA
 interface Context {
   readonly clients: ApiClients;
   readonly source: ResourceSource | undefined;
+  readonly service: ResourceService | undefined;
 }
 
 interface OfChannel {
@@ -58,8 +62,9 @@ export function queueRoutes(
   app: FastifyInstance,
   clients: ApiClients,
   source: ResourceSource | undefined,
+  service: ResourceService | undefined,
 ): void {
-  const context = { clients, source };
+  const context = { clients, source, service };
   inspectionRoutes(app, context);
   sendRoute(app, context);
   removalRoutes(app, context);
@@ -138,12 +143,13 @@ function sendRoute(app: FastifyInstance, context: Context): void {
     const client = clients.clientOf(request);
     const senderId = clients.senderOf(request);
     const resources = await resourcesOf(context, request);
-    const topic = resources.topicOf(channel);
+    const { topic, unheard } = await sendTargetOf(resources, channel, probeFor(context, request));
     if (topic !== undefined)
       return reply
         .status(201)
         .send(await sendToTopic({ client, senderId, manager: resources.manager }, topic, messages));
     rejectTopicOptions(channel, messages);
+    if (unheard !== undefined) await createStandIn(client, unheard);
     const outcomes = await client.broker.send(
       messages.map((message) => outgoing(channel, senderId, message)),
       { createMissing: true },
@@ -156,7 +162,14 @@ function sendRoute(app: FastifyInstance, context: Context): void {
     );
     return reply
       .status(201)
-      .send(withWarnings<Json<'SendResults'>>({ results }, resources.warningsFor(channel, 'queue')));
+      .send(
+        withWarnings<Json<'SendResults'>>(
+          { results },
+          unheard === undefined
+            ? resources.warningsFor(channel, 'queue')
+            : [unheardWarning(unheard, 'queue')],
+        ),
+      );
   });
 }
 

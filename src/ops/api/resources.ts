@@ -59,6 +59,17 @@ export class Resources {
       .find((topic) => topic?.usesLog === true);
   }
 
+  /** The implicit topic of this name, also if a queue stands in for it. */
+  implicitTopicOf(channel: ChannelName): Resource | undefined {
+    const { manager } = this;
+    const key = this.#broker.queueStats(channel)?.settings.standsInFor;
+    const topic =
+      key !== undefined && manager.kinds.includes(key.kind)
+        ? manager.collection(key.kind).get(key.id)
+        : this.#topic(channel);
+    return topic?.isImplicit === true && topic.channel === channel ? topic : undefined;
+  }
+
   /** The resource that depends on this queue, under any of the queue's names. */
   ownerOf(channel: ChannelName): Resource | undefined {
     return this.#resourcesOf(channel).find(({ queueDeletion }) => queueDeletion !== undefined);

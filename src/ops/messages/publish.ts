@@ -1,3 +1,4 @@
+import { createStandIn, sendTargetOf } from './implicit-topics.js';
 import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
 import {
   cannotPublish,
@@ -62,7 +63,9 @@ export async function canPublishHere(
   const resources = await Resources.open(source, client);
   const { manager } = resources;
   const resource =
-    typeof to === 'string' ? resourceNamed(resources, client, to) : manager.collection(to.kind).get(to.id);
+    typeof to === 'string'
+      ? (resources.implicitTopicOf(to) ?? resourceNamed(resources, client, to))
+      : manager.collection(to.kind).get(to.id);
   return resource !== undefined && manager.collection(resource.kind).publish !== undefined;
 }
 
@@ -77,9 +80,14 @@ export async function runPublish(
 ): Promise<Json<'PublishResult' | 'Destinations'>> {
   const resources = await Resources.open(source, client);
   const { manager } = resources;
+  const implicit =
+    typeof to === 'string'
+      ? await implicitTargetOf(source, resources, { client, senderId }, { to, saved, dryRun, ...rest })
+      : undefined;
   if (typeof to === 'string' && (saved ?? rest.properties) !== undefined && !dryRun)
     await createIfNative(resources, client, to);
-  const resource = typeof to === 'string' ? existing(resources, client, to) : manager.get(client, to);
+  const resource =
+    implicit ?? (typeof to === 'string' ? existing(resources, client, to) : manager.get(client, to));
   manager.publisherOf(client, resource);
   const refusal = (text: string): BrokerError =>
     cannotPublish(resource, new BrokerError('invalid-argument', text));
@@ -110,6 +118,40 @@ export async function runPublish(
     ...(vanishes ? [vanishedWarning(resource)] : []),
   ];
   return withWarnings<Json<'PublishResult'>>({ messageId: ids[0] as string }, warnings);
+}
+
+/** The call that shows whether a topic has subscribers. */
+export function probeOf({ kind, id }: Resource): PublishCall {
+  return {
+    do: 'publish',
+    to: { kind, id },
+    message: { body: '', bodyEncoding: 'text', attributes: {}, dryRun: true },
+  };
+}
+
+/** The implicit topic of this name, if the message is for it. Otherwise a restore gets a queue, as a plain send does. */
+async function implicitTargetOf(
+  source: ResourceSource | undefined,
+  resources: Resources,
+  actor: Actor & { readonly client: Client },
+  {
+    to,
+    saved,
+    properties,
+    dryRun,
+  }: Pick<PublishCall['message'], 'saved' | 'properties' | 'dryRun'> & { readonly to: ChannelName },
+): Promise<Resource | undefined> {
+  const implicit = resources.implicitTopicOf(to);
+  if (implicit === undefined || resources.manager.collection(implicit.kind).publish === undefined)
+    return undefined;
+  if (properties !== undefined || saved?.protocol === protocolOf(implicit.kind)) return implicit;
+  const { topic } = await sendTargetOf(
+    resources,
+    to,
+    async (one) => (await runPublish(source, actor, probeOf(one))) as Json<'Destinations'>,
+  );
+  if (topic === undefined && saved !== undefined && !dryRun) await createStandIn(actor.client, implicit);
+  return topic;
 }
 
 function typesOf({ attributes }: SavedJson): Tags {

@@ -82,6 +82,8 @@ export interface Resource {
   readonly role: 'topic' | 'queue' | 'internal' | 'route' | 'reader';
   /** The resource is stored in the log of this name. */
   readonly usesLog: boolean;
+  /** A topic that nobody has to create, because every name is one. */
+  readonly isImplicit?: boolean;
   /** Of a topic that is divided into batch logs: their names, by partition. The first is `channel`. */
   readonly partitions?: () => readonly ChannelName[];
   /** Set by `find` for the name of a further partition, which need not exist. A publish then goes to that partition. */

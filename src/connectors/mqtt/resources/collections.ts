@@ -49,6 +49,7 @@ function topicResource(name: string, services: Services | undefined): Resource {
     );
   return {
     ...basicsOf(TOPIC, name, topicChannel(name)),
+    isImplicit: true,
     ...(hasWildcards(name) && { type: 'MQTT topic filter' }),
     describe: () => ({ definition: { name }, links: links() }),
     routing: () => ({ links: links(), isBuiltIn: links().length === 0 }),
