@@ -8,7 +8,7 @@ import { invalid, limitExceeded } from './errors.js';
 import type { RuleTarget } from './records.js';
 import { isJsonPath } from './routing/json-path.js';
 import { undeclaredPlaceholder } from './routing/target-input.js';
-import { requireTargetAccess } from './targets/access.js';
+import { requireTargetAccess, warnIfUnsupported } from './targets/access.js';
 import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX } from './targets/attempts.js';
 import { destinationOf } from './targets/target.js';
 
@@ -43,6 +43,7 @@ export function withTargets(
   for (const target of given) {
     checkTarget(services.config, target);
     requireTargetAccess(client, services.config, target);
+    warnIfUnsupported(services, target);
   }
   return [...targets.values()];
 }

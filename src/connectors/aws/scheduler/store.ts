@@ -5,7 +5,7 @@ import { nameOfKey } from '../../kit/access/namespaces.js';
 import type { Listing } from '../../kit/resources/listing.js';
 import { whole } from '../../kit/schemas/shapes.js';
 import type { AwsConfig } from '../config.js';
-import { requireTargetAccess } from '../events/targets/access.js';
+import { requireTargetAccess, warnIfUnsupported } from '../events/targets/access.js';
 import { keyOf, namespaceOf } from '../namespaces/namespaces.js';
 import type { Call } from '../operation.js';
 import { pageOf, type Page } from '../requests/paging.js';
@@ -75,13 +75,13 @@ export function requireSchedule(call: Call, need: 'see' | 'write'): RegistryEntr
 }
 
 /** The settings of a request. The client needs write access to all that the schedule will send to. */
-export function permittedSettings(
-  { input, client, services: { config } }: Call,
-  key: string,
-): ScheduleSettings {
+export function permittedSettings({ input, client, services }: Call, key: string): ScheduleSettings {
+  const { config } = services;
   const settings = readSettings(input);
-  for (const { target } of sendingsOf(settings.Target, namespaceOf(config, key)))
+  for (const { target } of sendingsOf(settings.Target, namespaceOf(config, key))) {
     requireTargetAccess(client, config, target);
+    warnIfUnsupported(services, target);
+  }
   return settings;
 }
 

@@ -1,3 +1,4 @@
+import type { AwsServices } from '../../operation.js';
 import type { Client } from '../../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { topicResource } from '../../access/requirements.js';
@@ -27,4 +28,13 @@ export function requireTargetAccess(
     const channel = arn === undefined ? undefined : channelOf(destinationOf(config, arn));
     if (channel !== undefined) client?.require('queue', 'write', channel);
   }
+}
+
+/** Such a target is accepted, so that a stack which has one can be deployed. */
+export function warnIfUnsupported({ config, log }: AwsServices, { Arn }: TargetDescription): void {
+  if (destinationOf(config, Arn).kind === 'other')
+    log.warn(
+      'Polymq cannot deliver to this kind of EventBridge or Scheduler target, and will drop its messages',
+      { target: Arn },
+    );
 }

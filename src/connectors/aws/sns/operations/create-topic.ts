@@ -30,7 +30,8 @@ export const createTopic = retriedOperation({
     const name = keyOf(services.config, givenName);
     const tags = Object.fromEntries(readTags(input));
     const policy = optionalText(input, 'DataProtectionPolicy') ?? '';
-    const dataProtectionPolicy = policy === '' ? undefined : readDataProtectionPolicy(policy);
+    const dataProtectionPolicy =
+      policy === '' ? undefined : readDataProtectionPolicy(policy, call.services.log);
     const answer = { TopicArn: topicArn(services.config, name) };
     const known = services.topics.find(name);
     if (known !== undefined && known.record.isImplied !== true) {

@@ -16,7 +16,7 @@ export const putDataProtectionPolicy = operation({
     const find = () => topicOf(call, input, 'ResourceArn');
     const text = optionalText(input, 'DataProtectionPolicy');
     if (text === undefined) throw invalidSnsParameter('DataProtectionPolicy');
-    const dataProtectionPolicy = text === '' ? undefined : readDataProtectionPolicy(text);
+    const dataProtectionPolicy = text === '' ? undefined : readDataProtectionPolicy(text, call.services.log);
     if (find().fifo) {
       throw invalidSnsParameter('DataProtectionPolicy Reason: not supported for FIFO topics');
     }
