@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseExactJson, stringifyExactJson } from './exact-json.js';
+import { keepingNumbers, parseExactJson, stringifyExactJson } from './exact-json.js';
 
 it('keeps large integers exact, and leaves strings and other numbers alone', () => {
   const text =
@@ -17,4 +17,13 @@ it('keeps large integers exact, and leaves strings and other numbers alone', () 
 
 it('rejects a large integer where JSON allows no number', () => {
   expect(() => parseExactJson('{9007199254740993:1}')).toThrow(SyntaxError);
+});
+
+it('writes kept numbers as they were written, until they are changed', () => {
+  const text = '{"a":1.10,"b":[{"__proto__":1E400},"1.10",9007199254740993,null]}';
+  const value = keepingNumbers(JSON.parse(text) as { a: number }, text);
+  expect(value).toEqual(JSON.parse(text));
+  expect(stringifyExactJson(value)).toBe(text);
+  value.a = 2;
+  expect(stringifyExactJson(value)).toBe(text.replace('1.10', '2'));
 });

@@ -3,9 +3,9 @@ import { SystemIds } from './ids.js';
 /** A JSON string or number. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
-/** A large integer passes through Node's JSON functions as a string that begins with this. */
+/** An exact number passes through Node's JSON functions as a string that begins with this. */
 const MARK = `integer-${new SystemIds().uuid()}:`;
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g');
+const MARKED = new RegExp(`"${MARK}([-+.\\deE]+)"`, 'g');
 
 /** A longer integer stays a number, because the time to make a bigint grows with the square of its length. */
 const INTEGER_LENGTH_MAX = 1000;
@@ -24,10 +24,54 @@ export function parseExactJson(text: string): unknown {
   );
 }
 
-/** Like `JSON.stringify`, but writes a bigint as an integer. */
-export function stringifyExactJson(value: unknown): string {
-  const text = JSON.stringify(value, (_key, one: unknown) =>
-    typeof one === 'bigint' ? `${MARK}${one}` : one,
+/** The member in which an object that stands for a number has that number's JSON text. */
+export const NUMBER_TEXT = Symbol('number text');
+
+/** How numbers were written, by their object or array and their key. The values stay plain numbers, so their readers need not know. */
+const numberTexts = new WeakMap<object, Map<string, string>>();
+
+/** Makes `stringifyExactJson` write a member as `text`, for as long as it has that value. A copy of `holder` does not inherit this. */
+export function keepNumberText(holder: object, key: string, text: string): void {
+  numberTexts.set(holder, (numberTexts.get(holder) ?? new Map<string, string>()).set(key, text));
+}
+
+/** Returns `value`, which was parsed from `text` or is undefined. `stringifyExactJson` then writes its numbers as they stand in the text. */
+export function keepingNumbers<T>(value: T, text: string): T {
+  if (typeof value !== 'object' || value === null) return value;
+  const quoted = text.replace(TOKEN, (token) =>
+    token.startsWith('"') || String(Number(token)) === token ? token : `"${token}"`,
   );
+  if (quoted.length === text.length) return value;
+  const pending: [object, unknown][] = [[value, JSON.parse(quoted.trimStart())]];
+  for (const [holder, twin] of pending) {
+    for (const [key, member] of Object.entries(holder as Record<string, unknown>)) {
+      const written = (twin as Record<string, unknown>)[key];
+      if (typeof member === 'object' && member !== null) pending.push([member, written]);
+      else if (typeof member === 'number' && typeof written === 'string')
+        keepNumberText(holder, key, written);
+    }
+  }
+  return value;
+}
+
+/** One member of an object, as `stringifyExactJson` writes it. */
+export function stringifyMember(holder: object, key: string): string {
+  return exactNumberAt(holder, key) ?? stringifyExactJson((holder as Record<string, unknown>)[key]);
+}
+
+function exactNumberAt(holder: object, key: string): string | undefined {
+  const member = (holder as Record<string, unknown>)[key];
+  if (typeof member === 'bigint') return String(member);
+  if (typeof member === 'object') return (member as { [NUMBER_TEXT]?: string } | null)?.[NUMBER_TEXT];
+  const text = numberTexts.get(holder)?.get(key);
+  return member === text || member === Number(text) ? text : undefined;
+}
+
+/** Like `JSON.stringify`, but writes a bigint as an integer, and a number whose text was kept as that text. Use it for users' JSON. */
+export function stringifyExactJson(value: unknown): string {
+  const text = JSON.stringify(value, function (this: object, key, one: unknown) {
+    const exact = exactNumberAt(this, key);
+    return exact === undefined ? one : MARK + exact;
+  });
   return text.replace(MARKED, '$1');
 }

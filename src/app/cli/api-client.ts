@@ -4,6 +4,7 @@ import { text as readText } from 'node:stream/consumers';
 import { createSecureContext } from 'node:tls';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
+import { stringifyExactJson } from '../../base/exact-json.js';
 import { tryParseJson } from '../../base/json.js';
 import { decryptKey } from '../../connectors/kit/files/private-key.js';
 import { FileError, readPemFile } from '../../connectors/kit/files/read-file.js';
@@ -176,7 +177,7 @@ export class ApiClient {
   #send({ method, path, body, waitMs, signal }: Call): Promise<IncomingMessage> {
     const { api, token, clientId } = this.#options;
     const url = urlOf(api, path);
-    const text = body === undefined ? undefined : JSON.stringify(body);
+    const text = body === undefined ? undefined : stringifyExactJson(body);
     const headers = {
       ...(text === undefined
         ? {}

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { keepingNumbers, keepNumberText } from '../../base/exact-json.js';
 import { tryParseJson } from '../../base/json.js';
 import { FileError, readTextFile } from '../../connectors/kit/files/read-file.js';
 import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
@@ -39,23 +40,34 @@ export async function definitionOf(
     const path =
       field?.path ?? (map ? [...map.path, key.slice(map.path.join('.').length + 1)] : key.split('.'));
     const isText = map !== undefined || field?.type === 'text' || field?.type === 'choice';
-    const parsed = isText ? undefined : tryParseJson(text);
-    definition = withValue(definition, path, parsed === undefined ? text : parsed);
+    const parsed = isText ? undefined : keepingNumbers(tryParseJson(text), text);
+    definition = withValue(
+      definition,
+      path,
+      parsed === undefined ? text : parsed,
+      typeof parsed === 'number' ? text.trim() : undefined,
+    );
   }
   return definition;
 }
 
-function withValue(table: Table, [first = '', ...rest]: readonly string[], value: unknown): Table {
-  const inner = table[first];
-  return {
-    ...table,
-    [first]: rest.length === 0 ? value : withValue(isTable(inner) ? inner : {}, rest, value),
-  };
+/** Changes the tables in place, because a copy would round their numbers. */
+function withValue(
+  table: Table,
+  [first = '', ...rest]: readonly string[],
+  value: unknown,
+  numberText?: string,
+): Table {
+  const inner = Object.hasOwn(table, first) ? table[first] : undefined;
+  if (rest.length === 0 && numberText !== undefined) keepNumberText(table, first, numberText);
+  const member = rest.length === 0 ? value : withValue(isTable(inner) ? inner : {}, rest, value, numberText);
+  return Object.defineProperty(table, first, { value: member, enumerable: true, configurable: true });
 }
 
 function readDefinition(file: string): Table {
   try {
-    const definition = tryParseJson(readTextFile('--file', file));
+    const text = readTextFile('--file', file);
+    const definition = keepingNumbers(tryParseJson(text), text);
     if (isTable(definition)) return definition;
     throw new CommandFailure(EXIT.usage, [`--file: ${file} must hold one JSON object.`]);
   } catch (error) {

@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.js';
 import { BrokerError } from '../../core/errors.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import type { PublishCall } from '../messages/publish.js';
@@ -21,7 +22,7 @@ export class ResourceService {
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
     const call = async (body: Uint8Array): Promise<Uint8Array> =>
-      encode(await this.#runHere(...(decode(body) as [Caller, Request])));
+      encode(await this.#runHere(...decodeRequest(body)));
     const stops = [SERVICE, TYPED_PUBLISH_SERVICE].map((name) => parts.placement?.serve(name, { call }));
     this.stop = () => {
       for (const stop of stops) stop?.();
@@ -33,7 +34,7 @@ export class ResourceService {
       request.do === 'publish' &&
       (request.message.properties ?? request.message.attributeTypes) !== undefined;
     const answer = await this.#parts.placement
-      ?.call(isTyped ? TYPED_PUBLISH_SERVICE : SERVICE, ON_CONTROLLER, encode([caller, request]))
+      ?.call(isTyped ? TYPED_PUBLISH_SERVICE : SERVICE, ON_CONTROLLER, encodeRequest(caller, request))
       .catch((error: unknown) => {
         // The leader may be of a release without this service. This node then knows all but AMQP's transient resources.
         if (READS.has(request.do) && error instanceof BrokerError && error.kind === 'unavailable')
@@ -56,6 +57,17 @@ export class ResourceService {
 
 function encode(value: unknown): Uint8Array {
   return Buffer.from(JSON.stringify(value ?? null));
+}
+
+function encodeRequest(caller: Caller, request: Request): Uint8Array {
+  return Buffer.from(stringifyExactJson([caller, request]));
+}
+
+/** The numbers in a definition keep every digit. */
+function decodeRequest(bytes: Uint8Array): [Caller, Request] {
+  const text = Buffer.from(bytes).toString();
+  const call = JSON.parse(text) as [Caller, Request];
+  return call[1].do === 'publish' ? call : keepingNumbers(call, text);
 }
 
 function decode(bytes: Uint8Array): unknown {

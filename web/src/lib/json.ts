@@ -37,6 +37,16 @@ export function jsonTokens(text: string): readonly JsonToken[] {
   });
 }
 
+/** Parses JSON for a request, so that `JSON.stringify` writes each number as it was typed. A browser without `JSON.rawJSON` cannot do that. */
+export function parseKeepingNumbers(text: string): unknown {
+  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
+  return JSON.parse(text, (_key, value: unknown, { source }: { source?: string } = {}) =>
+    typeof value === 'number' && rawJSON !== undefined && source !== undefined && source !== String(value)
+      ? rawJSON(source)
+      : value,
+  );
+}
+
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

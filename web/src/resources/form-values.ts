@@ -1,5 +1,5 @@
 import type { Field, Kind } from '../api/types.js';
-import { isRecord, textOf } from '../lib/json.js';
+import { isRecord, parseKeepingNumbers, textOf } from '../lib/json.js';
 import { presentationOf } from '../lib/protocols.js';
 import { pairsToObject, type PairList } from '../ui/inputs.js';
 
@@ -30,7 +30,7 @@ function requestValueOf(kind: Kind, field: Field, value: FormValue): unknown {
   if (field.type === 'text' || field.type === 'choice') return value;
   if (field.type === 'number') return Number(value);
   try {
-    return JSON.parse(value);
+    return parseKeepingNumbers(value);
   } catch (cause) {
     throw new Error(`${keyOf(field)} is not valid JSON.`, { cause });
   }

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { stringifyExactJson } from '../../../base/exact-json.js';
 import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
 import { declarationsSetting } from '../../kit/schemas/settings.js';
 import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/schemas/shapes.js';
@@ -123,5 +124,5 @@ export const declaredTopics = declarationsSetting(
 );
 
 function textOf(value: string | number | boolean | Readonly<Record<string, unknown>>): string {
-  return typeof value === 'object' ? JSON.stringify(value) : String(value);
+  return typeof value === 'object' ? stringifyExactJson(value) : String(value);
 }

@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
 import { isObject } from '../../../base/json.js';
 import { AwsError } from '../wire/error.js';
@@ -10,14 +11,16 @@ const POLICY_CHARS_MAX = 10_240;
 type Statement = Readonly<Record<string, unknown>>;
 
 export function statementsOf(policy: string | undefined): readonly Statement[] {
-  return [tryParseBoundedObject(policy ?? '')?.['Statement']].flat().filter(isObject);
+  return [keepingNumbers(tryParseBoundedObject(policy ?? ''), policy ?? '')?.['Statement']]
+    .flat()
+    .filter(isObject);
 }
 
 /** Undefined if there are no statements. */
 export function policyWith(statements: readonly Statement[]): string | undefined {
   return statements.length === 0
     ? undefined
-    : checkedPolicy(JSON.stringify({ Version: '2012-10-17', Statement: statements }));
+    : checkedPolicy(stringifyExactJson({ Version: '2012-10-17', Statement: statements }));
 }
 
 export function checkedPolicy(text: string): string {

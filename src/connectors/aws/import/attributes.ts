@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
 import { tryParseJson } from '../../../base/json.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
 import type { Table } from '../../kit/schemas/read.js';
@@ -61,9 +62,15 @@ export function typedAttributes(given: Table): Table {
 
 function typed(name: string, value: unknown): unknown {
   const text = asText(value);
-  if (text === undefined) return JSON.parse(JSON.stringify(value));
+  if (text === undefined) return plainIfExact(value);
   const type = QUEUE_ATTRIBUTES_BY_NAME.get(name)?.type ?? SNS_TYPES.get(name);
   if (type === 'boolean') return asBoolean(value) ?? text;
   if (type === 'number') return asNumber(value) ?? text;
-  return name.endsWith('Policy') ? (tryParseJson(text) ?? text) : text;
+  return name.endsWith('Policy') ? plainIfExact(keepingNumbers(tryParseJson(text), text) ?? text) : text;
+}
+
+/** Plain values, or JSON text if they would change a number. */
+function plainIfExact(value: unknown): unknown {
+  const text = stringifyExactJson(value);
+  return text === JSON.stringify(value) ? JSON.parse(text) : text;
 }

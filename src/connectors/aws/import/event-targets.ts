@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { stringifyExactJson } from '../../../base/exact-json.js';
 import { asNumber, asText } from '../../kit/files/scalars.js';
 import type { Table } from '../../kit/schemas/read.js';
 import { awsConfigSchema, type AwsConfig } from '../config.js';
@@ -20,7 +21,7 @@ export function textOf(value: unknown): string | undefined {
 /** JSON that a file gives as text or as a map. */
 export function jsonOf(value: unknown): string | undefined {
   return typeof value === 'object' && value !== null && asText(value) === undefined
-    ? JSON.stringify(value)
+    ? stringifyExactJson(value)
     : textOf(value);
 }
 

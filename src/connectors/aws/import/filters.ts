@@ -1,3 +1,4 @@
+import { stringifyExactJson } from '../../../base/exact-json.js';
 import { asText } from '../../kit/files/scalars.js';
 import { isTable, type Table } from '../../kit/schemas/read.js';
 import { listOf, tableOf, unresolved } from './intrinsics.js';
@@ -25,7 +26,7 @@ export function filterCriteriaOf(criteria: unknown): Table | undefined {
     unresolved(unfiltered('FilterCriteria'));
   const filters = listOf(criteria['Filters']).map((filter) => {
     const { Pattern } = tableOf(filter);
-    return { pattern: asText(Pattern) ?? JSON.stringify(Pattern) };
+    return { pattern: asText(Pattern) ?? stringifyExactJson(Pattern) };
   });
   return filters.length === 0 ? undefined : { filters };
 }

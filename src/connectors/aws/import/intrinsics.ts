@@ -1,3 +1,4 @@
+import { stringifyExactJson } from '../../../base/exact-json.js';
 import { ExpansionBudget } from '../../kit/files/expansion.js';
 import { ContentError } from '../../kit/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
@@ -262,7 +263,7 @@ export class Intrinsics {
       case 'Or':
         return listOf(argument).some((part) => this.#truth(part));
       case 'ToJsonString':
-        return JSON.stringify(this.value(argument));
+        return stringifyExactJson(this.value(argument));
       case 'ImportValue': {
         const exported = this.text(argument);
         const found = this.#stack.parameters.get(exported) ?? this.#deployment.exported(exported);

@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
 import { tryParseObject } from '../../../base/json.js';
 import { isTable, type Table } from '../../kit/schemas/read.js';
 import type { TargetDescription } from '../events/targets/target.js';
@@ -41,7 +42,8 @@ function universal(
   input: string | undefined,
   namespace: Namespace,
 ): readonly Sending[] | undefined {
-  const request = tryParseObject(input ?? '{}');
+  const text = input ?? '{}';
+  const request = keepingNumbers(tryParseObject(text), text);
   if (request === undefined)
     throw invalid('Invalid RequestJson provided. Reason: the Input is not a JSON object.');
   const arnOf = (service: string, type: string, name: string): string =>
@@ -93,7 +95,7 @@ function sendingOf(target: TargetDescription, entry: Table, bodyMember: string):
 function textIn(request: Table, member: string): string {
   const value = request[member];
   if (typeof value === 'string' && value !== '') return value;
-  return isTable(value) ? JSON.stringify(value) : missing(member);
+  return isTable(value) ? stringifyExactJson(value) : missing(member);
 }
 
 function entriesIn(request: Table, member: string): readonly Table[] {

@@ -2,7 +2,15 @@ import { isIP } from 'node:net';
 import * as v from 'valibot';
 import { parseAllowList } from '../../kit/outgoing/allow-list.js';
 import { declarationsSetting } from '../../kit/schemas/settings.js';
-import { filledList, httpUrl, oneOf, structure, tableOf, textLike, whole } from '../../kit/schemas/shapes.js';
+import {
+  filledList,
+  httpUrl,
+  oneOf,
+  structure,
+  jsonAsText,
+  textLike,
+  whole,
+} from '../../kit/schemas/shapes.js';
 
 /** Lambda's limits. */
 export const TIMEOUT_SECONDS_MAX = 900;
@@ -29,10 +37,7 @@ export const functionEntry = v.pipe(
   ),
 );
 
-const pattern = v.pipe(
-  v.union([v.string(), tableOf(v.unknown())], 'must be a map, or JSON text'),
-  v.transform((value) => (typeof value === 'string' ? value : JSON.stringify(value))),
-);
+const pattern = jsonAsText('must be a map, or JSON text');
 
 export const triggerEntry = v.pipe(
   structure({

@@ -1,5 +1,6 @@
 // A record's key and headers as the text tags that other protocols have. docs/cross-protocol.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
+import { keepingNumbers, stringifyMember } from '../../../base/exact-json.js';
 import { tryParseJson } from '../../../base/json.js';
 import type { RecordHeader } from '../wire/batch/record-cursor.js';
 import { asBuffer } from '../wire/bytes.js';
@@ -104,14 +105,14 @@ function exactHeaders(text: string): RecordHeader[] | undefined {
 function metadataTags(metadata: string): Pairs {
   if (metadata === '') return [];
   const envelope = metadata.startsWith(`{"${AMQP_HEADERS}":{`)
-    ? (tryParseJson(metadata) as object | undefined)
+    ? keepingNumbers(tryParseJson(metadata) as object | undefined, metadata)
     : undefined;
   const [headers, ...others] = Object.values(envelope ?? {}) as unknown[];
   try {
     if (typeof headers === 'object' && headers !== null && others.length === 0)
       return Object.entries(headers).map(([name, value]) => [
         name,
-        typeof value === 'string' ? value : JSON.stringify(value),
+        typeof value === 'string' ? value : stringifyMember(headers, name),
       ]);
   } catch {
     // A value is nested too deeply to be written again, so the text stays as it is.

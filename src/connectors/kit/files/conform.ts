@@ -1,4 +1,5 @@
 import type * as v from 'valibot';
+import { keepNumberText, NUMBER_TEXT } from '../../../base/exact-json.js';
 import { isTable, readShape, type Table } from '../schemas/read.js';
 import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.js';
 import type { Path, Problem } from './problem.js';
@@ -83,11 +84,14 @@ class Conversion {
 
   #untyped(value: unknown, path: Path): unknown {
     if (value instanceof Unquoted) return asUntyped(value);
-    return (
-      this.#list({ items: 'any' }, value, path) ??
-      this.#map({ fields: {}, others: 'any' }, value, path) ??
-      value
-    );
+    const copy =
+      this.#list({ items: 'any' }, value, path) ?? this.#map({ fields: {}, others: 'any' }, value, path);
+    if (copy === undefined) return value;
+    for (const [key, item] of Object.entries(value as Table)) {
+      const text = item instanceof Unquoted ? item[NUMBER_TEXT] : undefined;
+      if (text !== undefined) keepNumberText(copy, key, text);
+    }
+    return copy;
   }
 
   #choice({ choices, isOpen }: ChoiceForm, value: unknown, path: Path): string | undefined {

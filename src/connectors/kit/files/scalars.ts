@@ -1,3 +1,5 @@
+import { NUMBER_TEXT } from '../../../base/exact-json.js';
+
 /** A YAML scalar without quotes. Its type is decided by the field it is for, so `007` can stay text. */
 export class Unquoted {
   /** As it stands in the file. */
@@ -8,6 +10,13 @@ export class Unquoted {
   constructor(text: string, value: string | number | boolean) {
     this.text = text;
     this.value = value;
+  }
+
+  /** Undefined unless it is written as a number of JSON. */
+  get [NUMBER_TEXT](): string | undefined {
+    return typeof this.value === 'number' && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(this.text)
+      ? this.text
+      : undefined;
   }
 
   toJSON(): string | number | boolean {

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { stringifyExactJson } from '../../../base/exact-json.js';
 import { isTable, isUnknownName, type Table } from './read.js';
 
 /** Text that is not empty. */
@@ -64,6 +65,14 @@ export function openStructure<Entries extends v.ObjectEntries, Rest extends v.Ge
 
 /** Names that the validator takes out of such a structure without a word. */
 const DROPPED = ['__proto__', 'prototype', 'constructor'];
+
+/** JSON that is given as text or as a map, as text. The map is not copied first, so that its numbers keep every digit. */
+export function jsonAsText(message: string) {
+  return v.pipe(
+    v.union([v.string(), table], message),
+    v.transform((value) => (typeof value === 'string' ? value : stringifyExactJson(value))),
+  );
+}
 
 /** Values under names of the writer's choice. */
 export function tableOf<T>(value: v.GenericSchema<unknown, T>) {

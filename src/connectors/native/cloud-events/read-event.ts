@@ -78,9 +78,10 @@ function structuredEvent(body: Buffer): CloudEvent {
   const members = tryParseObject(text);
   if (members === undefined) throw invalid('the body is not a JSON object');
   const { data = null, data_base64: base64 = null, ...rest } = members;
+  const sources = memberSources(text);
   const attributes = new Map<string, string>();
   for (const [name, value] of Object.entries(rest)) {
-    if (value !== null) attributes.set(name, attributeText(name, value));
+    if (value !== null) attributes.set(name, attributeText(name, value, sources));
   }
   if (base64 !== null) {
     // The JavaScript SDK writes binary data in both members.
@@ -90,20 +91,22 @@ function structuredEvent(body: Buffer): CloudEvent {
   }
   if (data === null) return { attributes, data: NO_DATA };
   const isPlainText = typeof data === 'string' && !isJsonType(attributes.get('datacontenttype'));
-  return { attributes, data: Buffer.from(isPlainText ? data : dataSource(text)) };
+  return { attributes, data: Buffer.from(isPlainText ? data : (sources.get('data') ?? '')) };
 }
 
-function attributeText(name: string, value: unknown): string {
+function attributeText(name: string, value: unknown, sources: ReadonlyMap<string, string>): string {
   if (typeof value === 'string') return value;
   if (TEXT_ATTRIBUTES.has(name)) throw invalid(`${name} must be a string`);
-  if (typeof value === 'boolean' || typeof value === 'number') return String(value);
+  if (typeof value === 'boolean' || Number.isSafeInteger(value)) return String(value);
+  if (typeof value === 'number') return sources.get(name) ?? String(value);
   throw invalid(`the attribute ${quoted(name)} must be a string, a number or a boolean`);
 }
 
-/** The source text of the member `data` of a valid JSON object. Parsing and writing it again would round long numbers. */
-function dataSource(text: string): string {
+/** The source text of each member of a valid JSON object. Parsing and writing it again would round long numbers. */
+function memberSources(text: string): ReadonlyMap<string, string> {
   let [depth, valueAt] = [0, -1];
-  let [name, source] = ['', ''];
+  let name = '';
+  const sources = new Map<string, string>();
   for (let at = 0; at < text.length; at++) {
     const character = text[at];
     if (character === '"') {
@@ -112,12 +115,12 @@ function dataSource(text: string): string {
       at = end;
     } else if (depth === 1 && character === ':') valueAt = at + 1;
     else if (depth === 1 && (character === ',' || character === '}')) {
-      if (name === 'data') source = text.slice(valueAt, at).trim();
+      sources.set(name, text.slice(valueAt, at).trim());
       valueAt = -1;
     } else if (character === '{' || character === '[') depth++;
     else if (character === '}' || character === ']') depth--;
   }
-  return source;
+  return sources;
 }
 
 function checked(event: CloudEvent): CloudEvent {

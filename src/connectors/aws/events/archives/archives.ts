@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
@@ -65,8 +66,8 @@ function managedRuleName(key: string): string {
 /** Replayed events have `replay-name`, which keeps them out of the archive. */
 function managedRule({ config }: AwsServices, key: string, { pattern }: ArchiveRecord): RuleRecord {
   return {
-    pattern: JSON.stringify({
-      ...(JSON.parse(pattern || '{}') as object),
+    pattern: stringifyExactJson({
+      ...(pattern ? keepingNumbers(JSON.parse(pattern) as object, pattern) : {}),
       'replay-name': [{ exists: false }],
     }),
     state: 'ENABLED',

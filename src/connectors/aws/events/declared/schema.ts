@@ -1,17 +1,11 @@
 import * as v from 'valibot';
 import { PLAIN_NAME, writtenAs, writtenWith } from '../../../kit/files/form.js';
 import { declarationsSetting, listSetting } from '../../../kit/schemas/settings.js';
-import { filledText, httpUrl, structure, tableOf, whole } from '../../../kit/schemas/shapes.js';
+import { filledText, httpUrl, structure, jsonAsText, tableOf, whole } from '../../../kit/schemas/shapes.js';
 import { accountIdText, regionText } from '../../namespaces/schema.js';
 
 /** JSON, written as text or as a map. The operations check its content. */
-const jsonText = writtenAs(
-  v.pipe(
-    v.union([v.string(), tableOf(v.unknown())], 'must be JSON text or a map'),
-    v.transform((value) => (typeof value === 'string' ? value : JSON.stringify(value))),
-  ),
-  'any',
-);
+const jsonText = writtenAs(jsonAsText('must be JSON text or a map'), 'any');
 const texts = tableOf(v.string());
 const description = v.optional(v.string());
 

@@ -1,4 +1,5 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import type { OutgoingPost } from '../../../kit/outgoing/http-client.js';
 import type { AuthParameters, DestinationRecord, HttpParameter, OAuthParameters } from '../records.js';
@@ -96,8 +97,10 @@ function withPathValues(endpoint: string, values: readonly string[]): string {
 }
 
 function withFields(payload: string, fields: readonly Pair[]): string {
-  const object = fields.length === 0 ? undefined : tryParseBoundedObject(payload);
-  return object === undefined ? payload : JSON.stringify({ ...object, ...Object.fromEntries(fields) });
+  const object = fields.length === 0 ? undefined : keepingNumbers(tryParseBoundedObject(payload), payload);
+  return object === undefined
+    ? payload
+    : stringifyExactJson(Object.assign(object, Object.fromEntries(fields)));
 }
 
 /** The request of OAuth's client credentials grant (RFC 6749, section 4.4). */

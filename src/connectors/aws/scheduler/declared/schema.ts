@@ -1,18 +1,12 @@
 import * as v from 'valibot';
 import { PLAIN_NAME, writtenAs, writtenWith } from '../../../kit/files/form.js';
 import { declarationsSetting } from '../../../kit/schemas/settings.js';
-import { filledText, structure, tableOf, whole } from '../../../kit/schemas/shapes.js';
+import { filledText, structure, jsonAsText, tableOf, whole } from '../../../kit/schemas/shapes.js';
 import { accountIdText, regionText } from '../../namespaces/schema.js';
 
 const DESTINATION_FIELDS = ['queue', 'topic', 'function', 'bus', 'arn'] as const;
 
-const input = writtenAs(
-  v.pipe(
-    v.union([v.string(), tableOf(v.unknown())], 'must be text or a map'),
-    v.transform((value) => (typeof value === 'string' ? value : JSON.stringify(value))),
-  ),
-  'any',
-);
+const input = writtenAs(jsonAsText('must be text or a map'), 'any');
 
 const date = v.pipe(
   v.string(),

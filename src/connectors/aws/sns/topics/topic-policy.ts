@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidSnsParameter } from '../../errors.js';
 import { topicArn } from '../../names.js';
@@ -66,7 +67,7 @@ export function withPermission(policy: string, permission: Permission, arn: stri
     throw invalidSnsParameter('Policy statement action out of service scope!');
   }
   const added = allowStatement('SNS', arn, permission);
-  const text = JSON.stringify({ ...document, Statement: [...statements, added] });
+  const text = stringifyExactJson({ ...document, Statement: [...statements, added] });
   if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw invalidSnsParameter('Policy Reason: too long');
   return text;
 }
@@ -75,12 +76,12 @@ export function withPermission(policy: string, permission: Permission, arn: stri
 export function withoutPermission(policy: string, label: string): string {
   const document = storedPolicy(policy);
   const kept = statementsOf(document).filter((one) => one['Sid'] !== label);
-  return JSON.stringify({ ...document, Statement: kept });
+  return stringifyExactJson({ ...document, Statement: kept });
 }
 
 /** A stored policy may predate the limit on nesting. Treating it as empty would drop its statements. */
 function storedPolicy(text: string): PolicyJson {
   if (isJsonTooDeep(text))
     throw invalidSnsParameter(`Policy Reason: nested deeper than ${JSON_DEPTH_MAX} levels`);
-  return tryParseBoundedObject(text) ?? {};
+  return keepingNumbers(tryParseBoundedObject(text), text) ?? {};
 }

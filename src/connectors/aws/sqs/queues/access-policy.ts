@@ -1,3 +1,4 @@
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { invalidValue, missingParameter } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
@@ -27,7 +28,7 @@ export function withStatement(config: AwsConfig, queue: Queue, permission: Permi
   checkStatements(statements.length + 1);
   const added = allowStatement('SQS', arn, permission);
   const base = policy ?? { Version: VERSION, Id: `${arn}/SQSDefaultPolicy` };
-  return JSON.stringify({ ...base, Statement: [...statements, added] });
+  return stringifyExactJson({ ...base, Statement: [...statements, added] });
 }
 
 /** Returns the policy without the statement, or '' if none remain. Throws InvalidParameterValue if absent. */
@@ -36,12 +37,12 @@ export function withoutStatement(queue: Queue, label: string): string {
   const statements = statementsOf(policy);
   const kept = statements.filter((one) => one['Sid'] !== label);
   if (kept.length === statements.length) throw invalidValue(label, 'Label', "can't find label.");
-  return kept.length === 0 ? '' : JSON.stringify({ ...policy, Statement: kept });
+  return kept.length === 0 ? '' : stringifyExactJson({ ...policy, Statement: kept });
 }
 
 function policyOf({ record }: Queue): PolicyJson | undefined {
   const text = record.attributes['Policy'];
-  return text === undefined ? undefined : (JSON.parse(text) as PolicyJson);
+  return text === undefined ? undefined : keepingNumbers(JSON.parse(text) as PolicyJson, text);
 }
 
 export function readLabel(input: Input): string {
