@@ -1,6 +1,7 @@
 import type { ChannelModel, ConfirmChannel, Message } from 'amqplib';
 import type { Clock } from '../../../base/clock.js';
 import type { Table } from '../../kit/schemas/read.js';
+import { readPublishProperties } from '../mapping/publish-properties.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { keepPropertiesRaw, messageOf, publishRaw } from './raw-properties.js';
 import { connectRemote, type RemoteLogin } from './remote-connection.js';
@@ -25,6 +26,8 @@ export class RemoteSession implements Session {
   readonly #clock: Clock;
   readonly #cut = new AbortController();
   readonly #unconfirmed = new Set<Unconfirmed>();
+  /** The questions for an exchange's type that are under way, and the answers that said it delays. */
+  readonly #delaying = new Map<string, Promise<boolean>>();
   #model!: ChannelModel;
   #channel!: ConfirmChannel;
   #resolveEnded: (reason: string) => void = () => undefined;
@@ -113,7 +116,12 @@ export class RemoteSession implements Session {
         this.#unconfirmed.delete(sent);
         if (this.#isEnded) return;
         if (error !== null) done(REFUSED);
-        else done(sent.isReturned ? UNROUTABLE : undefined);
+        else if (!sent.isReturned) done(undefined);
+        else
+          this.#isKeptForLater(message).then(
+            (isKept) => this.#isEnded || done(isKept ? undefined : UNROUTABLE),
+            (caught: unknown) => this.#end(reasonOf(caught)),
+          );
       });
       this.#unconfirmed.add(sent);
     } catch (caught) {
@@ -135,6 +143,34 @@ export class RemoteSession implements Session {
       const closeConnection = (): Promise<void> => this.#model.close();
       this.#channel.close().then(closeConnection, closeConnection).catch(finish);
     }));
+  }
+
+  /** RabbitMQ's delayed exchange returns every message that it stores. Polymq's returns only what it does not store. */
+  async #isKeptForLater({ exchange, properties }: ShovelMessage): Promise<boolean> {
+    const { platform } = this.#model.connection.serverProperties as { platform?: unknown };
+    if (exchange === '' || exchange.startsWith('amq.') || String(platform).startsWith('Polymq')) return false;
+    if ((readPublishProperties(properties).policy?.delayMs ?? 0) === 0) return false;
+    const asking = this.#delaying.get(exchange) ?? this.#mayDelay(exchange);
+    this.#delaying.set(exchange, asking);
+    if (!(await asking)) this.#delaying.delete(exchange);
+    return asking;
+  }
+
+  /** AMQP tells an exchange's type only in the refusal of a declaration with another type. True also if the user may not ask. */
+  async #mayDelay(exchange: string): Promise<boolean> {
+    const channel = await this.#model.createChannel();
+    channel.on('error', () => undefined);
+    try {
+      // The check keeps the declaration from creating an exchange that has just been deleted.
+      await channel.checkExchange(exchange);
+      await channel.assertExchange(exchange, 'direct');
+      await Promise.race([channel.close(), this.ended]);
+      return false;
+    } catch (caught) {
+      return (
+        (caught as { code?: unknown }).code === 403 || /current is '+x-delayed-message/.test(reasonOf(caught))
+      );
+    }
   }
 
   #end(reason: string): void {

@@ -21,8 +21,7 @@ export function rewrite(
   record: ShovelRecord,
   passage: () => Passage,
 ): ShovelMessage {
-  const { queue, exchange = message.exchange, key = message.routingKey } = plan.destination;
-  const route = queue === undefined ? { exchange, routingKey: key } : { exchange: '', routingKey: queue };
+  const route = routeAfter(plan, message);
   const addsHeaders = plan.addsForwardHeaders || plan.addsTimestampHeader;
   if (!addsHeaders && Object.keys(plan.properties).length === 0) return { ...message, ...route };
   const properties = { ...decodeProperties(message.properties), ...plan.properties };
@@ -39,6 +38,14 @@ export function rewrite(
       });
   }
   return { ...route, properties: encodeProperties(properties), body: message.body };
+}
+
+type Route = Pick<ShovelMessage, 'exchange' | 'routingKey'>;
+
+/** Where the shovel publishes a message that came with this route. */
+export function routeAfter({ destination }: ShovelPlan, before: Route): Route {
+  const { queue, exchange = before.exchange, key = before.routingKey } = destination;
+  return queue === undefined ? { exchange, routingKey: key } : { exchange: '', routingKey: queue };
 }
 
 function hopOf(plan: ShovelPlan, { vhost, name }: ShovelRecord, passage: Omit<Passage, 'now'>): FieldValue {

@@ -4,6 +4,7 @@ import { pause } from '../../kit/delivery/pause.js';
 import type { Table } from '../../kit/schemas/read.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { clusterNameOf } from '../topology/cluster-name.js';
+import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { LocalSession } from './local-session.js';
 import { planOf, type EndPlan, type ShovelPlan } from './plan.js';
@@ -37,8 +38,6 @@ export class Shovel {
   readonly #closing = new AbortController();
   readonly #loops: Promise<unknown>;
   readonly #onFinished: () => void;
-  readonly #firstDestination: Promise<void>;
-  #onDestination: () => void = () => undefined;
   #isTaking = true;
   #forwarded = 0;
   #remaining: number;
@@ -74,11 +73,12 @@ export class Shovel {
       ...plan,
       clock: this.#clock,
       rewrite: (message) => rewrite(message, plan, record, passage),
+      leadsBack: (message) =>
+        plan.destination.queue === undefined && Cycles.of(context.topology).leadsBack(plan, message),
       // The queue may have been deleted. If it cannot be declared, the next refusal says so again.
       beforeRetry: (session) => this.#prepareDestination(session).then(undefined, () => undefined),
       onOutcome: (isConfirmed) => (isConfirmed ? this.#onForwarded() : this.#log(this.#transfer.problem)),
     });
-    this.#firstDestination = new Promise((resolve) => (this.#onDestination = resolve));
     this.#loops = Promise.all([
       this.#keepConnected(this.#source, (session) => this.#serveSource(session)),
       this.#keepConnected(this.#destination, (session) => this.#serveDestination(session)),
@@ -92,7 +92,7 @@ export class Shovel {
     return {
       state: failure !== undefined ? 'terminated' : isRunning ? 'running' : 'starting',
       since: this.#since,
-      reason: failure ?? this.#transfer.problem,
+      reason: destination.problem ?? this.#transfer.problem ?? source.problem,
       isBlocked: destination.session?.isBlocked === true,
       sourceUri: source.uri.shown,
       destinationUri: destination.uri.shown,
@@ -166,7 +166,7 @@ export class Shovel {
   }
 
   async #serveSource(session: Session): Promise<string> {
-    const { source, consumerName, consumerArguments, deleteAfter, prefetch } = this.#plan;
+    const { source, destination, consumerName, consumerArguments, deleteAfter, prefetch } = this.#plan;
     const queue = source.queue ?? this.record.copyQueue ?? '';
     if (source.exchange === undefined) await ensureQueue(session, queue, source);
     else {
@@ -177,13 +177,17 @@ export class Shovel {
       await ensureQueue(session, queue, { queueArguments, isPredeclared: false });
       await session.bind(queue, source.exchange, source.key ?? '');
     }
-    // A shovel with a wrong destination takes no messages away from other consumers.
-    const ended = await Promise.race([this.#firstDestination, session.ended]);
+    // Each delivery that cannot be passed on counts towards the source's delivery limit, and is kept from other consumers.
+    const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
     if (ended !== undefined) return ended;
     if (deleteAfter === 'queue-length')
       this.#remaining = ((await session.countReady(queue)) ?? 0) + this.#transfer.size;
     let isOpen = true;
+    const cycles = Cycles.of(this.#context.topology);
+    const forget = cycles.add(this.#plan, queue);
     try {
+      if (destination.queue !== undefined && cycles.leadsBack(this.#plan, ANY_MESSAGE))
+        return `nothing is moved to queue '${destination.queue}', because ${CYCLE}`;
       if (this.#remaining === 0) this.#onFinished();
       else
         await session.consume({
@@ -200,6 +204,7 @@ export class Shovel {
       return await this.#whileWorking(this.#source, session);
     } finally {
       isOpen = false;
+      forget();
       this.#transfer.forgetUnacknowledged();
     }
   }
@@ -207,7 +212,6 @@ export class Shovel {
   async #serveDestination(session: Session): Promise<string> {
     await this.#prepareDestination(session);
     this.#transfer.attach(session);
-    this.#onDestination();
     const reason = await this.#whileWorking(this.#destination, session);
     this.#transfer.detach();
     return reason;

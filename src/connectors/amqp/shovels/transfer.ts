@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../base/clock.js';
+import { CYCLE } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import type { ShovelPlan } from './plan.js';
 import { reasonOf, type Session, type ShovelMessage } from './session.js';
@@ -6,6 +7,7 @@ import { reasonOf, type Session, type ShovelMessage } from './session.js';
 export interface TransferOptions extends Pick<ShovelPlan, 'ackMode' | 'prefetch'> {
   readonly clock: Clock;
   readonly rewrite: (message: ShovelMessage) => ShovelMessage;
+  readonly leadsBack: (taken: ShovelMessage) => boolean;
   /** Runs before refused messages are published again. It must not reject. */
   readonly beforeRetry: (destination: Session) => Promise<void>;
   /** Called after a message was confirmed or refused. */
@@ -36,6 +38,9 @@ export class Transfer {
   readonly #heldRoutes = new Set<string>();
   #destination: Session | undefined;
   #isFlushDue = false;
+  /** A message that the source will deliver again. It is kept to find out when the destination takes messages. */
+  #probe: Item | undefined;
+  #onReady: (() => void) | undefined;
   #retry: Timer | undefined;
   #retryMs: number = SHOVEL_LIMITS.retryMsMin;
   /** The failures of the destination since it last confirmed all that it was sent. */
@@ -70,13 +75,33 @@ export class Transfer {
     this.#flushSoon();
   }
 
-  /** Forgets the messages that the source will deliver again, because its session has ended. */
+  /** Forgets the messages that the source will deliver again, because its session has ended. One that was stuck stays as the probe. */
   forgetUnacknowledged(): void {
-    for (const item of this.#items) if (item.acknowledge !== undefined) this.#items.delete(item);
+    const returned = [...this.#items].filter(({ acknowledge }) => acknowledge !== undefined);
+    const probe =
+      returned.find(({ refusal, isSuspect }) => refusal !== undefined || isSuspect) ??
+      returned.find(({ sentTo }) => sentTo !== undefined);
+    for (const item of returned) if (item !== probe) this.#items.delete(item);
+    if (probe === undefined) return;
+    probe.acknowledge = undefined;
+    this.#probe = probe;
+  }
+
+  /** Resolves when the destination is connected and has confirmed the probe. Only the latest call resolves. */
+  whenReady(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onReady = resolve;
+      this.#checkReady();
+    });
+  }
+
+  #checkReady(): void {
+    if (this.#destination !== undefined && this.#probe === undefined) this.#onReady?.();
   }
 
   attach(destination: Session): void {
     this.#destination = destination;
+    this.#checkReady();
     this.#flushSoon();
   }
 
@@ -116,13 +141,19 @@ export class Transfer {
 
   #send(item: Item, destination: Session): void {
     let { message } = item;
+    let isCircling: boolean;
     try {
+      isCircling = this.#options.leadsBack(message);
       message = this.#options.rewrite(message);
     } catch (caught) {
       item.refusal = `A message is held, because its properties cannot be read: ${reasonOf(caught)}`;
       return;
     }
     if (this.#heldRoutes.size > 0 && this.#heldRoutes.has(routeOf(message))) return;
+    if (isCircling) {
+      this.#onRefused(item, message, CYCLE);
+      return;
+    }
     item.sentTo = destination;
     destination.publish(message, (refusal) => {
       if (item.sentTo !== destination || !this.#items.has(item)) return;
@@ -131,7 +162,6 @@ export class Transfer {
       item.isSuspect = false;
       if (refusal === undefined) this.#onConfirmed(item);
       else this.#onRefused(item, message, refusal);
-      this.#options.onOutcome(refusal === undefined);
     });
     if (this.#options.ackMode !== 'on-confirm' && item.refusal === undefined) this.#acknowledgeEarly(item);
   }
@@ -148,6 +178,11 @@ export class Transfer {
     if (this.#items.size === 0) this.#failures = 0;
     if (item.refusal !== undefined) this.#retryMs = SHOVEL_LIMITS.retryMsMin;
     item.acknowledge?.();
+    if (item !== this.#probe) this.#options.onOutcome(true);
+    else {
+      this.#probe = undefined;
+      this.#checkReady();
+    }
   }
 
   #onRefused(item: Item, message: ShovelMessage, refusal: string): void {
@@ -155,6 +190,7 @@ export class Transfer {
     const destination = this.#destination;
     item.refusal = `A message for ${routeOf(message)} is held: ${refusal}`;
     this.#heldRoutes.add(routeOf(message));
+    this.#options.onOutcome(false);
     if (this.#retry !== undefined || destination === undefined) return;
     this.#retry = clock.after(this.#retryMs, () => {
       void beforeRetry(destination).then(() => {
