@@ -17,6 +17,7 @@ export const PROPERTY_TYPES = [
   'int',
   'long',
   'double',
+  'decimal',
   'boolean',
   'timestamp',
   'uuid',

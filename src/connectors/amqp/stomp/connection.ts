@@ -104,7 +104,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
         this.#claim.release();
         this.#run(frame);
       } catch (caught) {
-        this.#onError(caught, frame?.headers.get('receipt'));
+        this.#refuse(frame, caught);
       }
     }
     const { pendingBytes } = this.#parser;
@@ -121,7 +121,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#isBusy = true;
     this.#context.amqp.supervise(
       running
-        .catch((caught: unknown) => this.#onError(caught, frame.headers.get('receipt')))
+        .catch((caught: unknown) => this.#refuse(frame, caught))
         .then(() => {
           this.#isBusy = false;
           this.#runFrames();
@@ -179,6 +179,11 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #updateReading(): void {
     this.gate.set(this.#isClosing || (this.#hasRoom && !this.#isBusy && !this.#output.isBackedUp));
+  }
+
+  #refuse(frame: Frame | undefined, caught: unknown): void {
+    if (frame !== undefined) this.#session?.transactions.onRefused(frame);
+    this.#onError(caught, frame?.headers.get('receipt'));
   }
 
   #onError(caught: unknown, receipt?: string): void {

@@ -25,6 +25,7 @@ interface OpenTransaction {
   readonly sends: HeldSend[];
   readonly acks: HeldAck[];
   bytes: number;
+  hasRefusedFrame?: true;
 }
 
 /** The open transactions of one connection, with the frames that they hold back. */
@@ -64,6 +65,13 @@ export class Transactions {
     transaction.acks.push(ack);
     this.#frames++;
     this.#count(transaction, 0);
+  }
+
+  /** Makes the commit fail, if the frame was meant to be a part of an open transaction. */
+  onRefused({ command, headers }: Frame): void {
+    const id = headers.get('transaction');
+    const transaction = id === undefined || command === 'BEGIN' ? undefined : this.#open.get(id);
+    if (transaction !== undefined) transaction.hasRefusedFrame = true;
   }
 
   /** Removes and returns the transaction that a COMMIT or ABORT frame names. */

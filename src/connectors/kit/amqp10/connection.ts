@@ -18,6 +18,7 @@ import { DEFAULT_LIMITS, type Limits } from './limits.js';
 import { readDescriptor } from './message/sections.js';
 import { CODES } from './types/composite.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
+import { TransactionParts } from './transaction-parts.js';
 
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
@@ -64,6 +65,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   readonly #log: Log;
   readonly #reader = new FrameReader();
   readonly #sessions = new Sessions(this);
+  readonly transactionParts = new TransactionParts();
   readonly #dialect: Dialect;
   readonly #handshake: Handshake;
   #timers: Timer[] = [];

@@ -10,6 +10,7 @@ import type { DeliveryState, Outcome } from './delivery-state.js';
 import type { Limits } from './limits.js';
 import type { ErrorInfo } from './types/errors.js';
 import type { Fields, FieldsInput } from './types/value.js';
+import type { TransactionParts } from './transaction-parts.js';
 
 /** One connection's dialect. */
 export interface Dialect {
@@ -63,6 +64,10 @@ export interface Connection {
 /** An AMQP session. Links of the same session have the same object, which can be the key of a `WeakMap`. */
 export interface LinkSession {
   readonly isEnded: boolean;
+  /** The same for all sessions of a connection. */
+  readonly transactionParts: TransactionParts;
+  /** Whether the client has given several received deliveries their outcome in one frame. */
+  readonly hasSettledRange: boolean;
   /** Ends it with all its links. */
   end(error: ErrorInfo): void;
 }
@@ -151,8 +156,6 @@ export interface IncomingHandler {
   message(delivery: IncomingDelivery): void | Promise<void>;
   /** If present, a message above the size limit is discarded and rejected with this error. Otherwise it ends the link, as the standard says. */
   tooLarge?(sizeBytes: number, bytesMax: number, beginning: Buffer): ErrorInfo;
-  /** Called after `tooLarge`, with its error, if the message was sent in a transaction. */
-  rejectedIn?(transactionId: Buffer, error: ErrorInfo): void;
 }
 
 export interface IncomingDelivery {
@@ -176,6 +179,8 @@ export interface OutgoingLink extends LinkBase {
 }
 
 export interface OutgoingHandler<Context> {
+  /** Without it, a settlement in a transaction ends the link and makes the commit fail. */
+  readonly takesTransactions?: boolean;
   /** The sender's `credit`, `isBlocked` or `isDraining` may have changed. It is never called from inside `accept` or `send`. */
   flow(): void | Promise<void>;
   /**

@@ -1,4 +1,5 @@
 /** The message selectors of JMS, with the additions of AMQP's SQL filters. A comparison with a missing or unlike value is unknown. */
+import { decimalText } from './types/decimal.js';
 import { AmqpError, CONDITIONS } from './types/errors.js';
 import type { Value } from './types/value.js';
 
@@ -211,6 +212,8 @@ function literalOf(token: string): Operand {
 }
 
 function operandOf(field: Value | undefined): Operand {
+  const decimal = field && decimalText(field);
+  if (decimal !== undefined) return /^-?\d+$/.test(decimal) ? BigInt(decimal) : Number(decimal);
   const { type, value } = field ?? {};
   if (typeof value === 'number') return type === 'float' || type === 'double' ? value : BigInt(value);
   return typeof value !== 'object' || Buffer.isBuffer(value) ? value : undefined;

@@ -1,4 +1,5 @@
 /** Values of AMQP 1.0 as JSON, with KubeMQ's markers for the types that JSON lacks. */
+import { decimalText } from '../../kit/amqp10/types/decimal.js';
 import { decodeValue } from '../../kit/amqp10/types/decoder.js';
 import { encodeValue } from '../../kit/amqp10/types/encoder.js';
 import { NULL, of, type Value } from '../../kit/amqp10/types/value.js';
@@ -56,7 +57,8 @@ export function valueOf(json: unknown): Value {
 }
 
 /** A simple value as a tag. Undefined for any other. */
-export function tagOf({ type, value }: Value): string | undefined {
+export function tagOf(one: Value): string | undefined {
+  const { type, value } = one;
   if (type === 'binary') return value.toString('base64');
-  return typeof value === 'object' ? undefined : String(value);
+  return typeof value === 'object' ? decimalText(one) : String(value);
 }

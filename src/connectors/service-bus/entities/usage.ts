@@ -44,6 +44,7 @@ export class Usage {
   readonly #touchedAt = new Map<string, number>();
   /** The keys of the entities whose use is being stored. */
   readonly #storing = new Set<string>();
+  readonly #ongoing = new Map<Promise<unknown>, Entity>();
   /** By entity id. */
   #observations = new Map<string, Observation>();
   readonly #unwatch: () => void;
@@ -61,13 +62,19 @@ export class Usage {
     this.#schedule();
   }
 
-  /** Reports a use that may not reach the entity's queue, such as a send to a topic, a peek or a wait for a session. */
+  /** Reports a use that may not reach the entity's queue, such as a send to a topic or a peek. */
   touch(entity: Entity): void {
     const { clock, placement } = this.#context;
     const now = clock.now();
     this.#touchedAt.set(entity.key, now);
     if (placement !== undefined && now - (entity.usedAt ?? 0) >= STORE_EVERY_MS && idleMsOf(entity) > 0)
       this.#store(entity.key, now);
+  }
+
+  /** Counts the entity as used until `work` ends, such as a wait for a session, which the queue's stats do not show. */
+  during<T>(entity: Entity, work: Promise<T>): Promise<T> {
+    this.#ongoing.set(work, entity);
+    return work.finally(() => this.#ongoing.delete(work));
   }
 
   /** The last send or receive that this node knows of. 0 = none. */
@@ -130,6 +137,7 @@ export class Usage {
 
   async #sweep(): Promise<void> {
     const { ownBroker, placement, log } = this.#context;
+    for (const entity of this.#ongoing.values()) this.touch(entity);
     const led = Array.from(ownBroker.registry.scanGroup<EntityRecord>(AUTO_DELETED, ''), entityOf).filter(
       ({ channel }) => placement?.isHere({ queue: channel }) !== false,
     );
@@ -149,7 +157,7 @@ export class Usage {
     const { ownBroker, clock } = this.#context;
     const stats = ownBroker.queueStats(entity.channel);
     // Messages that nobody receives do not keep a subscription alive.
-    const countsSends = entity.kind !== 'subscription' || entity.settings.forwardTo !== '';
+    const countsSends = entity.kind !== 'subscription';
     const sent = countsSends ? (stats?.sent ?? 0) : 0;
     const before = this.#observations.get(entity.id);
     const isUsed =
@@ -157,7 +165,9 @@ export class Usage {
     return { sent, usedAt: isUsed ? clock.now() : before.usedAt };
   }
 
+  /** As in Azure, auto-forwarding counts as a receiver. */
   #hasReceivers(entity: Entity): boolean {
+    if (entity.settings.forwardTo !== '') return true;
     return this.#receivedChannels(entity).some((channel) => {
       const stats = this.#context.ownBroker.queueStats(channel);
       return stats !== undefined && stats.consumers + stats.waiters + stats.inFlight > 0;

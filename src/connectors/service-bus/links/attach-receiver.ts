@@ -85,7 +85,7 @@ async function acquire(
   link.onEnd(() => ended.abort());
   const waitMs = waitMsOf(link);
   const request = { channel, group, lockMs: entity.lockMs, waitMs, signal: ended.signal };
-  const lock = await client.broker.groupLocks.acquire(request);
+  const lock = await peer.shared.usage.during(entity, client.broker.groupLocks.acquire(request));
   if (lock !== undefined) return lock;
   if (sessionId === undefined)
     throw new ServiceBusError(

@@ -138,7 +138,7 @@ export class Dispositions {
       if (isCommitted) delivery.settle(confirmation());
       else if (!delivery.isSettled) this.#onReopened(delivery);
     };
-    await transaction.enlist({ endpoint: this.#endpoint, isAnswered: !delivery.isSettled }, async () => {
+    await transaction.enlist(this.#endpoint, async () => {
       const settlement = await prepareSettlement(this.#endpoint, delivery.context, dispositionOf(outcome));
       return { settlements: [settlement], ended };
     });

@@ -41,6 +41,8 @@ export class Receiver {
   #sender: Sender<LeaseToken> | undefined;
   #wait = new AbortController();
   #isWaiting = false;
+  /** Whether the client has abandoned, deferred or dead-lettered a message. */
+  #hasOtherOutcomes = false;
   #pump: Promise<void> | undefined;
 
   constructor(peer: Peer, link: OutgoingLink, endpoint: Endpoint, session: SessionLock | undefined) {
@@ -58,10 +60,14 @@ export class Receiver {
   start(answer: AttachAnswer): void {
     const { receivers } = this.#peer;
     this.#sender = this.#link.accept<LeaseToken>(answer, {
+      takesTransactions: true,
       flow: () => this.#flow(),
       disposition: (delivery, state) => {
         if (state?.kind !== 'received') this.#open.delete(delivery);
         this.#dispositions.add(delivery, state);
+        this.#hasOtherOutcomes ||= state?.kind === 'modified' || state?.kind === 'rejected';
+        if (this.#hasOtherOutcomes && this.#link.session.hasSettledRange)
+          this.#peer.warnOfMergedSettlements(this.#endpoint.address.path);
       },
       // The locks of messages that the client may have seen outlive the link.
       abandoned: (deliveries) =>

@@ -6,15 +6,16 @@ import type { IncomingDelivery, IncomingLink } from '../../kit/amqp10/dialect.js
 import { readBeginning } from '../../kit/amqp10/message/beginning.js';
 import { readBody } from '../../kit/amqp10/message/read.js';
 import { splitMessage } from '../../kit/amqp10/message/sections.js';
-import { AmqpError, decodeError, type ErrorInfo } from '../../kit/amqp10/types/errors.js';
+import { decodeError, type ErrorInfo } from '../../kit/amqp10/types/errors.js';
 import { as, of } from '../../kit/amqp10/types/value.js';
+import { claimRequired } from '../access/grants.js';
 import type { EntityRecord } from '../entities/entity.js';
 import { channelOf, ENTITY_KIND } from '../entities/names.js';
 import { ServiceBusError } from '../errors.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import type { SendOptions } from '../publishing/publisher.js';
 import type { Peer } from '../session/peer.js';
-import { clientErrorOf } from '../session/refusals.js';
+import { clientErrorOf, notAllowed } from '../session/refusals.js';
 import { parseAddress, type Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
 
@@ -61,7 +62,7 @@ export async function attachSender(peer: Peer, link: IncomingLink, address: Addr
   const transfersTo = as.text(link.request.properties.get('com.microsoft:transfer-destination-address'));
   const destination =
     transfersTo === undefined ? endpoint : await openEndpoint(peer, link, parseAddress(transfersTo));
-  const sender = new SenderLink(peer, link, endpoint, destination);
+  const sender = new EntitySender(peer, endpoint, destination);
   const messageBytesMax = destination.messageBytesMax(peer.shared);
   const properties = {
     'com.microsoft:max-message-batch-size': of.ulong(Math.min(messageBytesMax, BATCH_BYTES)),
@@ -69,12 +70,62 @@ export async function attachSender(peer: Peer, link: IncomingLink, address: Addr
   link.accept(
     { messageBytesMax, properties },
     {
-      message: (delivery) => sender.take(delivery),
+      message: (delivery) =>
+        answer({ peer, link, path: destination.address.path }, delivery, () => sender.take(delivery)),
       tooLarge: (...what) => sender.tooLarge(...what),
-      rejectedIn: (id, { condition, description = '' }) =>
-        peer.transactions.fail(id, new AmqpError(condition, description)),
     },
   );
+}
+
+/** Accepts a link without a target, or throws. Each message names its entity in `to`, and needs the right to send there. */
+export function attachAnonymousSender(peer: Peer, link: IncomingLink): void {
+  if (!peer.grants.hasAny) throw claimRequired('', 'Send');
+  let previous: Promise<unknown> = Promise.resolve();
+  const message = (delivery: IncomingDelivery): Promise<void> => {
+    const address = parseAddress(readBeginning(delivery.payload).to ?? '');
+    // Each message also waits for the turn of the one before it, which keeps them in order.
+    const turn = Promise.all([previous, peer.shared.current()]);
+    previous = Promise.allSettled([previous, turn]).then(() => undefined);
+    return answer({ peer, link, path: address.path }, delivery, async () => {
+      await turn;
+      const endpoint = addressedEndpoint(peer, address, delivery.payload);
+      await new EntitySender(peer, endpoint, endpoint).take(delivery);
+    });
+  };
+  link.accept({}, { message });
+}
+
+function addressedEndpoint({ grants }: Peer, address: Address, payload: Buffer): Endpoint {
+  if (address.path === '' || address.isManagement)
+    throw notAllowed("A message on a link without a target must name a queue or topic in its property 'to'.");
+  const client = grants.require(address.path, 'Send');
+  try {
+    const endpoint = new Endpoint(client, address, 'Send');
+    endpoint.requireSendable();
+    return endpoint;
+  } catch (caught) {
+    reportRefused(client, address, caught, readBeginning(payload).body);
+    throw caught;
+  }
+}
+
+/** Settles a delivery with the result of `take`. */
+async function answer(
+  { peer, link, path }: { readonly peer: Peer; readonly link: IncomingLink; readonly path: string },
+  delivery: IncomingDelivery,
+  take: () => Promise<unknown>,
+): Promise<void> {
+  const { state, isSettled } = delivery;
+  let outcome: Outcome = ACCEPTED;
+  try {
+    await take();
+  } catch (caught) {
+    const error = peer.refusalOf(caught, path);
+    outcome = { kind: 'rejected', error };
+    // A client that sent the message settled would not hear of a rejection.
+    if (isSettled) link.detach(error);
+  }
+  delivery.settle(state?.kind === 'transactional' ? { ...state, outcome } : outcome);
 }
 
 /** A batch's envelope is discarded. Each of its data sections holds one message. */
@@ -91,34 +142,22 @@ function messagesOf(payload: Buffer, format: number, ids: IdSource): ServiceBusM
   return body.data.map((bytes) => ServiceBusMessage.fromWire(bytes, ids));
 }
 
-class SenderLink {
+class EntitySender {
   readonly #peer: Peer;
-  readonly #link: IncomingLink;
   readonly #endpoint: Endpoint;
   readonly #destination: Endpoint;
 
-  constructor(peer: Peer, link: IncomingLink, endpoint: Endpoint, destination: Endpoint) {
+  constructor(peer: Peer, endpoint: Endpoint, destination: Endpoint) {
     this.#peer = peer;
-    this.#link = link;
     this.#endpoint = endpoint;
     this.#destination = destination;
   }
 
-  async take(delivery: IncomingDelivery): Promise<void> {
-    const { state, isSettled } = delivery;
-    const transactionId = state?.kind === 'transactional' ? state.transactionId : undefined;
-    let outcome: Outcome = ACCEPTED;
-    try {
-      await (transactionId === undefined ? this.#publish(delivery) : this.#enlist(delivery, transactionId));
-    } catch (caught) {
-      const error = this.#peer.refusalOf(caught, this.#destination.address.path);
-      outcome = { kind: 'rejected', error };
-      // A client that sent the message settled would not hear of a rejection.
-      if (isSettled) this.#link.detach(error);
-    }
-    delivery.settle(
-      transactionId === undefined ? outcome : { kind: 'transactional', transactionId, outcome },
-    );
+  take(delivery: IncomingDelivery): Promise<unknown> {
+    const { state } = delivery;
+    return state?.kind === 'transactional'
+      ? this.#enlist(delivery, state.transactionId)
+      : this.#publish(delivery);
   }
 
   tooLarge(sizeBytes: number, bytesMax: number, beginning: Buffer): ErrorInfo {
@@ -143,8 +182,7 @@ class SenderLink {
     // Reading and preparing report their own refusals, and the transaction does not.
     const step = { isPreparing: false };
     try {
-      // The Java SDK hides the refusal of a send in a transaction, so its commit must fail.
-      await transactions.get(transactionId).enlist({ endpoint: this.#endpoint, isAnswered: false }, () => {
+      await transactions.get(transactionId).enlist(this.#endpoint, () => {
         step.isPreparing = true;
         // The copy keeps the transaction from holding on to the rest of the read.
         const prepared = shared.publisher.prepare(

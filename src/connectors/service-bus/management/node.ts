@@ -52,6 +52,7 @@ async function answer(peer: Peer, address: Address, request: NodeRequest): Promi
     const body = await run(peer, address, request);
     return body === undefined ? reply(204, 'No Content') : reply(200, 'OK', body);
   } catch (caught) {
+    if (request.transactionId !== undefined) peer.transactions.fail(request.transactionId, caught);
     const { status, description = '', condition } = peer.refusalOf(caught, address.path);
     return reply(status, description, {}, condition);
   }

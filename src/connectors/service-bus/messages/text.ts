@@ -1,3 +1,4 @@
+import { formatDecimal } from '../../kit/amqp10/types/decimal.js';
 import { as, type Value } from '../../kit/amqp10/types/value.js';
 import { formatIsoDuration, formatTime, ticksOfMs, TIME_MIN } from '../rules/ticks.js';
 
@@ -13,10 +14,11 @@ export function textOf(one: Value): string {
     case 'timestamp':
       return formatTime(ticksOfMs(Number(one.value)));
     case 'binary':
+      return one.value.toString('base64');
     case 'decimal32':
     case 'decimal64':
     case 'decimal128':
-      return one.value.toString('base64');
+      return formatDecimal(one.value);
     case 'list':
     case 'array':
     case 'map':

@@ -20,6 +20,12 @@ export function delayOf({ system: { scheduledAt = 0 } }: ServiceBusMessage, now:
   return Math.max(0, scheduledAt - now);
 }
 
+/** A partitioned entity detects duplicates within one partition key. A session id takes the place of that key. */
+function duplicateKeyOf({ settings }: Entity, { content, system }: ServiceBusMessage): string | undefined {
+  const key = settings.enablePartitioning ? (system.sessionId ?? system.partitionKey) : undefined;
+  return key === undefined || content.id === undefined ? content.id : JSON.stringify([content.id, key]);
+}
+
 /** The message for the entity's own queue. In a topic's queue it does not expire, because its life begins when it is copied. */
 export function outgoingTo(
   entity: Entity,
@@ -39,7 +45,7 @@ export function outgoingTo(
       delayMs === 0 && expirationMs === undefined
         ? undefined
         : { delayMs, ...(expirationMs !== undefined && { expirationMs }) },
-    dedupId: entity.settings.requiresDuplicateDetection ? id : undefined,
+    dedupId: entity.settings.requiresDuplicateDetection ? duplicateKeyOf(entity, message) : undefined,
     provenance,
   };
 }

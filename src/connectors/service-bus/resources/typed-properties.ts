@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
+import { decimalText, parseDecimal } from '../../kit/amqp10/types/decimal.js';
 import { of, type Value } from '../../kit/amqp10/types/value.js';
 import { PROPERTY_TYPES } from '../presentation.js';
 
@@ -13,6 +14,7 @@ const READERS: Readonly<Record<PropertyType, (text: string) => Value | false>> =
     INTEGER.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text) && of.long(BigInt(text)),
   double: (text) =>
     text.trim() !== '' && (text === 'NaN' || !Number.isNaN(Number(text))) && of.double(Number(text)),
+  decimal: (text) => parseDecimal(text) ?? false,
   boolean: (text) => (text === 'true' || text === 'false') && of.boolean(text === 'true'),
   timestamp: (text) =>
     /^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(Date.parse(text)) && of.timestamp(Date.parse(text)),
@@ -21,7 +23,9 @@ const READERS: Readonly<Record<PropertyType, (text: string) => Value | false>> =
 };
 
 /** The nearest type that a form offers. */
-export function propertyTypeOf({ type }: Value): PropertyType {
+export function propertyTypeOf(value: Value): PropertyType {
+  const { type } = value;
+  if (parseDecimal(decimalText(value) ?? '') !== undefined) return 'decimal';
   if (type === 'byte' || type === 'ubyte' || type === 'short' || type === 'ushort') return 'int';
   if (type === 'uint') return 'long';
   if (type === 'float') return 'double';

@@ -1,4 +1,5 @@
 /** Converts between the AMQP values of message properties and the .NET values that rules work with. */
+import { formatDecimal, parseDecimal } from '../../kit/amqp10/types/decimal.js';
 import type { Value as AmqpValue } from '../../kit/amqp10/types/value.js';
 import { as, NULL, of } from '../../kit/amqp10/types/value.js';
 import type { Value } from './sql/values.js';
@@ -8,38 +9,12 @@ const TIME_SPAN = 'com.microsoft:timespan';
 const DATE_TIME_OFFSET = 'com.microsoft:datetime-offset';
 const URI = 'com.microsoft:uri';
 
-/** The width and the bias of the exponent in IEEE 754's binary encoding of decimals. */
-const DECIMALS = { decimal32: [8n, 101], decimal64: [10n, 398], decimal128: [14n, 6176] } as const;
-
 /** The originals of values that rules cannot hold exactly, so that an action copies them unchanged. */
 const originals = new WeakMap<object, AmqpValue>();
 
 function inexact(value: Value & object, original: AmqpValue): Value {
   originals.set(value, original);
   return value;
-}
-
-function readDecimal(type: keyof typeof DECIMALS, bytes: Buffer): number {
-  const [exponentBits, bias] = DECIMALS[type];
-  const width = BigInt(bytes.length * 8);
-  const bits = BigInt(`0x${bytes.toString('hex')}`);
-  const field = (from: bigint, count: bigint): bigint => (bits >> from) & ((1n << count) - 1n);
-  if (field(width - 5n, 4n) === 15n) return NaN;
-  // A large coefficient leaves out its first three bits, which are 100.
-  const isLarge = field(width - 3n, 2n) === 3n;
-  const coefficientBits = width - exponentBits - (isLarge ? 3n : 1n);
-  const coefficient = field(0n, coefficientBits) | (isLarge ? 4n << coefficientBits : 0n);
-  const exponent = Number(field(coefficientBits, exponentBits)) - bias;
-  return Number(`${field(width - 1n, 1n) === 1n ? '-' : ''}${coefficient}e${exponent}`);
-}
-
-function writeDecimal(value: number): AmqpValue {
-  if (!Number.isFinite(value)) return of.double(value);
-  const [mantissa = '', power = ''] = Number(Math.abs(value).toPrecision(15)).toExponential().split('e');
-  const digits = mantissa.replace('.', '');
-  const exponent = BigInt(Number(power) - digits.length + 1 + DECIMALS.decimal128[1]);
-  const bits = (BigInt(value < 0) << 127n) | (exponent << 113n) | BigInt(digits);
-  return { type: 'decimal128', value: Buffer.from(bits.toString(16).padStart(32, '0'), 'hex') };
 }
 
 function fromDescribed(descriptor: string | undefined, inner: AmqpValue): Value | undefined {
@@ -73,7 +48,7 @@ export function fromAmqp(value: AmqpValue): Value {
     case 'decimal32':
     case 'decimal64':
     case 'decimal128':
-      return inexact({ type: 'decimal', value: readDecimal(value.type, value.value) }, value);
+      return inexact({ type: 'decimal', value: Number(formatDecimal(value.value)) }, value);
     case 'char':
       return inexact({ type: 'char', value: String.fromCodePoint(Math.min(value.value, 0x10ffff)) }, value);
     case 'timestamp':
@@ -104,7 +79,7 @@ export function toAmqp(value: Value): AmqpValue {
     case 'ulong':
       return { type: value.type, value: value.value };
     case 'decimal':
-      return writeDecimal(value.value);
+      return parseDecimal(Number(value.value.toPrecision(15)).toExponential()) ?? of.double(value.value);
     case 'DateTime':
       return of.timestamp(msOfTicks(value.value));
     case 'DateTimeOffset':

@@ -11,7 +11,7 @@ import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { Grants } from '../access/grants.js';
 import { parseAddress } from '../links/address.js';
 import { attachReceiver } from '../links/attach-receiver.js';
-import { attachSender } from '../links/sender.js';
+import { attachAnonymousSender, attachSender } from '../links/sender.js';
 import type { SessionLock } from '../links/session-lock.js';
 import { attachManagement } from '../management/node.js';
 import type { Shared } from '../shared.js';
@@ -20,6 +20,8 @@ import { answerCbs } from './cbs.js';
 import type { Peer } from './peer.js';
 import { clientErrorOf, isKind } from './refusals.js';
 
+/** The `product` in its `open`. */
+const JAVASCRIPT_SDK = 'MSJSClient';
 const CBS = '$cbs';
 const CBS_REQUEST_BYTES_MAX = 64 * 1024;
 
@@ -64,6 +66,7 @@ class ServiceBusDialect implements Dialect, Peer {
   readonly #connection: Connection;
   readonly #nodes = new RequestNodes();
   readonly #work = new Set<Promise<void>>();
+  #hasWarnedOfMerging = false;
   #client: { readonly name?: string; readonly library?: string | undefined } = {};
 
   constructor(context: SessionContext, shared: Shared, connection: Connection) {
@@ -105,6 +108,8 @@ class ServiceBusDialect implements Dialect, Peer {
       else {
         this.transactions.noteEntityLink(link);
         if (address.isManagement) await attachManagement(this, link, address, this.#nodes);
+        else if (link.direction === 'incoming' && address.path === '' && target?.dynamic !== true)
+          attachAnonymousSender(this, link);
         else if (link.direction === 'incoming') await attachSender(this, link, address);
         else await attachReceiver(this, link, address);
       }
@@ -124,6 +129,17 @@ class ServiceBusDialect implements Dialect, Peer {
       return { condition: caught instanceof AmqpError ? caught.condition : condition, description, status };
     this.context.log.error('Internal error while serving a Service Bus client', { error: caught });
     return { condition, description: "Internal error; see the broker's log.", status };
+  }
+
+  warnOfMergedSettlements(entity: string): void {
+    const { library } = this.#client;
+    if (this.#hasWarnedOfMerging || library?.startsWith(JAVASCRIPT_SDK) !== true) return;
+    this.#hasWarnedOfMerging = true;
+    this.context.log.warn(
+      'A JavaScript Service Bus client settles several messages at once and does not only complete them. Its library rhea can then give a message ' +
+        "its neighbour's outcome, which loses messages. Await setImmediate() before you abandon, defer, dead-letter or throw",
+      { entity, library },
+    );
   }
 
   track(work: Promise<void>): void {

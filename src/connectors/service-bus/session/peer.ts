@@ -19,6 +19,8 @@ export interface Peer {
   readonly isStopping: boolean;
   /** What the client is told of an error. An injected fault that calls for it ends the connection instead. `path` is the entity in use. */
   refusalOf(caught: unknown, path?: string): ErrorInfo & { readonly status: number };
+  /** Logs once, if the client's library is one that merges different settlements. */
+  warnOfMergedSettlements(path: string): void;
   /** A graceful stop waits for this work, which must not reject. */
   track(work: Promise<void>): void;
 }

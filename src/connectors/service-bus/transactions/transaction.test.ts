@@ -10,11 +10,8 @@ const cancellation = (sequence: number): Work => ({
   cancellations: [{ channel: 'servicebus.q' as ChannelName, sequence }],
 });
 
-function operation({ clientId = 'app', key = 'q', isAnswered = true } = {}) {
-  return {
-    endpoint: { client: { clientId }, entity: { key, path: key } } as unknown as Endpoint,
-    isAnswered,
-  };
+function operation({ clientId = 'app', key = 'q' } = {}) {
+  return { client: { clientId }, entity: { key, path: key } } as unknown as Endpoint;
 }
 
 function setUp() {
@@ -48,12 +45,10 @@ describe('a transaction', () => {
     await expect(enlist({ key: 't', clientId: 'other' })).rejects.toThrow('same key or user');
   });
 
-  it('fails if its client has not heard of a refusal', async () => {
+  it('fails if an operation was refused', async () => {
     const { transaction, shared } = setUp();
     for (let i = 0; i < 100; i++) await transaction.enlist(operation(), () => cancellation(i));
-    await expect(
-      transaction.enlist(operation({ isAnswered: false }), () => cancellation(0)),
-    ).rejects.toThrow();
+    await expect(transaction.enlist(operation(), () => cancellation(0))).rejects.toThrow();
     await expect(transaction.commit(shared)).rejects.toThrow('more than 100');
   });
 });

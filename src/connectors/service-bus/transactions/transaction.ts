@@ -11,14 +11,6 @@ import type { Shared } from '../shared.js';
 /** The messages that a transaction may send, and separately the other changes that it may make. */
 const MESSAGES_MAX = 100;
 
-/** Where an operation of a transaction comes from. */
-export interface Operation {
-  /** For send-via, the via entity. */
-  readonly endpoint: Endpoint;
-  /** False if the application may not hear of a refusal. A refusal then makes the commit fail. */
-  readonly isAnswered: boolean;
-}
-
 /** What an operation adds to its transaction. */
 export interface Work extends Omit<Commit, 'sends'> {
   readonly send?: {
@@ -74,14 +66,17 @@ export class Transaction {
     this.#rules = rules;
   }
 
-  /** Rejects, and adds nothing, if the operation is refused. Work that is ready at once is added at once, which keeps sends in order. */
-  enlist(operation: Operation, prepare: () => Work | Promise<Work>): Promise<void> {
+  /**
+   * If the operation is refused, this rejects and the commit will fail. Work that is ready at once is added at once, which keeps sends in
+   * order. For send-via, `endpoint` is the via entity.
+   */
+  enlist(endpoint: Endpoint, prepare: () => Work | Promise<Work>): Promise<void> {
     const adding = (async () => {
       try {
         const work = prepare();
-        this.#add(operation, work instanceof Promise ? await work : work);
+        this.#add(endpoint, work instanceof Promise ? await work : work);
       } catch (error) {
-        if (!operation.isAnswered) this.fail(error);
+        this.fail(error);
         throw error;
       }
     })();
@@ -126,7 +121,7 @@ export class Transaction {
     for (const { outcome } of settlements) countSettled(shared, outcome);
   }
 
-  #add({ endpoint }: Operation, work: Work): void {
+  #add(endpoint: Endpoint, work: Work): void {
     if (this.#isEnded) throw notAllowed('The transaction has ended.');
     const { client, entity, hasSessions } = endpoint;
     if (client.clientId !== (this.#client ?? client).clientId)

@@ -24,6 +24,8 @@ export class Transactions {
   /** By id in hex. */
   readonly #open = new Map<string, Open>();
   readonly #entitySessions = new WeakSet<LinkSession>();
+  /** The ids of those whose commit waits for their parts. It goes ahead even if the client leaves. */
+  readonly #committing = new Set<string>();
   #bytes = 0;
 
   constructor(peer: Peer) {
@@ -42,7 +44,8 @@ export class Transactions {
       { message: (delivery) => this.#answer(link, delivery) },
     );
     link.onEnd(() => {
-      for (const [id, { coordinator }] of this.#open) if (coordinator === link) this.#rollBack(id);
+      for (const [id, { coordinator }] of this.#open)
+        if (coordinator === link && !this.#committing.has(id)) this.#rollBack(id);
     });
   }
 
@@ -65,7 +68,7 @@ export class Transactions {
     try {
       const request = readCoordinatorRequest(delivery.payload);
       if (request.kind === 'declare') outcome = { kind: 'declared', transactionId: this.#declare(link) };
-      else await this.#discharge(request.transactionId, request.fail);
+      else await this.#discharge(link, request.transactionId, request.fail);
     } catch (caught) {
       const error = this.#peer.refusalOf(caught);
       outcome = { kind: 'rejected', error };
@@ -89,6 +92,7 @@ export class Transactions {
     });
     const timer = realTime(clock).after(LIMITS.timeoutMs, () => this.#rollBack(id));
     this.#open.set(id, { transaction, coordinator, timer });
+    coordinator.session.transactionParts.open(id);
     return bytes;
   }
 
@@ -101,10 +105,13 @@ export class Transactions {
     this.#bytes += bytes;
   }
 
-  async #discharge(bytes: Buffer, fail: boolean): Promise<void> {
+  async #discharge({ session }: IncomingLink, bytes: Buffer, fail: boolean): Promise<void> {
     const { shared } = this.#peer;
     const id = bytes.toString('hex');
+    if (!fail && this.#open.has(id)) this.#committing.add(id);
+    const refusal = fail ? undefined : await session.transactionParts.firstRefusal(id);
     const transaction = this.get(bytes);
+    if (refusal !== undefined) transaction.fail(new AmqpError(refusal.condition, refusal.description ?? ''));
     if (fail) {
       this.#rollBack(id);
       return;
@@ -131,7 +138,9 @@ export class Transactions {
   #take(id: string): Transaction | undefined {
     const open = this.#open.get(id);
     this.#open.delete(id);
+    this.#committing.delete(id);
     open?.timer.cancel();
+    open?.coordinator.session.transactionParts.close(id);
     return open?.transaction;
   }
 

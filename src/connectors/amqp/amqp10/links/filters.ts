@@ -2,6 +2,7 @@
 import { readFields, readHeader, readProperties, type Properties } from '../../../kit/amqp10/message/read.js';
 import { splitMessage, type Sections } from '../../../kit/amqp10/message/sections.js';
 import { compileSelector } from '../../../kit/amqp10/selector.js';
+import { decimalText } from '../../../kit/amqp10/types/decimal.js';
 import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
 import { as, of, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
 import type { FieldValue } from '../../wire/field-table.js';
@@ -133,7 +134,10 @@ function isLike(found: Value | undefined, wanted: Value): boolean {
     if (wanted.value[1] === '&') return given === wanted.value.slice(1);
     return (wanted.value[1] === 'p' ? given?.startsWith(affix) : given?.endsWith(affix)) === true;
   }
-  const [a, b] = [found.value, wanted.value];
+  const [a, b] = [found, wanted].map((one) => {
+    const decimal = decimalText(one);
+    return decimal === undefined ? one.value : Number(decimal);
+  });
   if (Buffer.isBuffer(a) && Buffer.isBuffer(b)) return a.equals(b);
   const isNumber = (one: unknown): one is number | bigint =>
     typeof one === 'number' || typeof one === 'bigint';

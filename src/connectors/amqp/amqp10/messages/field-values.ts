@@ -1,5 +1,6 @@
 /** Converts between the values of AMQP 1.0 and the fields of AMQP 0-9-1, as RabbitMQ does. */
 import { isUtf8 } from 'node:buffer';
+import { formatDecimal } from '../../../kit/amqp10/types/decimal.js';
 import { as, NULL, of, uuidBytes, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
 import { stringField, TABLE_DEPTH_MAX, type FieldTable, type FieldValue } from '../../wire/field-table.js';
 
@@ -69,15 +70,23 @@ export function fieldOf(one: Value, depth = 1): FieldValue | undefined {
       if (depth >= TABLE_DEPTH_MAX - 1) return undefined;
       if (one.type === 'map') return { tag: 'F', value: tableOf(as.fields(one) ?? new Map(), depth + 1) };
       return { tag: 'A', value: one.value.flatMap((item) => fieldOf(item, depth + 1) ?? []) };
-    case 'char':
     case 'decimal32':
     case 'decimal64':
     case 'decimal128':
+      return decimalField(formatDecimal(one.value));
+    case 'char':
     case 'described':
       return undefined;
     default:
       return { tag: NUMBER_TAGS[one.type], value: one.value };
   }
+}
+
+/** Clients disagree on whether a decimal field has a sign, so a negative value becomes text, like one that is too long. */
+function decimalField(text: string): FieldValue {
+  const [, whole, fraction = ''] = /^(\d+)(?:\.(\d+))?$/.exec(text) ?? [];
+  const unscaled = whole === undefined ? Infinity : Number(whole + fraction);
+  return unscaled < 2 ** 31 ? { tag: 'D', value: { scale: fraction.length, unscaled } } : stringField(text);
 }
 
 /** Leaves out the entries that a field table cannot hold. */

@@ -1,11 +1,14 @@
 import { Transaction } from '../../channel/transaction.js';
+import { ReplyError } from '../../wire/reply.js';
 import type { StompSession } from '../session.js';
 import type { Frame } from '../wire/frame.js';
 
 /** COMMIT runs the held frames as one AMQP transaction, so its sends and acknowledgements are stored together or not at all. */
 export async function commit(session: StompSession, frame: Frame): Promise<void> {
   const { channel, parts } = session;
-  const { sends, acks } = session.transactions.end(frame);
+  const { sends, acks, hasRefusedFrame } = session.transactions.end(frame);
+  if (hasRefusedFrame)
+    throw new ReplyError(406, 'the transaction was rolled back, because one of its frames was refused');
   // The channel is in transaction mode only for this frame. After a failure it stays so, and closing it requeues the deliveries.
   channel.model.transaction = new Transaction(channel.model.host.heldBytes);
   for (const { target, properties, body } of sends) channel.publish(target, properties, body);

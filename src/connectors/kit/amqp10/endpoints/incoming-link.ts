@@ -1,4 +1,4 @@
-import { RELEASED, type DeliveryState } from '../delivery-state.js';
+import { ACCEPTED, RELEASED, type DeliveryState } from '../delivery-state.js';
 import type { AttachAnswer, IncomingDelivery, IncomingHandler, IncomingLink } from '../dialect.js';
 import type { Attach } from '../frames/performatives.js';
 import type { LinkFlow, Transfer } from '../frames/traffic.js';
@@ -80,17 +80,20 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     const handler = this.#handler;
     if (handler === undefined || (this.#current === undefined && this.#credit === 0)) {
       const description = 'A message was sent on a link that has no credit';
+      this.session.transactionParts.refuse(transfer.state);
       this.detach({ condition: CONDITIONS.transferLimitExceeded, description });
       return;
     }
     const delivery = this.#deliveryOf(transfer);
     this.#current = transfer.more && !transfer.isAborted ? delivery : undefined;
     delivery.isSettled ||= transfer.isSettled;
-    delivery.state = transfer.state ?? delivery.state;
+    if (transfer.state !== undefined) this.#setState(delivery, transfer.state);
     delivery.sizeBytes += transfer.payload.length;
     const bytesMax = Math.min(this.#messageBytesMax, this.session.connection.limits.messageBytesMax);
     delivery.isTooLarge ||= delivery.sizeBytes > bytesMax;
     if (transfer.isAborted) {
+      // The client has withdrawn it, so its transaction goes on.
+      this.#endPart(delivery, ACCEPTED);
       this.#takeParts();
       this.#openCount--;
     } else if (delivery.isTooLarge) this.#refuseTooLarge(delivery, handler, bytesMax, transfer.payload);
@@ -105,6 +108,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
   /** For `Delivery`. */
   onSettled(delivery: Delivery, state: DeliveryState): void {
     const { connection, channel } = this.session;
+    this.#endPart(delivery, state);
     if (!delivery.isSettled && !this.isEnded) connection.output.settle(channel, true, delivery.id, state);
     this.#openCount--;
     this.#renewCredit();
@@ -113,6 +117,18 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
 
   protected release(): void {
     this.#takeParts();
+    if (this.#current !== undefined) this.#endPart(this.#current, RELEASED);
+  }
+
+  /** A message stays in the transaction that it named first. */
+  #setState(delivery: Delivery, state: DeliveryState): void {
+    if (delivery.state?.kind === 'transactional') return;
+    delivery.state = state;
+    if (this.request.coordinator === undefined) this.session.transactionParts.begin(state, delivery);
+  }
+
+  #endPart(delivery: Delivery, answer: DeliveryState): void {
+    if (delivery.state !== undefined) this.session.transactionParts.end(delivery.state, delivery, answer);
   }
 
   #deliveryOf({ deliveryId, format = 0 }: Transfer): Delivery {
@@ -149,12 +165,12 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
     ));
     if (handler.tooLarge === undefined || delivery.isSettled) {
       const description = `A message is larger than the limit of ${bytesMax} bytes`;
-      this.detach({ condition: CONDITIONS.messageSizeExceeded, description });
+      const error = { condition: CONDITIONS.messageSizeExceeded, description };
+      this.#endPart(delivery, { kind: 'rejected', error });
+      this.detach(error);
     } else if (this.#current === undefined)
       this.#deliver(delivery, EMPTY, ({ state }) => {
         const error = handler.tooLarge?.(delivery.sizeBytes, bytesMax, beginning);
-        if (state?.kind === 'transactional' && error !== undefined)
-          handler.rejectedIn?.(state.transactionId, error);
         const outcome = { kind: 'rejected', error } as const;
         delivery.settle(state?.kind === 'transactional' ? { ...state, outcome } : outcome);
       });

@@ -165,6 +165,12 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
 
   /** For `Delivery`. */
   onDisposition(delivery: Delivery, isSettled: boolean, state: DeliveryState | undefined): void {
+    if (state?.kind === 'transactional' && this.#handler?.takesTransactions !== true) {
+      const error = { condition: CONDITIONS.notImplemented, description: 'Transactions not supported' };
+      this.session.transactionParts.refuse(state, error);
+      this.detach(error);
+      return;
+    }
     if (isSettled) this.#forget(delivery);
     else if (state === undefined) return;
     this.guard(() => this.#handler?.disposition(delivery, state ?? this.#defaultOutcome));

@@ -28,6 +28,7 @@ export class SessionTraffic implements LinkSession, SessionFlow {
   nextIncomingId: number;
   nextOutgoingId = 0;
   isEnded = false;
+  hasSettledRange = false;
   /** Outgoing deliveries by id. */
   readonly unsettled = new Map<number, Unsettled>();
   readonly #waiting = new Set<Writer>();
@@ -43,6 +44,10 @@ export class SessionTraffic implements LinkSession, SessionFlow {
     this.channel = channel;
     this.nextIncomingId = begin.nextOutgoingId;
     this.#clientWindow = begin.incomingWindow;
+  }
+
+  get transactionParts(): LinkSession['transactionParts'] {
+    return this.connection.transactionParts;
   }
 
   get isBlocked(): boolean {
@@ -107,6 +112,9 @@ export class SessionTraffic implements LinkSession, SessionFlow {
     // Incoming deliveries are settled together with their outcome, so their sender has nothing to add.
     if (!isReceiver) return;
     const span = distance(last, first);
+    if (span > 0) this.hasSettledRange = true;
+    if (state?.kind === 'transactional' && !(this.unsettled.has(first) && this.unsettled.has(last)))
+      this.transactionParts.refuse(state);
     if (span < this.unsettled.size) {
       for (let step = 0; step <= span; step++)
         this.unsettled.get(next(first, step))?.onDisposition(isSettled, state);

@@ -66,8 +66,8 @@ export class SessionEndpoint {
   onTransfer(transfer: Transfer): void {
     this.#traffic.countTransfer();
     const link = this.#linkOf(transfer.handle);
-    if (link === undefined) return;
-    if (link.direction === 'incoming') link.onTransfer(transfer);
+    if (link === undefined) this.#connection.transactionParts.refuse(transfer.state);
+    else if (link.direction === 'incoming') link.onTransfer(transfer);
     else
       throw new AmqpError(
         CONDITIONS.illegalState,

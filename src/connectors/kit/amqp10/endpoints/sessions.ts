@@ -41,7 +41,7 @@ export class Sessions {
     if (code === CODES.end) {
       session.end(readPerformative(fields.bytes).get(0, readError), true);
       this.#sessions.delete(channel);
-    } else if (session.isEnded) return;
+    } else if (session.isEnded) this.#ignore(code, fields);
     else if (code === CODES.transfer) session.onTransfer(readTransfer(fields));
     else if (code === CODES.disposition) session.onDisposition(readDisposition(fields));
     else if (code === CODES.flow) session.onFlow(readFlow(fields));
@@ -55,6 +55,12 @@ export class Sessions {
     this.#sessions.clear();
     for (const session of sessions) session.silence();
     for (const session of sessions) session.endLinks('connection', error);
+  }
+
+  #ignore(code: number, fields: FieldReader): void {
+    const { transactionParts } = this.#connection;
+    if (code === CODES.transfer) transactionParts.refuse(readTransfer(fields).state);
+    else if (code === CODES.disposition) transactionParts.refuse(readDisposition(fields).state);
   }
 
   #begin(channel: number, begin: Begin): void {

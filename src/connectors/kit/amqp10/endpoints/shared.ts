@@ -3,12 +3,14 @@ import type { Output } from '../frames/output.js';
 import type { Limits } from '../limits.js';
 import type { ErrorInfo } from '../types/errors.js';
 import type { Intake } from './intake.js';
+import type { TransactionParts } from '../transaction-parts.js';
 
 /** What the sessions and links of a connection need from it. */
 export interface ConnectionState {
   readonly limits: Limits;
   readonly output: Output;
   readonly intake: Intake;
+  readonly transactionParts: TransactionParts;
   /** During a graceful stop, credit is not renewed. */
   readonly isDraining: boolean;
   linkCount: number;

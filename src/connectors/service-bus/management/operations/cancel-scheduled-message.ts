@@ -10,8 +10,7 @@ export const cancelScheduledMessage: ManagementOperation = {
     endpoint.requireSendable();
     const sequences = await peer.shared.promisedSequences.resolve(entity, request.sequenceNumbers());
     const cancellations = sequences.map((sequence) => ({ channel, sequence }));
-    if (transaction !== undefined)
-      await transaction.enlist({ endpoint, isAnswered: true }, () => ({ cancellations }));
+    if (transaction !== undefined) await transaction.enlist(endpoint, () => ({ cancellations }));
     else
       await client.broker.commit({ cancellations }).catch((caught: unknown) => {
         throw isKind(caught, 'not-found') ? scheduledMessageNotFound() : caught;

@@ -40,7 +40,7 @@ export const scheduleMessage: ManagementOperation = {
         promisedSequences.keep(entity.id, promised[index] ?? 0, sequence),
       );
     const marked = messages.map((message, index) => message.with({ facts: { promised: promised[index] } }));
-    await transaction.enlist({ endpoint, isAnswered: true }, () => ({
+    await transaction.enlist(endpoint, () => ({
       send: { prepared: publisher.prepare(client, entity, marked), stored },
     }));
     return reply(promised);

@@ -23,8 +23,7 @@ export const setSessionState: ManagementOperation = {
         `The session state has ${bytes.length} bytes, and the limit is that of one message, ${bytesMax}.`,
       );
     const states = [{ lock, bytes }];
-    if (transaction !== undefined)
-      await transaction.enlist({ endpoint, isAnswered: true }, () => ({ states }));
+    if (transaction !== undefined) await transaction.enlist(endpoint, () => ({ states }));
     else await underLock(endpoint, endpoint.client.broker.commit({ states }));
     return {};
   },

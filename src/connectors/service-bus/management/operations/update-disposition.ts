@@ -39,7 +39,7 @@ export const updateDisposition: ManagementOperation = {
     const disposition = dispositionIn(request);
     const tokens = leasesIn(context, request);
     if (transaction !== undefined) {
-      await transaction.enlist({ endpoint, isAnswered: true }, async () => ({
+      await transaction.enlist(endpoint, async () => ({
         settlements: await Promise.all(
           tokens.map((token) => prepareSettlement(endpoint, token, disposition)),
         ),
