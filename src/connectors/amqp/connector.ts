@@ -34,6 +34,7 @@ import { saveTopology } from './topology/saved-topology.js';
 import { Topology } from './topology/topology.js';
 import type { StompConfig } from './stomp/config.js';
 import { StompPorts } from './stomp/ports.js';
+import { DelayQueues } from './delays/delay-queues.js';
 import { amqpHooks } from './hooks.js';
 
 /** A port that clients connect to. */
@@ -63,6 +64,7 @@ export class AmqpConnector implements ListeningConnector {
     refused_commands_total: 0,
   };
   readonly #working = new Set<Promise<void>>();
+  readonly #delays: DelayQueues;
   #connectionIds = 0;
   #started = false;
 
@@ -101,6 +103,7 @@ export class AmqpConnector implements ListeningConnector {
       nextConnectionId: () => ++this.#connectionIds,
       supervise,
     };
+    this.#shared.topology.delays = this.#delays = new DelayQueues(this.#shared);
     this.hooks = amqpHooks(this.#shared.topology);
     this.#listeners = this.#listenersOf(config);
     this.#stomp = stomp && new StompPorts(context, { amqp: this.#shared, config: stomp });
@@ -231,6 +234,7 @@ export class AmqpConnector implements ListeningConnector {
       await this.declare();
       await this.#loadOptional();
     }
+    await this.#delays.start();
     const { host } = this.#context;
     const addresses: Address[] = [];
     for (const { name, listener } of this.#listeners) {
@@ -278,6 +282,7 @@ export class AmqpConnector implements ListeningConnector {
       this.#management?.stop(),
       this.#shared.shovels.stop(),
       this.#stomp?.stop(),
+      this.#delays.stop(),
     ]);
     await Promise.all(this.#working);
     this.#shared.topology.stop();

@@ -4,7 +4,8 @@ import { requirePublish, requireTopic } from '../channel/checks.js';
 import { encodeOrigin, withSections } from '../mapping/message-origin.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';
-import type { Exchange, Queue } from '../topology/types.js';
+import type { Topology } from '../topology/topology.js';
+import { isDelayed, type Exchange, type Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import type { Properties } from '../wire/properties.js';
@@ -22,6 +23,7 @@ interface LastRoute {
 
 interface PublishRouterHost {
   readonly vhost: Vhost;
+  readonly topology: Topology;
   readonly identity: Identity;
   readonly access: AccessPolicy;
 }
@@ -99,6 +101,23 @@ export class PublishRouter {
     this.#lastRoute =
       plain && !usesProperties ? { publish, version: vhost.version, accessVersion, keys, queues } : undefined;
     return queues;
+  }
+
+  /** The queue in which a publish with a delay waits, if it passes a delayed exchange. `routed` is what `route` has just returned. */
+  delayQueue(
+    publish: PublishMethod,
+    read: PublishProperties,
+    routed: readonly Queue[],
+  ): readonly Queue[] | undefined {
+    const exchange = this.lastExchange;
+    const isReturned = routed.length === 0 && publish.args.mandatory && publish.isTranslated !== true;
+    if (exchange === undefined || isReturned) return undefined;
+    const waits =
+      isDelayed(exchange) ||
+      this.#vhost
+        .exchangesVisited(exchange, keysOf(publish, read), () => decodeProperties(read.bytes))
+        .some(isDelayed);
+    return waits ? this.#host.topology.delays?.queuesOf(this.#vhost) : undefined;
   }
 
   #exchange(publish: PublishMethod, keys: readonly string[]): Exchange | undefined {

@@ -114,9 +114,17 @@ export class Publisher {
   publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     const read = this.#forReply(channel, this.#router.read(properties));
     if (read.userId !== undefined) this.#checkUser(read.userId);
-    const queues = this.#router.route(publish, read);
-    const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, queues) : undefined;
-    const content = { publish, read, body, observed };
+    const routed = this.#router.route(publish, read);
+    const delayMs = read.policy?.delayMs ?? 0;
+    const queues = delayMs === 0 ? routed : (this.#router.delayQueue(publish, read, routed) ?? routed);
+    const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
+    // A message's expiration begins when it is routed.
+    const content = {
+      publish,
+      read: queues === routed ? read : { ...read, policy: { delayMs } },
+      body,
+      observed,
+    };
     const requesters =
       queues.length === 0 || read.extraKeys.length > 0 ? this.#requesters(content) : NO_REQUESTERS;
     this.published++;
@@ -124,7 +132,7 @@ export class Publisher {
     this.#host.vhost.tracer?.published(
       channel,
       { route: publish.route, properties: read.bytes, body },
-      queues,
+      routed,
     );
     if (channel.transaction !== undefined) {
       this.#holdBack(channel.transaction, queues, requesters, content);

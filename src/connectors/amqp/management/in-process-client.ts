@@ -117,7 +117,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
       this.#channel.confirms = new Confirms({ ack: () => resolve(true), nack: () => resolve(false) });
     });
     const args = { ticket: 0, exchange, routingKey, mandatory: true, immediate: false };
-    const publish = { args, route: encodeRoute(exchange, routingKey) };
+    const publish = { args, route: encodeRoute(exchange, routingKey), isTranslated: true as const };
     const bytes = Buffer.isBuffer(properties) ? properties : encodeProperties(properties);
     this.#publisher.publish(this.#channel, publish, bytes, body);
     this.#publisher.flush();

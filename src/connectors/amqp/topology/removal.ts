@@ -8,6 +8,8 @@ export interface Removal {
   readonly changes: readonly Change[];
   /** The exchanges that lose a binding or are deleted. */
   readonly sources: ReadonlySet<string>;
+  /** The auto-delete exchanges that are deleted. */
+  readonly exchanges: readonly Exchange[];
   /** Takes what was removed out of the virtual host. */
   readonly apply: () => void;
 }
@@ -41,7 +43,7 @@ export function removalOf(vhost: Vhost, bindings: Iterable<Binding>, kept?: stri
     for (const binding of gone) vhost.removeBinding(binding);
     for (const name of exchanges.keys()) vhost.removeExchange(name);
   };
-  return { changes, sources, apply };
+  return { changes, sources, exchanges: [...exchanges.values()], apply };
 }
 
 function isSubset(some: ReadonlySet<Binding>, all: ReadonlySet<Binding>): boolean {

@@ -31,7 +31,16 @@ import {
 } from './records.js';
 import { delayQueueChanges } from './stream-delays.js';
 import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinition } from './types.js';
+import { isDelayed } from './types.js';
 import { Vhost } from './vhost.js';
+
+/** The queues in which the messages of delayed exchanges wait. */
+export interface Delays {
+  /** The virtual host's queue. Undefined while it is missing; messages then wait in the queues that they reach now. */
+  queuesOf(vhost: Vhost): readonly [Queue] | undefined;
+  /** Creates or deletes that queue, as the exchanges need it. It does not reject. */
+  review(vhost: Vhost, isDeleted?: boolean): Promise<void>;
+}
 
 interface QueueDeletion {
   /** Selects among the named queues. Evaluated again once they are locked. */
@@ -56,6 +65,7 @@ export class Topology {
   ignored = new IgnoredSettings(silentLog);
   /** Must be set before `start`. */
   outlet: Outlet | undefined;
+  delays: Delays | undefined;
   #quorumDeliveryLimit = -1;
 
   /** `supervise` tracks background work that no caller awaits. */
@@ -173,6 +183,7 @@ export class Topology {
       for (const { name } of vhost.policies.all(side)) await this.policies.remove(vhost, side, name);
     }
     await this.#broker.change([{ do: 'remove', kind: VHOST_KIND, key: percentEncode(vhost.name) }]);
+    await this.delays?.review(vhost, true);
     if (vhost.name !== '/') this.#vhosts.delete(vhost.name);
   }
 
@@ -304,6 +315,7 @@ export class Topology {
         exchange: exchange.name,
       });
     });
+    if (isDelayed(exchange)) await this.delays?.review(vhost);
   }
 
   /**
@@ -325,6 +337,7 @@ export class Topology {
       gone.apply();
       vhost.removeExchange(name);
     });
+    if (isDelayed(exchange)) await this.delays?.review(vhost);
   }
 
   /**
@@ -370,8 +383,10 @@ export class Topology {
     let retry: Promise<void> | undefined;
     await this.#locks.run(held, async () => {
       const gone = removal();
-      if (covers(held, removalNames(vhost, own, gone))) await remove(gone);
-      else retry = this.#remove(vhost, own, removal, remove);
+      if (covers(held, removalNames(vhost, own, gone))) {
+        await remove(gone);
+        if (gone.exchanges.some(isDelayed)) await this.delays?.review(vhost);
+      } else retry = this.#remove(vhost, own, removal, remove);
     });
     await retry;
   }

@@ -34,7 +34,10 @@ export function delayedTypeOf(table: FieldTable): RoutingType | undefined {
   return ROUTING_TYPES.find((type) => type === text);
 }
 
-/** Delayed messages wait in their queues: routing is the same for them as for others. */
+export function isDelayed({ type }: ExchangeDefinition): boolean {
+  return type === 'x-delayed-message';
+}
+
 export function routingTypeOf(exchange: ExchangeDefinition): RoutingType {
   return exchange.type === 'x-delayed-message'
     ? (delayedTypeOf(exchange.arguments) ?? 'direct')

@@ -49,7 +49,7 @@ export function publishTarget(exchange: string, routingKey: string): PublishMeth
   if (Math.max(Buffer.byteLength(exchange), Buffer.byteLength(routingKey)) > ROUTE_PART_BYTES_MAX)
     throw new ReplyError(406, `an exchange name or a routing key has at most ${ROUTE_PART_BYTES_MAX} bytes`);
   const args = { ticket: 0, exchange, routingKey, mandatory: true, immediate: false };
-  return { args, route: encodeRoute(exchange, routingKey) };
+  return { args, route: encodeRoute(exchange, routingKey), isTranslated: true };
 }
 
 /**

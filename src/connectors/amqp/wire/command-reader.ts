@@ -13,6 +13,8 @@ export interface PublishMethod {
   readonly args: MethodArgs<'basic.publish'>;
   /** Exchange and routing key as two short strings, verbatim. */
   readonly route: Buffer;
+  /** The broker has set `mandatory` itself, to learn whether the message is routed. No client gets the message back. */
+  readonly isTranslated?: true;
 }
 
 /** Receives whole commands. `properties` (flags and list) and `body` may be views of larger buffers. */

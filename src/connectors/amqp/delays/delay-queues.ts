@@ -1,0 +1,111 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.js';
+import type { ConnectionContext } from '../connection/context.js';
+import { PREFIX } from '../mapping/queue-channel.js';
+import { NameLocks } from '../topology/name-locks.js';
+import type { Delays } from '../topology/topology.js';
+import { isDelayed, type Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import { EMPTY_TABLE } from '../wire/field-table.js';
+
+/** No queue of a client has this name, because a colon is refused or encoded. */
+const NAME = 'exchanges:delays';
+
+const QUEUE: Omit<Queue, 'channel'> = {
+  name: NAME,
+  type: 'classic',
+  durable: true,
+  exclusiveTo: undefined,
+  autoDelete: false,
+  arguments: EMPTY_TABLE,
+  effective: EMPTY_TABLE,
+  policies: { user: undefined, operator: undefined, definition: {} },
+  consumers: 0,
+  usedAt: 0,
+  alive: true,
+};
+
+interface Running {
+  readonly queues: readonly [Queue];
+  readonly loop: { stop(): Promise<void> };
+}
+
+/**
+ * Keeps one queue for each virtual host with a delayed exchange, in which messages wait until they are routed. No policy applies to it. It
+ * outlives the exchanges while it has messages, because a client may declare them again.
+ */
+export class DelayQueues implements Delays {
+  readonly #context: ConnectionContext;
+  /** By the name of the virtual host. */
+  readonly #running = new Map<string, Running>();
+  readonly #locks = new NameLocks();
+  #isStarted = false;
+
+  constructor(context: ConnectionContext) {
+    this.#context = context;
+  }
+
+  async start(): Promise<void> {
+    this.#isStarted = true;
+    await Promise.all(this.#context.topology.vhosts.map((vhost) => this.review(vhost)));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStarted = false;
+    await Promise.all([...this.#running.keys()].map((name) => this.#end(name)));
+  }
+
+  queuesOf(vhost: Vhost): readonly [Queue] | undefined {
+    const { broker, supervise } = this.#context;
+    const queues = this.#running.get(vhost.name)?.queues;
+    if (queues !== undefined && broker.queueStats(queues[0].channel) !== undefined) return queues;
+    supervise(this.review(vhost));
+    return undefined;
+  }
+
+  review(vhost: Vhost, isDeleted = false): Promise<void> {
+    return this.#locks
+      .run({ exclusive: [vhost.name] }, () => this.#review(vhost, isDeleted))
+      .catch((error: unknown) =>
+        this.#context.log.warn('Failed to create or delete the queue of the delayed AMQP exchanges', {
+          vhost: vhost.name,
+          error,
+        }),
+      );
+  }
+
+  async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
+    const { broker, topology } = this.#context;
+    if (!this.#isStarted) return;
+    const channel = `${PREFIX}${topology.mapping.vhostSegment(vhost.name)}.${NAME}` as ChannelName;
+    const exists = broker.queueStats(channel) !== undefined;
+    const isNeeded = !isDeleted && this.#isNeeded(vhost, channel);
+    if (exists && !isNeeded) await broker.change([{ do: 'delete-queue', channel, ifEmpty: !isDeleted }]);
+    if (!exists || !isNeeded) await this.#end(vhost.name);
+    if (!isNeeded) return;
+    if (!exists)
+      await broker.change([
+        { do: 'create-queue', channel, settings: {}, ifMissing: true, at: ON_CONTROLLER },
+      ]);
+    await this.#begin(vhost, channel);
+  }
+
+  #isNeeded(vhost: Vhost, channel: ChannelName): boolean {
+    const { ready = 0, delayed = 0, inFlight = 0 } = this.#context.broker.queueStats(channel) ?? {};
+    return ready + delayed + inFlight > 0 || [...vhost.exchanges.values()].some(isDelayed);
+  }
+
+  async #begin(vhost: Vhost, channel: ChannelName): Promise<void> {
+    const { routeWhenDue } = await import('./due-messages.js');
+    if (!this.#isStarted || this.#running.has(vhost.name)) return;
+    const onOrphan = (): void => this.#context.supervise(this.review(vhost));
+    const loop = routeWhenDue(this.#context, { vhost, channel, onOrphan });
+    this.#running.set(vhost.name, { queues: [{ ...QUEUE, channel }], loop });
+  }
+
+  async #end(name: string): Promise<void> {
+    const running = this.#running.get(name);
+    this.#running.delete(name);
+    await running?.loop.stop();
+  }
+}

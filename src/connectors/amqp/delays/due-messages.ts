@@ -1,0 +1,117 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { Delivery } from '../../../core/queue-types.js';
+import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
+import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
+import { AMQP_LIMITS } from '../config.js';
+import type { ConnectionContext } from '../connection/context.js';
+import { decodeRoute, partsOf } from '../mapping/message-origin.js';
+import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
+import type { Queue } from '../topology/types.js';
+import type { Vhost } from '../topology/vhost.js';
+import { decodeProperties } from '../wire/properties.js';
+
+/** The messages, and their bytes, that are being routed at once. */
+const WINDOW = 200;
+const WINDOW_BYTES = 8 * 2 ** 20;
+
+interface DelayQueue {
+  readonly vhost: Vhost;
+  readonly channel: ChannelName;
+  /** Called after a message has been dropped because its exchange is gone. */
+  readonly onOrphan: () => void;
+}
+
+/** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
+export function routeWhenDue(context: ConnectionContext, from: DelayQueue): DeliveryLoop<Delivery> {
+  const { broker, clock, log } = context;
+  const { channel } = from;
+  const warn = (error: BrokerError): void => {
+    if (error.kind !== 'not-found')
+      log.warn('Failed to route a delayed AMQP message; it will be tried again', { channel, error });
+  };
+  const loop = new DeliveryLoop<Delivery>({
+    broker,
+    clock,
+    source: new ConsumerSource({
+      broker,
+      clock,
+      window: fixedWindow(WINDOW),
+      bytesMax: WINDOW_BYTES,
+      request: () => ({ channel, dispatchMode: { kind: 'lease', leaseMs: 0 }, consumer: 'delayed exchange' }),
+      onConsumeError: warn,
+      onAttemptError: warn,
+    }),
+    deliver: (delivery) => route(context, from, delivery).then(() => ({ kind: 'settled' })),
+    holdsClockJumps: true,
+    onInternalError: (error) =>
+      log.error('Internal error while routing a delayed AMQP message', { channel, error }),
+  });
+  loop.start();
+  return loop;
+}
+
+async function route(
+  context: ConnectionContext,
+  { vhost, onOrphan }: DelayQueue,
+  delivery: Delivery,
+): Promise<void> {
+  const drop = (reason: string): Promise<unknown> =>
+    context.broker.settle({
+      tokens: [delivery],
+      settlement: { kind: 'ack' },
+      report: { event: 'dropped', dropReason: 'unrouted', reason },
+    });
+  const parts = partsOf(delivery.message);
+  const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
+  const exchange = vhost.exchanges.get(name);
+  if (parts === undefined || exchange === undefined) {
+    await drop(`exchange '${name}' did not exist when the delay ended`);
+    onOrphan();
+    return;
+  }
+  const read = readPublishProperties(Buffer.from(parts.properties));
+  const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
+  const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
+  if (queues.length > 0) await store(context, delivery, read, queues);
+  else await drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
+}
+
+/** The last journal entry also removes the waiting message, so a crash can repeat copies of a very wide fan-out but not lose one. */
+async function store(
+  { broker, events }: ConnectionContext,
+  delivery: Delivery,
+  { policy, priority, bytes }: PublishProperties,
+  queues: readonly Queue[],
+): Promise<void> {
+  const { id, body, origin, clientId } = delivery.message;
+  const provenance = events.isObserved ? { source: delivery.channel, parentId: id } : undefined;
+  const copyFor = ({ channel }: Queue): OutgoingMessage => ({
+    channel,
+    id,
+    body,
+    origin,
+    clientId,
+    policy,
+    priority,
+    provenance,
+  });
+  const fitting = Math.floor(AMQP_LIMITS.batchBytes / (body.length + bytes.length));
+  const step = Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
+  for (let start = 0; start < queues.length; start += step) {
+    const some = queues.slice(start, start + step);
+    const acks = start + step >= queues.length ? [delivery] : [];
+    const append = some
+      .filter(({ type, channel }) => type === 'stream' && broker.logStats(channel) !== undefined)
+      .map(copyFor);
+    const outcomes = await broker.send(some.filter(({ type }) => type !== 'stream').map(copyFor), {
+      acks,
+      append,
+    });
+    for (const outcome of outcomes) if (!outcome.ok) events.countRefusedCopy(outcome.error);
+    // A send that stores nothing may leave its acknowledgement undone.
+    if (acks.length > 0 && append.length === 0 && !outcomes.some(({ ok }) => ok))
+      await broker.settle({ tokens: acks, settlement: { kind: 'ack' } });
+  }
+}
