@@ -193,7 +193,14 @@ export interface Receiver {
   readonly isIntermediary?: boolean | undefined;
 }
 
+/**
+ * Chooses the messages that a receiver gets. The others stay in their places. Pass the same function in each request, because the
+ * search resumes where it stopped. It has no effect with a group lock, and a queue on another node refuses it with `precondition`.
+ */
+export type MessageSelector = (message: PeekedMessage) => boolean;
+
 export interface ReceiveRequest extends Receiver {
+  readonly selector?: MessageSelector | undefined;
   /** A queue. Its message groups are included and served round-robin. */
   readonly channel: ChannelName;
   readonly max: number;
@@ -227,6 +234,7 @@ export interface ConsumerProfile {
 }
 
 export interface ConsumeRequest extends Receiver {
+  readonly selector?: MessageSelector | undefined;
   /** Absent: its prefetch is `credit`. */
   readonly profile?: ConsumerProfile | undefined;
   readonly channel: ChannelName;

@@ -63,6 +63,10 @@ export async function attachPartition(parts: AttachParts): Promise<Partition> {
 
 const NO_OPTIONS: SendOptions = {};
 
+function selectorRefusal(): BrokerError {
+  return new BrokerError('precondition', 'A selector cannot be applied to a queue that another node leads');
+}
+
 class RemotePartition implements Partition {
   readonly ended: Promise<void>;
   readonly batches: BatchLogs;
@@ -86,10 +90,12 @@ class RemotePartition implements Partition {
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
+    if (request.selector !== undefined) return Promise.reject(selectorRefusal());
     return receive(this.#attachment, request);
   }
 
   consume(request: ConsumeRequest): Consumer {
+    if (request.selector !== undefined) throw selectorRefusal();
     return new RemoteConsumer(this.#attachment, request);
   }
 

@@ -155,6 +155,8 @@ export class GroupedQueue {
   parked = 0;
   /** Undefined until the first search by sequence. */
   index: SequenceIndex | undefined;
+  /** Hears of each message that becomes ready. Undefined until a receiver has a selector. */
+  onReady: ((slot: number) => void) | undefined;
   /** Undefined until a lock is asked for. */
   locks: QueueLocks | undefined;
   dedup = new LinkedMap<string, DedupEntry>();

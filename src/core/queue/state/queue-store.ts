@@ -290,6 +290,7 @@ export class QueueStore {
     table.setState(slot, State.ready);
     const list = queue.list(table.priority(slot));
     list.insertBySequence(table, slot);
+    groupedQueue.onReady?.(slot);
     queue.ready++;
     queue.readyBytes += table.bodyBytes(slot);
     groupedQueue.ready++;
