@@ -56,6 +56,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     entityWatch: new EntityWatch(context.ownBroker.registry),
     deadLetterNumbers: new DeadLetterNumbers(),
     promisedSequences: new PromisedSequences(context.ownBroker),
+    isClustered: context.placement !== undefined,
     current: () => context.placement?.current(),
   };
   return {

@@ -20,6 +20,7 @@ export interface Shared {
   readonly entityWatch: EntityWatch;
   readonly deadLetterNumbers: DeadLetterNumbers;
   readonly promisedSequences: PromisedSequences;
+  readonly isClustered: boolean;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
 }

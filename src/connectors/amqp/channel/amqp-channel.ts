@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Consumer as BrokerConsumer, Delivery } from '../../../core/queue-types.js';
+import type { Consumer as BrokerConsumer, Delivery, MessageSelector } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
 import { deliveryParts } from '../mapping/delivery-parts.js';
@@ -44,6 +44,8 @@ export class AmqpChannel implements AckedChannel {
   flowing = true;
   /** For a link of AMQP 1.0: how many more messages its client has asked for. */
   linkCredit: (() => number) | undefined;
+  /** For a link of AMQP 1.0 with filters. */
+  selector: MessageSelector | undefined;
   /** Prefetch shared by all consumers (basic.qos with global); 0 = unlimited. */
   #sharedPrefetch = 0;
   #onPublishesDone: (() => void)[] = [];
@@ -150,7 +152,15 @@ export class AmqpChannel implements AckedChannel {
       return new StreamReader(this.host, { ...common, sequence: consumer.streamSequence });
     }
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
-    return broker.consume({ ...common, dispatchMode, priority, exclusive, single, early: true });
+    return broker.consume({
+      ...common,
+      dispatchMode,
+      priority,
+      exclusive,
+      single,
+      early: true,
+      selector: this.selector,
+    });
   }
 
   /** Ends a consumer; its unacknowledged deliveries stay with the channel. */

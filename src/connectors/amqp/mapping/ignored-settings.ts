@@ -25,12 +25,17 @@ const EFFECTIVE = {
   'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
   'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],
   'policy key': [...BOUNDS_AND_DEAD_LETTERS, 'alternate-exchange'],
+  'consumer flag': [],
+  'link filter': [],
+  'message annotation': [],
+  'subscription header of STOMP': [],
   'global parameter': [],
   'management API field': [],
 } satisfies Record<string, string[]>;
 
 /** Clients choose the names, so only this many are remembered and logged. */
 const WARNINGS_MAX = 256;
+const NAME_CHARS_MAX = 255;
 
 /** Logs one warning for each setting that is accepted, as RabbitMQ clients expect, but has no effect. */
 export class IgnoredSettings {
@@ -52,7 +57,8 @@ export class IgnoredSettings {
   /** `where` names the resource that uses the settings. */
   check(kind: keyof typeof EFFECTIVE, names: Iterable<string>, where: LogFields): void {
     const effective: readonly string[] = EFFECTIVE[kind];
-    for (const setting of names) {
+    for (const name of names) {
+      const setting = name.slice(0, NAME_CHARS_MAX);
       const key = `${kind} ${setting}`;
       if (effective.includes(setting) || this.#warned.has(key) || this.#warned.size >= WARNINGS_MAX) continue;
       this.#warned.add(key);

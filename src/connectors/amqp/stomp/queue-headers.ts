@@ -53,6 +53,15 @@ export function consumerArguments(headers: Headers): FieldTable {
   return tableOf(headers, CONSUMER_ARGUMENTS);
 }
 
+/** The headers of a SUBSCRIBE that ask for something which Polymq does not do. RabbitMQ ignores them too. */
+export function ignoredHeaders(headers: Headers): readonly string[] {
+  const isKnown = (name: string): boolean =>
+    name === 'x-queue-name' || name in QUEUE_ARGUMENTS || name in CONSUMER_ARGUMENTS;
+  return [...headers.keys()].filter(
+    (name) => /^(x-|activemq\.|(selector|browser|no-local)$)/.test(name) && !isKnown(name),
+  );
+}
+
 /** `persistent` is the older name of `durable`. */
 export function isDurable(headers: Headers): boolean {
   return booleanHeader(headers, 'durable') === true || booleanHeader(headers, 'persistent') === true;

@@ -11,6 +11,7 @@ import type {
 } from '../../kit/amqp10/dialect.js';
 import { LIMITS_BEFORE_LOGIN } from '../../kit/amqp10/limits.js';
 import { readPlain } from '../../kit/amqp10/sasl.js';
+import { refuseSelector } from '../../kit/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
 import { as } from '../../kit/amqp10/types/value.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
@@ -23,7 +24,6 @@ import { refusalOf, type Peer, type Server } from './peer.js';
 import { QueueLink } from './queue-link.js';
 import { attachSender } from './sender-link.js';
 import { attachSubscriber } from './subscriber-link.js';
-import { selectorOf } from './subscription.js';
 
 const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameCharacters: 200 } as const;
 
@@ -132,6 +132,7 @@ class KubeMqDialect implements Dialect {
     if (address.pattern === 'responses')
       throw new AmqpError(CONDITIONS.notAllowed, 'Replies can only be sent to responses/');
     if (address.pattern === 'dynamic') {
+      refuseSelector(link.request, 'on this address');
       nodes.attach(peer, link, source);
       return;
     }
@@ -142,8 +143,7 @@ class KubeMqDialect implements Dialect {
       await attachSubscriber(peer, link, { pattern, channel });
       return;
     }
-    if (selectorOf(link.request) !== undefined)
-      throw new AmqpError(CONDITIONS.notImplemented, 'selector filter not supported on this address');
+    refuseSelector(link.request, 'on this address');
     if (source.distributionMode === 'copy')
       throw new AmqpError(
         CONDITIONS.invalidField,

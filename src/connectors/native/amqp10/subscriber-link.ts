@@ -1,4 +1,5 @@
 import type { OutgoingLink, Sender } from '../../kit/amqp10/dialect.js';
+import { refuseSelector, selectorOf, type Selector } from '../../kit/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
 import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../kit/grpc/handlers.js';
 import { Listeners } from '../../kit/grpc/listeners.js';
@@ -16,7 +17,7 @@ import type { ChannelAddress } from './address.js';
 import { encode, fromNative } from './messages.js';
 import { refusalOf, type Peer } from './peer.js';
 import { contentOf, requestMessage } from './requests.js';
-import { durableName, groupOf, selectorOf, startOf, type Selector } from './subscription.js';
+import { durableName, groupOf, startOf } from './subscription.js';
 
 const SUBSCRIBE_TYPES = {
   events: SubscribeType.events,
@@ -35,8 +36,7 @@ export async function attachSubscriber(
   const isStore = pattern === 'events-store';
   const selector = selectorOf(link.request);
   const isEvents = isStore || pattern === 'events';
-  if (selector !== undefined && !isEvents)
-    throw new AmqpError(CONDITIONS.notImplemented, 'selector filter not supported on this address');
+  if (!isEvents) refuseSelector(link.request, 'on this address');
   const group = groupOf(link.request);
   const request: Subscribe = {
     subscribeType: SUBSCRIBE_TYPES[pattern],

@@ -1,54 +1,11 @@
 /** Reads from a link's attach what it subscribes to. */
 import { createHash } from 'node:crypto';
 import type { AttachRequest } from '../../kit/amqp10/dialect.js';
-import { compileSelector } from '../../kit/amqp10/selector.js';
 import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from '../../kit/amqp10/types/value.js';
+import { as } from '../../kit/amqp10/types/value.js';
 import { EventsStoreType, type Subscribe } from '../wire/messages.js';
-import type { Message } from './messages.js';
 
-const SELECTOR = 'apache.org:selector-filter:string';
-const SELECTOR_CODE = 0x0000_468c_0000_0004n;
-const DEFAULT_PRIORITY = 4;
 const START = 'x-opt-kubemq-start';
-
-export interface Selector {
-  /** For the answer, which tells the client that the selector is in effect. */
-  readonly filter: Fields;
-  matches(message: Message, now: number): boolean;
-}
-
-const text = (value: string | undefined): Value | undefined =>
-  value === undefined ? undefined : of.string(value);
-
-const JMS_HEADERS = new Map<string, (message: Message) => Value | undefined>([
-  ['JMSPriority', ({ header }) => of.ubyte(header.priority ?? DEFAULT_PRIORITY)],
-  ['JMSDeliveryMode', ({ header }) => of.string(header.durable === true ? 'PERSISTENT' : 'NON_PERSISTENT')],
-  ['JMSMessageID', ({ properties }) => properties.messageId],
-  ['JMSCorrelationID', ({ properties }) => properties.correlationId],
-  ['JMSTimestamp', ({ properties }) => of.long(properties.creationTime ?? 0)],
-  ['JMSType', ({ properties }) => text(properties.subject)],
-  ['JMSXGroupID', ({ properties }) => text(properties.groupId)],
-]);
-
-export function selectorOf({ source }: AttachRequest): Selector | undefined {
-  for (const [key, value] of source?.filter ?? NO_FIELDS) {
-    const descriptor = value.type === 'described' ? value.descriptor.value : key;
-    const isSelector =
-      descriptor === SELECTOR || descriptor === SELECTOR_CODE || key === SELECTOR || key === 'jms-selector';
-    if (!isSelector) continue;
-    const test = compileSelector(as.text(as.undescribed(value)) ?? '');
-    return {
-      filter: new Map([[key, value]]),
-      matches: (message, now) =>
-        test({
-          field: (name) => JMS_HEADERS.get(name)?.(message) ?? message.applicationProperties.get(name),
-          now,
-        }),
-    };
-  }
-  return undefined;
-}
 
 export function groupOf({ properties }: AttachRequest): string {
   const group = as.text(properties.get('x-opt-kubemq-group')) ?? '';

@@ -8,10 +8,10 @@ import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';
 import type { Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
+import { readSelector, SESSION_FILTER } from './filters.js';
 import { Receiver } from './receiver.js';
 import { SessionLock } from './session-lock.js';
 
-const SESSION_FILTER = 'com.microsoft:session-filter';
 /** How long an attach waits for a free session if the client names no time, and at most. */
 const SESSION_WAIT = { defaultMs: 60_000, maxMs: 600_000 } as const;
 
@@ -22,10 +22,14 @@ export async function attachReceiver(peer: Peer, link: OutgoingLink, address: Ad
   const endpoint = new Endpoint(client, address, 'Listen');
   bindLink(peer, link, endpoint, 'Listen');
   const filter = sessionFilterOf(link, endpoint);
+  const { selector, filter: applied } = readSelector(peer, link, endpoint);
   peer.shared.usage.touch(endpoint.entity);
   await endpoint.ensureQueue(peer.shared);
   if (filter === undefined) {
-    new Receiver(peer, link, endpoint, undefined).start({});
+    new Receiver(peer, link, endpoint, undefined).start(
+      { source: { ...link.request.source, filter: applied } },
+      selector,
+    );
     return;
   }
   const session = new SessionLock(peer, link, endpoint, await acquire(peer, link, endpoint, filter));

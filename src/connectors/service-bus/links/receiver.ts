@@ -1,6 +1,6 @@
 import { realTime } from '../../../base/clock.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
-import type { Delivery, LeaseToken, Settlement } from '../../../core/queue-types.js';
+import type { Delivery, LeaseToken, MessageSelector, Settlement } from '../../../core/queue-types.js';
 import type { AttachAnswer, OutgoingLink, Sender } from '../../kit/amqp10/dialect.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Peer } from '../session/peer.js';
@@ -24,6 +24,9 @@ const WRITE_LEASE_MS = 300_000;
 const UNSETTLED_MAX = 50_000;
 /** The SDKs take a delivery tag for a lock token, which a deleted message does not have. */
 const NO_TAG = Buffer.alloc(0);
+const MERGED_SETTLEMENTS =
+  'A JavaScript Service Bus client settles several messages at once and does not only complete them. Its library rhea can then give a message ' +
+  "its neighbour's outcome, which loses messages. Await setImmediate() before you abandon, defer, dead-letter or throw";
 
 /** A link on which the client receives. It takes messages from the core as the client's credit allows. */
 export class Receiver {
@@ -39,6 +42,7 @@ export class Receiver {
   /** The link's own settlements. */
   #settled: Promise<unknown> = Promise.resolve();
   #sender: Sender<LeaseToken> | undefined;
+  #selector: MessageSelector | undefined;
   #wait = new AbortController();
   #isWaiting = false;
   /** Whether the client has abandoned, deferred or dead-lettered a message. */
@@ -57,7 +61,8 @@ export class Receiver {
     });
   }
 
-  start(answer: AttachAnswer): void {
+  start(answer: AttachAnswer, selector?: MessageSelector): void {
+    this.#selector = selector;
     const { receivers } = this.#peer;
     this.#sender = this.#link.accept<LeaseToken>(answer, {
       takesTransactions: true,
@@ -66,8 +71,8 @@ export class Receiver {
         if (state?.kind !== 'received') this.#open.delete(delivery);
         this.#dispositions.add(delivery, state);
         this.#hasOtherOutcomes ||= state?.kind === 'modified' || state?.kind === 'rejected';
-        if (this.#hasOtherOutcomes && this.#link.session.hasSettledRange)
-          this.#peer.warnOfMergedSettlements(this.#endpoint.address.path);
+        if (this.#hasOtherOutcomes && this.#link.session.hasSettledRange && this.#peer.usesRhea)
+          this.#peer.warnOnce(MERGED_SETTLEMENTS, { entity: this.#endpoint.address.path });
       },
       // The locks of messages that the client may have seen outlive the link.
       abandoned: (deliveries) =>
@@ -137,6 +142,7 @@ export class Receiver {
       maxBytes: RECEIVE.bytesMax,
       waitMs,
       dispatchMode: { kind: 'lease', leaseMs: this.#deletes ? WRITE_LEASE_MS : entity.lockMs },
+      selector: this.#selector,
       lock: this.#session?.lock,
       signal,
     });

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import type { LogFields } from '../../../base/log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import { serveConnection } from '../../kit/amqp10/connection.js';
 import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../../kit/amqp10/dialect.js';
@@ -66,7 +67,7 @@ class ServiceBusDialect implements Dialect, Peer {
   readonly #connection: Connection;
   readonly #nodes = new RequestNodes();
   readonly #work = new Set<Promise<void>>();
-  #hasWarnedOfMerging = false;
+  readonly #warnings = new Set<string>();
   #client: { readonly name?: string; readonly library?: string | undefined } = {};
 
   constructor(context: SessionContext, shared: Shared, connection: Connection) {
@@ -131,15 +132,13 @@ class ServiceBusDialect implements Dialect, Peer {
     return { condition, description: "Internal error; see the broker's log.", status };
   }
 
-  warnOfMergedSettlements(entity: string): void {
-    const { library } = this.#client;
-    if (this.#hasWarnedOfMerging || library?.startsWith(JAVASCRIPT_SDK) !== true) return;
-    this.#hasWarnedOfMerging = true;
-    this.context.log.warn(
-      'A JavaScript Service Bus client settles several messages at once and does not only complete them. Its library rhea can then give a message ' +
-        "its neighbour's outcome, which loses messages. Await setImmediate() before you abandon, defer, dead-letter or throw",
-      { entity, library },
-    );
+  get usesRhea(): boolean {
+    return this.#client.library?.startsWith(JAVASCRIPT_SDK) === true;
+  }
+
+  warnOnce(message: string, fields: LogFields): void {
+    if (!this.#warnings.has(message)) this.context.log.warn(message, fields);
+    this.#warnings.add(message);
   }
 
   track(work: Promise<void>): void {

@@ -1,3 +1,4 @@
+import type { LogFields } from '../../../base/log.js';
 import type { ErrorInfo } from '../../kit/amqp10/types/errors.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import type { Grants } from '../access/grants.js';
@@ -19,8 +20,10 @@ export interface Peer {
   readonly isStopping: boolean;
   /** What the client is told of an error. An injected fault that calls for it ends the connection instead. `path` is the entity in use. */
   refusalOf(caught: unknown, path?: string): ErrorInfo & { readonly status: number };
-  /** Logs once, if the client's library is one that merges different settlements. */
-  warnOfMergedSettlements(path: string): void;
+  /** Whether the client is the JavaScript SDK. */
+  readonly usesRhea: boolean;
+  /** Logs a constant text once for this connection. */
+  warnOnce(message: string, fields: LogFields): void;
   /** A graceful stop waits for this work, which must not reject. */
   track(work: Promise<void>): void;
 }

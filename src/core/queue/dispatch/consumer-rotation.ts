@@ -1,6 +1,7 @@
 import type { ChannelName } from '../../channel-name.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { ConsumeRequest } from '../../queue-types.js';
+import type { Selection } from './selection.js';
 
 /** A consumer and its remaining credit. */
 export interface ConsumerState {
@@ -9,6 +10,7 @@ export interface ConsumerState {
   /** Marks its leases. See `Receivers`. */
   readonly holder: number;
   readonly priority: number;
+  readonly selection: Selection | undefined;
   credit: number;
   creditBytes: number;
   /** True while its bodies are read from disk. It gets nothing else meanwhile, to keep the order. */
@@ -26,6 +28,7 @@ export function hungry(consumer: ConsumerState): boolean {
 export function nextConsumer(
   groupedQueue: GroupedQueue,
   byName: ReadonlyMap<string, Queue>,
+  skipped?: ReadonlySet<ConsumerState>,
 ): ConsumerState | undefined {
   const { consumers } = groupedQueue;
   let best: ConsumerState | undefined;
@@ -35,6 +38,7 @@ export function nextConsumer(
     const consumer = consumers[at] as ConsumerState;
     if (!hungry(consumer) || (consumer.request.single === true && groupedQueue.active !== consumer)) continue;
     if (consumer.only !== undefined && byName.get(consumer.only)?.eligible !== true) continue;
+    if (skipped?.has(consumer) === true) continue;
     if (best === undefined || consumer.priority > best.priority) {
       best = consumer;
       bestAt = at;

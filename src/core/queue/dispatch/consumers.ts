@@ -11,6 +11,7 @@ import type { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest } from '../../queue-types.js';
 import type { UnreadableBodies } from './unreadable-bodies.js';
 import { Receivers } from './receivers.js';
+import type { Selection } from './selection.js';
 
 interface Parts {
   readonly bodies: Bodies;
@@ -19,6 +20,11 @@ interface Parts {
   readonly unreadable: UnreadableBodies;
   /** Dispatches from every queue that is marked dirty. */
   readonly serveDirty: () => void;
+}
+
+/** Early dispatch does not ask a selector. */
+function isLate({ early, selector }: ConsumeRequest): boolean {
+  return early !== true || selector !== undefined;
 }
 
 /** Push consumers, which receive messages while they have credit. */
@@ -41,7 +47,7 @@ export class Consumers {
     this.#serveDirty = parts.serveDirty;
   }
 
-  consume(place: ConsumePlace, request: ConsumeRequest): Consumer {
+  consume(place: ConsumePlace, request: ConsumeRequest, selection: Selection | undefined): Consumer {
     const { groupedQueue, only } = place;
     const taken = groupedQueue.consumers.some((c) => c.request.exclusive === true);
     if (taken || (request.exclusive === true && groupedQueue.consumers.length > 0)) {
@@ -52,6 +58,7 @@ export class Consumers {
     const consumer: ConsumerState = {
       only,
       request,
+      selection,
       holder: (groupedQueue.receivers ??= new Receivers()).joined(request),
       priority: request.priority ?? 0,
       credit: request.credit,
@@ -62,7 +69,7 @@ export class Consumers {
     };
     groupedQueue.consumers.push(consumer);
     groupedQueue.attended = true;
-    if (request.early !== true) groupedQueue.lateConsumers++;
+    if (isLate(request)) groupedQueue.lateConsumers++;
     this.#count++;
     if (request.single === true) groupedQueue.active ??= consumer;
     // Deferred, so that the caller has its handle before the first delivery.
@@ -72,7 +79,7 @@ export class Consumers {
     });
     return {
       get isLoading() {
-        return consumer.loading;
+        return consumer.loading || selection?.paused !== undefined;
       },
       get active() {
         return request.single !== true || groupedQueue.active === consumer;
@@ -95,7 +102,7 @@ export class Consumers {
     if (!consumer.cancelled) {
       this.#count--;
       groupedQueue.receivers?.left(consumer.request, consumer.holder, this.#core.clock.now());
-      if (consumer.request.early !== true) groupedQueue.lateConsumers--;
+      if (isLate(consumer.request)) groupedQueue.lateConsumers--;
     }
     if (!leave(groupedQueue, consumer) || groupedQueue.ready === 0) return;
     queueMicrotask(() => {
@@ -126,16 +133,7 @@ export class Consumers {
       const only = consumers[0] as ConsumerState;
       if (!hungry(only)) return false;
       this.#feed(groupedQueue, only, Math.min(only.credit, most));
-    } else {
-      for (let handed = 0; handed < most; handed++) {
-        const { turn } = groupedQueue;
-        const consumer = nextConsumer(groupedQueue, this.#core.queues.byName);
-        if (consumer !== undefined && this.#feed(groupedQueue, consumer, 1)) continue;
-        // Nothing was dispatched, so the rotation must not advance.
-        groupedQueue.turn = turn;
-        break;
-      }
-    }
+    } else this.#feedInTurn(groupedQueue, most);
     let progress = false;
     // Iterates over a copy, because a delivery callback may cancel consumers.
     for (const consumer of [...consumers]) {
@@ -148,10 +146,27 @@ export class Consumers {
     return progress;
   }
 
+  #feedInTurn(groupedQueue: GroupedQueue, most: number): void {
+    let unmatched: Set<ConsumerState> | undefined;
+    for (let handed = 0; handed < most;) {
+      const { turn } = groupedQueue;
+      const consumer = nextConsumer(groupedQueue, this.#core.queues.byName, unmatched);
+      if (consumer !== undefined && this.#feed(groupedQueue, consumer, 1)) {
+        handed++;
+        continue;
+      }
+      // Nothing was dispatched, so the rotation must not advance.
+      groupedQueue.turn = turn;
+      if (consumer?.selection === undefined || groupedQueue.ready === 0) return;
+      (unmatched ??= new Set()).add(consumer);
+    }
+  }
+
   #feed(groupedQueue: GroupedQueue, consumer: ConsumerState, max: number): boolean {
     const { table } = this.#core.queues;
     const slots = this.#picker.pick(groupedQueue, {
       only: consumer.only,
+      selection: consumer.selection,
       max,
       maxBytes: consumer.creditBytes,
       perSubChannelMax: consumer.request.perSubChannelMax ?? Infinity,

@@ -16,6 +16,7 @@ import type { PickLimits } from './picker.js';
 import { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../queue-types.js';
 import { Receivers } from './receivers.js';
+import { Selections } from './selection.js';
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
@@ -29,6 +30,7 @@ export class Dispatcher {
   readonly #deadLetters: DeadLetters;
   readonly #unreadable: UnreadableBodies;
   readonly #consumers: Consumers;
+  readonly #selections: Selections;
   #serving = false;
   #servesLater = false;
   /** Serves those who wait for a group of this queue, or in a locked one. */
@@ -44,6 +46,7 @@ export class Dispatcher {
     const serveDirty = (): void => {
       this.serveDirty();
     };
+    this.#selections = new Selections({ core, bodies: this.#bodies, serveDirty });
     this.#unreadable = new UnreadableBodies(core, this.#picker, serveDirty);
     this.#consumers = new Consumers(core, {
       bodies: this.#bodies,
@@ -142,8 +145,10 @@ export class Dispatcher {
     refuseWhenFarBehind(this.#core);
     const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     // This cannot overtake a waiter: waiters were served when the messages became ready.
-    const slots = this.#picker.pick(groupedQueue, limitsOf(groupedQueue, request, only));
-    if (slots.length === 0 && request.waitMs <= 0) return Promise.resolve([]);
+    const limits = this.#limitsOf(groupedQueue, request, only);
+    const slots = this.#picker.pick(groupedQueue, limits);
+    if (slots.length === 0 && request.waitMs <= 0)
+      return limits.selection?.paused?.then(() => this.#searchOn(place, request)) ?? Promise.resolve([]);
     if (slots.length === 0 && this.#waits.full) {
       return Promise.reject(
         new BrokerError('limit', 'Too many receive calls are waiting for messages. Try again later'),
@@ -167,8 +172,17 @@ export class Dispatcher {
     });
   }
 
+  /** A receive that does not wait still lets its selector see all ready messages. */
+  async #searchOn(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
+    return place.groupedQueue.base.deleted || !this.#core.leadership.held ? [] : this.receive(place, request);
+  }
+
   consume(place: ConsumePlace, request: ConsumeRequest): Consumer {
-    return this.#consumers.consume(place, request);
+    return this.#consumers.consume(
+      place,
+      request,
+      request.selector && this.#selections.of(place.groupedQueue, request.selector),
+    );
   }
 
   /** Tells waiting receives and consumers that the queue was deleted. */
@@ -193,10 +207,13 @@ export class Dispatcher {
       let progress = false;
       for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
         const waiter = link.value;
-        const slots = this.#picker.pick(groupedQueue, limitsOf(groupedQueue, waiter.request, waiter.only));
+        const slots = this.#picker.pick(
+          groupedQueue,
+          this.#limitsOf(groupedQueue, waiter.request, waiter.only),
+        );
         if (slots.length === 0) {
-          // A waiter for a single group may find nothing while the next waiter would.
-          if (waiter.only !== undefined) continue;
+          // A waiter for a single group, or with a selector, may find nothing while the next waiter would.
+          if (waiter.only !== undefined || waiter.request.selector !== undefined) continue;
           break;
         }
         this.#waits.remove(groupedQueue, waiter);
@@ -267,29 +284,26 @@ export class Dispatcher {
   #pickAgain(groupedQueue: GroupedQueue, waiter: Waiter): void {
     const isWanted = !waiter.cancelled && !groupedQueue.base.deleted;
     const slots = isWanted
-      ? this.#picker.pick(groupedQueue, limitsOf(groupedQueue, waiter.request, waiter.only))
+      ? this.#picker.pick(groupedQueue, this.#limitsOf(groupedQueue, waiter.request, waiter.only))
       : [];
     if (slots.length > 0) this.#complete(groupedQueue, waiter, slots);
     else this.#waits.answer(waiter, []);
     this.serveDirty();
   }
-}
 
-function limitsOf(
-  groupedQueue: GroupedQueue,
-  request: ReceiveRequest,
-  only: ChannelName | undefined,
-): PickLimits {
-  const { max, inFlightMax } = request;
-  const room =
-    inFlightMax === undefined
-      ? max
-      : Math.min(max, inFlightMax - groupedQueue.inFlight.size - groupedQueue.reading);
-  return {
-    only,
-    max: room,
-    batchRoom: request.groupBatches === true ? room : 0,
-    maxBytes: request.maxBytes ?? Infinity,
-    perSubChannelMax: request.perSubChannelMax ?? Infinity,
-  };
+  #limitsOf(groupedQueue: GroupedQueue, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
+    const { max, inFlightMax } = request;
+    const room =
+      inFlightMax === undefined
+        ? max
+        : Math.min(max, inFlightMax - groupedQueue.inFlight.size - groupedQueue.reading);
+    return {
+      only,
+      selection: request.selector && this.#selections.of(groupedQueue, request.selector),
+      max: room,
+      batchRoom: request.groupBatches === true ? room : 0,
+      maxBytes: request.maxBytes ?? Infinity,
+      perSubChannelMax: request.perSubChannelMax ?? Infinity,
+    };
+  }
 }

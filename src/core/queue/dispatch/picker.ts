@@ -4,10 +4,12 @@ import type { ReceiveRequest } from '../../queue-types.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { orderedBatch, type OrderedBatch } from './ordered-batches.js';
+import type { Selection } from './selection.js';
 
 /** How much one pick may take, and from which message group. */
 export interface PickLimits {
   readonly only: ChannelName | undefined;
+  readonly selection: Selection | undefined;
   readonly max: number;
   readonly maxBytes: number;
   readonly perSubChannelMax: number;
@@ -34,6 +36,7 @@ export class Picker {
   pick(groupedQueue: GroupedQueue, limits: PickLimits): number[] {
     const slots: number[] = [];
     if (groupedQueue.paused > 0) return slots;
+    if (limits.selection !== undefined) return this.#pickSelected(groupedQueue, limits, limits.selection);
     let bytes = 0;
     const only = limits.only === undefined ? undefined : this.#core.queues.byName.get(limits.only);
     if (limits.only !== undefined && only?.eligible !== true) return slots;
@@ -64,6 +67,32 @@ export class Picker {
     return slots;
   }
 
+  /** Groups are served in the order of their creation, and an ordered one gives one message at a time. */
+  #pickSelected(
+    groupedQueue: GroupedQueue,
+    { only, max, maxBytes }: PickLimits,
+    selection: Selection,
+  ): number[] {
+    const { queues } = this.#core;
+    const slots: number[] = [];
+    let bytes = 0;
+    for (const member of groupedQueue.members) {
+      while (member.eligible && (only ?? member.name) === member.name) {
+        if (slots.length >= max || selection.paused !== undefined) return slots;
+        const slot = this.#takeFront(member, selection);
+        if (slot < 0) break;
+        member.batch = undefined;
+        bytes += queues.table.length(slot);
+        if (slots.length > 0 && bytes > maxBytes) {
+          queues.putBack(member, slot);
+          return slots;
+        }
+        slots.push(slot);
+      }
+    }
+    return slots;
+  }
+
   /** Picks from a locked group, whatever it has in flight. It waits only for an earlier message that is being read or is in its back-off. */
   pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): number[] {
     const slots: number[] = [];
@@ -90,12 +119,12 @@ export class Picker {
   }
 
   /** Picks the first deliverable message, or returns -1 if there is none. */
-  #takeFront(queue: Queue): number {
+  #takeFront(queue: Queue, selection?: Selection): number {
     const store = this.#core.queues;
     const { table } = store;
     const { retentionMs } = queue.groupedQueue.settings;
     for (;;) {
-      const slot = queue.front;
+      const slot = selection === undefined ? queue.front : selection.front(queue);
       if (slot < 0) return -1;
       if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return -1;
       if (table.extras.size > 0 || retentionMs > 0) {

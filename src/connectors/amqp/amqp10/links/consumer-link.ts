@@ -1,14 +1,17 @@
 import { realTime, type Timer } from '../../../../base/clock.js';
 import { RELEASED, type DeliveryState } from '../../../kit/amqp10/delivery-state.js';
 import type { AttachAnswer, OutgoingDelivery, OutgoingLink, Sender } from '../../../kit/amqp10/dialect.js';
+import { refuseSelector } from '../../../kit/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
 import { as, NO_FIELDS } from '../../../kit/amqp10/types/value.js';
 import { readyCount, requirePermission } from '../../channel/checks.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
 import { REPLY_QUEUE } from '../../channel/direct-replies.js';
 import type { SettleHow } from '../../channel/host.js';
-import { recount } from '../../channel/remote-queue.js';
+import { isRemote, recount } from '../../channel/remote-queue.js';
 import { AMQP_LIMITS } from '../../config.js';
+import { foreignParts } from '../../mapping/foreign-message.js';
+import { partsOf } from '../../mapping/message-origin.js';
 import type { Queue } from '../../topology/types.js';
 import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
@@ -68,15 +71,17 @@ class ConsumerLink {
   }
 
   async consume(): Promise<void> {
-    const { queue, source } = await resolveSource(this.#connection, this.#channel, this.#link);
+    const { queue, source, isPrivate } = await resolveSource(this.#connection, this.#channel, this.#link);
     const isStream = queue.type === 'stream';
-    const { applied, offset, matches } = readFilters((isStream ? source.filter : undefined) ?? NO_FIELDS);
+    const { applied, offset, matches } = readFilters(this.#link.request, isStream);
+    this.#warnOfIgnored(queue, applied);
     const priority = as.integer(this.#link.request.properties.get('rabbitmq:priority'));
     const table = new Map<string, FieldValue>();
     if (offset !== undefined) table.set('x-stream-offset', offset);
     if (priority !== undefined) table.set('x-priority', { tag: 'l', value: BigInt(priority) });
     this.#queue = queue;
-    this.#matches = matches;
+    if (isStream || isPrivate) this.#matches = matches;
+    else if (matches !== undefined) this.#select(queue, matches);
     this.#presenter = new Presenter(
       queue.type,
       (name) => this.#connection.session.vhost.queues.get(name)?.type,
@@ -90,8 +95,30 @@ class ConsumerLink {
     });
   }
 
+  /** The messages that do not match stay in the queue for other consumers. */
+  #select(queue: Queue, matches: NonNullable<Filters['matches']>): void {
+    const { session, context } = this.#connection;
+    if (isRemote(session, queue))
+      throw new AmqpError(
+        CONDITIONS.notImplemented,
+        `Queue '${queue.name}' cannot be filtered, because it is an alias of a queue on another node`,
+      );
+    const presenter = new Presenter('classic');
+    this.#channel.model.selector = ({ message }) => {
+      const parts = partsOf(message) ?? foreignParts(message, queue.name, session.frameMax);
+      return matches(presenter.present({ ...parts, body: message.body }), context.clock.now());
+    };
+  }
+
+  #warnOfIgnored({ name: queue }: Queue, applied: Filters['applied']): void {
+    const { topology, vhost } = this.#connection.session;
+    const names = [...(this.#link.request.source?.filter?.keys() ?? [])].filter((name) => !applied.has(name));
+    topology.ignored.check('link filter', names, { vhost: vhost.name, queue });
+  }
+
   /** Direct reply-to: replies come straight from their publishers, and are never stored. */
   async takeReplies(): Promise<void> {
+    refuseSelector(this.#link.request, 'with direct reply-to');
     if (!this.#isSettled)
       throw new AmqpError(
         CONDITIONS.notImplemented,
@@ -199,6 +226,8 @@ class ConsumerLink {
     const [queue, consumer] = [this.#queue as Queue, this.#consumer as Consumer];
     if (!consumer.active || this.#sender?.credit === 0 || consumer.unacked >= consumer.options.prefetch)
       return false;
+    if (this.#channel.model.selector !== undefined)
+      return consumer.isLoading || this.#sender?.isBlocked === true;
     if (queue.type !== 'stream') return consumer.isLoading || readyCount(broker, queue) > 0;
     const { events = 0, lastSequence = 0 } = broker.logStats(queue.channel) ?? {};
     return events > 0 && consumer.streamSequence <= lastSequence;

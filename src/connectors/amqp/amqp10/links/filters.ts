@@ -1,4 +1,6 @@
-/** The filters of a source that is a stream: where to start, and which messages to deliver. */
+/** The filters of a source: which messages to deliver, and where to start in a stream. */
+import type { AttachRequest } from '../../../kit/amqp10/dialect.js';
+import { readSelectable, selectorOf } from '../../../kit/amqp10/jms-selector.js';
 import { readFields, readHeader, readProperties, type Properties } from '../../../kit/amqp10/message/read.js';
 import { splitMessage, type Sections } from '../../../kit/amqp10/message/sections.js';
 import { compileSelector } from '../../../kit/amqp10/selector.js';
@@ -48,14 +50,19 @@ const PROPERTY_READERS = new Map<string, (properties: Properties) => Value | und
   ['reply-to-group-id', (one) => text(one.replyToGroupId)],
 ]);
 
-/** As the standard says, a filter that is unknown or malformed is left out of the answer, and the client decides whether to go on. */
-export function readFilters(wanted: Fields): Filters {
-  const applied = new Map<string, Value>();
+/**
+ * As the standard says, a filter that is unknown or malformed is left out of the answer, and the client decides whether to go on. JMS
+ * clients do not look, so a malformed JMS selector throws.
+ */
+export function readFilters(request: AttachRequest, isStream: boolean): Filters {
+  const jms = selectorOf(request);
+  const applied = new Map<string, Value>(jms?.filter);
   const values = new Map<string, Value>();
-  const tests: Test[] = [];
-  for (const [key, filter] of wanted) {
+  const tests: Test[] = jms ? [(message, now) => jms.matches(readSelectable(message), now)] : [];
+  for (const [key, filter] of request.source?.filter ?? []) {
     const descriptor = filter.type === 'described' ? filter.descriptor : of.symbol(key);
     const name = as.text(descriptor) ?? NAMES_BY_CODE[as.integer(descriptor) ?? 0] ?? '';
+    if (!isStream && name.startsWith('rabbitmq:stream-')) continue;
     const value = as.undescribed(filter) as Value;
     const test = values.has(name) ? undefined : testOf(name, value, values);
     if (test === undefined) continue;

@@ -134,6 +134,8 @@ class PublisherLink {
       if (delivery.format !== 0 || delivery.state?.kind === 'transactional')
         throw new AmqpError(CONDITIONS.notImplemented, 'Batches and transactions are not supported');
       const { converted, body } = this.#converter.convert(delivery.payload);
+      if (converted.ignored !== undefined)
+        this.#channel.model.host.topology.ignored.check('message annotation', [converted.ignored], {});
       this.#channel.publish(this.#targetOf(converted), converted.properties, body, (outcome) => {
         if (outcome === 'unroutable' && this.#isReplicated) this.#endIfQueueIsGone();
         delivery.settle(OUTCOMES[outcome]);

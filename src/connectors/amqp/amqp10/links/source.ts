@@ -16,16 +16,17 @@ import {
 } from './nodes.js';
 import { addRecheck } from './rechecks.js';
 
-/** Finds or declares the queue that a link reads, and gives the source for the answer. */
+/** Finds or declares the queue that a link reads, and gives the source for the answer. A private queue holds only this link's copies. */
 export async function resolveSource(
   connection: TranslatedConnection,
   channel: TranslatedChannel,
   link: OutgoingLink,
-): Promise<{ readonly queue: Queue; readonly source: Terminus }> {
+): Promise<{ readonly queue: Queue; readonly source: Terminus; readonly isPrivate: boolean }> {
   const { session, context } = connection;
   const { vhost } = session;
   let source = link.request.source ?? {};
   let name: string;
+  let isPrivate = false;
   if (source.dynamic === true) {
     requireTemporary(source);
     name = await declareForLink(channel, link, context.supervise);
@@ -42,6 +43,7 @@ export async function resolveSource(
       );
     await declareNamed(channel, address, source);
     name = address.queue ?? (await declareForLink(channel, link, context.supervise));
+    isPrivate = address.queue === undefined;
     if (address.queue === undefined) await bind(channel, name, address);
   }
   requirePermission(session, 'read', 'queue', name);
@@ -54,5 +56,5 @@ export async function resolveSource(
       CONDITIONS.notImplemented,
       `Queue '${name}' cannot be browsed. Only a stream keeps what is read`,
     );
-  return { queue, source };
+  return { queue, source, isPrivate };
 }

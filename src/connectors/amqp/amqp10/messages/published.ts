@@ -19,7 +19,12 @@ export const UUID_PREFIX = 'urn:uuid:';
 const INTERNAL_ANNOTATION = /^x-(?:basic-|(?:routing-key|exchange|death|opt-deaths|cc)$)/;
 const EMPTY = Buffer.alloc(0);
 
+/** Other brokers delay a message with these annotations. Here only `x-delay` does. */
+const SCHEDULING = ['x-opt-delivery-time', 'x-opt-delivery-delay', 'x-opt-scheduled-enqueue-time'];
+
 export interface Converted {
+  /** An annotation of the message that asks for a delay in vain. */
+  readonly ignored: string | undefined;
   readonly to: string | undefined;
   readonly subject: string | undefined;
   readonly properties: PropertyList;
@@ -80,7 +85,12 @@ function convert(
     userId: userIdOf(properties),
     appId: shortText(properties.groupId),
   });
-  return { to: properties.to, subject: properties.subject, properties: Object.assign(bytes, { sections }) };
+  return {
+    ignored: annotations.size === 0 ? undefined : SCHEDULING.find((name) => annotations.has(name)),
+    to: properties.to,
+    subject: properties.subject,
+    properties: Object.assign(bytes, { sections }),
+  };
 }
 
 /** Measuring the table takes time, and is not needed for small sections, because no value grows more than tenfold. */

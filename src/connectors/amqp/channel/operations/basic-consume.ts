@@ -53,6 +53,8 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
     vhost: host.vhost.name,
     queue: name,
   });
+  if (args.noLocal)
+    host.topology.ignored.check('consumer flag', ['no-local'], { vhost: host.vhost.name, queue: name });
   return {
     tag,
     queue,

@@ -2,7 +2,7 @@ import { EMPTY_TABLE } from '../../wire/field-table.js';
 import { destinationOf } from '../destination.js';
 import { invalidHeader, StompError } from '../errors.js';
 import { wholeHeader } from '../header-values.js';
-import { consumerArguments, declarationOf, subscriptionQueue } from '../queue-headers.js';
+import { consumerArguments, declarationOf, ignoredHeaders, subscriptionQueue } from '../queue-headers.js';
 import { ACK_MODES, subscriptionName } from '../subscription.js';
 import type { StompSession } from '../session.js';
 import type { Frame } from '../wire/frame.js';
@@ -23,13 +23,17 @@ export async function subscribe(session: StompSession, frame: Frame): Promise<vo
   }
   const prefetch = wholeHeader(headers, 'prefetch-count', PREFETCH_MAX);
   const table = consumerArguments(headers);
+  const { ids, vhost, topology } = session.channel.model.host;
+  topology.ignored.check('subscription header of STOMP', ignoredHeaders(headers), {
+    vhost: vhost.name,
+    destination: key,
+  });
   if (kind === 'queue' || kind === 'existing-queue') {
     if (kind === 'queue' && !session.isDeclared(key))
       await session.declare(declarationOf(key, kind, headers));
     await session.consume({ name, mode, queue: key, kind }, prefetch, table);
     return;
   }
-  const { ids, vhost } = session.channel.model.host;
   const queue = subscriptionQueue(destination, headers, () => ids.bytes(16));
   const isNew = !vhost.queues.has(queue);
   await session.declare(declarationOf(queue, kind, headers));

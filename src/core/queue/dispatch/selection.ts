@@ -1,0 +1,230 @@
+import type { CoreContext } from '../../core-context.js';
+import { DamagedBytes } from '../../ports/journal.js';
+import type { MessageSelector } from '../../queue-types.js';
+import type { Bodies } from '../state/bodies.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import type { SlotList } from '../state/slot-list.js';
+import { MessageOut } from './delivery.js';
+
+/** A search yields to the event loop after passing over this many messages. */
+const MISSES_PER_TURN = 128;
+/** A selection that is more returned messages behind than this searches its queue from the start. */
+const RETURNS_MAX = 1024;
+const READ_RETRY_MS = 1000;
+
+interface Parts {
+  readonly core: CoreContext;
+  readonly bodies: Bodies;
+  readonly serveDirty: () => void;
+}
+
+/** The messages of a queue that became ready behind the cursor of a selection, such as after a release or a delay. */
+interface Returns {
+  /** The highest sequence that any selection has passed. */
+  passed: number;
+  count: number;
+  /** A ring of the latest. */
+  readonly slots: number[];
+}
+
+/** The last message of a list that a selection has passed over. It wants none before it, except perhaps those that have returned. */
+interface Cursor {
+  readonly slot: number;
+  readonly sequence: number;
+}
+
+/** The selections of all queues. Each lasts as long as its receiver keeps the selector. */
+export class Selections {
+  readonly #parts: Parts;
+  readonly #queues = new WeakMap<
+    GroupedQueue,
+    { readonly returns: Returns; readonly all: WeakMap<MessageSelector, Selection> }
+  >();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  of(groupedQueue: GroupedQueue, selector: MessageSelector): Selection {
+    const known = this.#queues.get(groupedQueue) ?? {
+      returns: this.#watch(groupedQueue),
+      all: new WeakMap<MessageSelector, Selection>(),
+    };
+    this.#queues.set(groupedQueue, known);
+    const selection =
+      known.all.get(selector) ?? new Selection(this.#parts, groupedQueue, selector, known.returns);
+    known.all.set(selector, selection);
+    return selection;
+  }
+
+  #watch(groupedQueue: GroupedQueue): Returns {
+    const { table } = this.#parts.core.queues;
+    const returns: Returns = { passed: 0, count: 0, slots: [] };
+    groupedQueue.onReady = (slot) => {
+      if (table.sequence(slot) <= returns.passed) returns.slots[returns.count++ % RETURNS_MAX] = slot;
+    };
+    return returns;
+  }
+}
+
+/** Finds the ready messages of one queue that a selector wants. It tests a message once each time that it becomes ready. */
+export class Selection {
+  /** Set while the search waits for the disk or for its next turn. The queue is served again afterwards. */
+  paused: Promise<void> | undefined;
+  readonly #parts: Parts;
+  readonly #groupedQueue: GroupedQueue;
+  readonly #selector: MessageSelector;
+  readonly #returns: Returns;
+  #cursors = new WeakMap<SlotList, Cursor>();
+  /** The slots of returned messages that it has not tested yet. */
+  readonly #returned = new Set<number>();
+  #returnsSeen: number;
+  #misses = 0;
+  /** The result for the message that was last read from the disk. */
+  #loaded: { readonly position: number; readonly isWanted: boolean } | undefined;
+
+  constructor(parts: Parts, groupedQueue: GroupedQueue, selector: MessageSelector, returns: Returns) {
+    this.#parts = parts;
+    this.#groupedQueue = groupedQueue;
+    this.#selector = selector;
+    this.#returns = returns;
+    this.#returnsSeen = returns.count;
+  }
+
+  /** The member's first wanted message by priority and sequence, or -1. In an ordered group, no message overtakes another. */
+  front(member: Queue): number {
+    this.#catchUp();
+    for (const list of member.lists.toReversed()) {
+      const slot = this.#firstIn(list, member.isOrdered ? member.front : undefined);
+      if (slot >= 0) return slot;
+    }
+    return -1;
+  }
+
+  #catchUp(): void {
+    const { count, slots } = this.#returns;
+    if (count - this.#returnsSeen + this.#returned.size > RETURNS_MAX) {
+      this.#cursors = new WeakMap();
+      this.#returned.clear();
+    } else
+      for (let i = this.#returnsSeen; i < count; i++) this.#returned.add(slots[i % RETURNS_MAX] as number);
+    this.#returnsSeen = count;
+  }
+
+  /** With `only`, the search stops at any other message. */
+  #firstIn(list: SlotList, only: number | undefined): number {
+    const { table } = this.#parts.core.queues;
+    for (const slot of this.#returnedTo(list)) {
+      const isWanted = slot === (only ?? slot) ? this.#test(slot) : undefined;
+      if (isWanted !== false) return isWanted === true ? slot : -1;
+      this.#returned.delete(slot);
+    }
+    for (let slot = this.#afterCursor(list); slot >= 0; slot = table.next(slot)) {
+      const isWanted = slot === (only ?? slot) ? this.#test(slot) : undefined;
+      if (isWanted !== false) return isWanted === true ? slot : -1;
+      const sequence = table.sequence(slot);
+      this.#cursors.set(list, { slot, sequence });
+      this.#returns.passed = Math.max(this.#returns.passed, sequence);
+    }
+    return -1;
+  }
+
+  /** The returned messages behind the list's cursor, in order. */
+  #returnedTo(list: SlotList): readonly number[] {
+    const { table } = this.#parts.core.queues;
+    const slots: number[] = [];
+    for (const slot of this.#returned) {
+      const found = this.#listOf(slot);
+      const passed = (found && this.#cursors.get(found)?.sequence) ?? -1;
+      if (table.sequence(slot) > passed) this.#returned.delete(slot);
+      else if (found === list) slots.push(slot);
+    }
+    return slots.sort((a, b) => table.sequence(a) - table.sequence(b));
+  }
+
+  #afterCursor(list: SlotList): number {
+    const { table } = this.#parts.core.queues;
+    const cursor = this.#cursors.get(list);
+    if (cursor === undefined) return list.head;
+    const { slot, sequence } = cursor;
+    if (this.#listOf(slot) === list && table.sequence(slot) === sequence) return table.next(slot);
+    // That message has left. Its place is usually near one end of the list.
+    let fromHead = list.head;
+    let fromTail = list.tail;
+    while (fromHead >= 0 && table.sequence(fromHead) <= sequence) {
+      if (table.sequence(fromTail) <= sequence) return this.#resumeAfter(list, fromTail);
+      const next = table.next(fromHead);
+      if (table.sequence(next) > sequence) return this.#resumeAfter(list, fromHead);
+      fromHead = next;
+      fromTail = table.chunk(fromTail).prev[table.index(fromTail)] as number;
+    }
+    return fromHead;
+  }
+
+  #resumeAfter(list: SlotList, slot: number): number {
+    const { table } = this.#parts.core.queues;
+    this.#cursors.set(list, { slot, sequence: table.sequence(slot) });
+    return table.next(slot);
+  }
+
+  /** Undefined unless the slot holds a ready message. */
+  #listOf(slot: number): SlotList | undefined {
+    const { table, byId } = this.#parts.core.queues;
+    return table.state(slot) === State.ready
+      ? byId.get(table.queue(slot))?.list(table.priority(slot))
+      : undefined;
+  }
+
+  /** Undefined if the search is paused. */
+  #test(slot: number): boolean | undefined {
+    if (this.paused !== undefined) return undefined;
+    const { core, bodies } = this.#parts;
+    const { queues, translators } = core;
+    const position = queues.table.position(slot);
+    if (this.#loaded?.position === position) return this.#loaded.isWanted;
+    const payload = bodies.peek(slot);
+    const source = { payload: payload ?? new Uint8Array(0), translators, leaseEndsAt: undefined };
+    const message = new MessageOut(queues.queueOf(slot), slot, queues.table, source);
+    if (payload === undefined) {
+      this.#pause(this.#load(slot, position, message));
+      return undefined;
+    }
+    if (this.#wants(message)) return true;
+    if (++this.#misses % MISSES_PER_TURN === 0) this.#pause(new Promise((resolve) => setImmediate(resolve)));
+    return false;
+  }
+
+  async #load(slot: number, position: number, message: MessageOut): Promise<void> {
+    const { core, bodies } = this.#parts;
+    try {
+      message.fill(await bodies.read(slot));
+      this.#loaded = { position, isWanted: this.#wants(message) };
+    } catch (error) {
+      // A receiver without a selector will set a damaged message aside.
+      if (error instanceof DamagedBytes) this.#loaded = { position, isWanted: false };
+      else {
+        core.log.error('Failed to read a message for a selector; retrying', { error: String(error) });
+        await new Promise<void>((resolve) => core.clock.after(READ_RETRY_MS, resolve));
+      }
+    }
+  }
+
+  #wants(message: MessageOut): boolean {
+    try {
+      return this.#selector(message);
+    } catch (error) {
+      this.#parts.core.log.debug('A selector cannot read a message, which stays in its queue', { error });
+      return false;
+    }
+  }
+
+  #pause(until: Promise<void>): void {
+    this.paused = until.then(() => {
+      this.paused = undefined;
+      if (this.#groupedQueue.base.deleted) return;
+      this.#parts.core.queues.touch(this.#groupedQueue);
+      this.#parts.serveDirty();
+    });
+  }
+}
