@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
+import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
@@ -42,7 +43,7 @@ describe('a delayed exchange', () => {
     const again = await RawAmqp.open(second.port);
     expect(await again.get('q')).toMatch(/^basic\.get-empty/);
     clock.advance(30_500);
-    expect(await again.get('q')).toMatch(/^get-ok #1 later\/k \+0 "in a minute"/);
+    await expect.poll(() => again.get('q')).toMatch(/^get-ok #1 later\/k \+0 "in a minute"/);
     clock.advance(5_000_000_000);
     expect(await again.get('q')).toMatch(/^basic\.get-empty/);
     expect(await again.exchange('later', TYPE, options)).toBe('exchange.declare-ok');
@@ -91,6 +92,43 @@ describe('a delayed exchange', () => {
     expect(await raw.exchange('later', 'direct', { durable: true })).toContain(
       "inequivalent arg 'type' for exchange 'later' in vhost '/': received 'direct' but current is 'x-delayed-message'",
     );
+    await raw.close();
+    await server.stop();
+  });
+
+  it('routes by the bindings at the end of the delay, and leaves nothing behind', async () => {
+    const clock = new ManualClock();
+    const server = await startAmqpServer({ clock });
+    const raw = await RawAmqp.open(server.port);
+    const send = (key: string, body: string) =>
+      raw.publish(key, body, { exchange: 'later', properties: delayed({ tag: 'I', value: 1_000 }) });
+    await raw.exchange('later', TYPE, options);
+    send('k', 'before any binding');
+    await raw.declare('early');
+    await raw.bind('early', 'later', 'k');
+    send('k', 'after one');
+    send('other', 'for nobody');
+    await raw.declare('late');
+    await raw.declare('full', { arguments: table({ 'x-max-length': 1, 'x-overflow': 'reject-publish' }) });
+    await raw.declare('stream', { durable: true, arguments: table({ 'x-queue-type': 'stream' }) });
+    for (const queue of ['late', 'full', 'stream']) await raw.bind(queue, 'later', 'k');
+    await raw.bind('full', 'later', 'full');
+    send('full', 'refused');
+    const held = (name: string) => {
+      const stats = server.broker.queueStats(channelName(`amqp.default.${name}`));
+      return stats && stats.ready + stats.delayed + stats.inFlight;
+    };
+    await expect.poll(() => held('exchanges:delays')).toBe(4);
+    clock.advance(1_010);
+    await expect.poll(() => ['early', 'late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 2, 1, 0]);
+    expect(server.broker.logStats(channelName('amqp.default.stream'))?.events).toBe(2);
+    expect(await raw.get('late')).toContain('later/k +1 "before any binding"');
+    send('k', 'outlives its exchange');
+    await expect.poll(() => held('exchanges:delays')).toBe(1);
+    await raw.call(1, 'exchange.delete', { ticket: 0, exchange: 'later', ifUnused: false, nowait: false });
+    clock.advance(1_010);
+    await expect.poll(() => held('exchanges:delays')).toBeUndefined();
+    expect(server.logged).toEqual([]);
     await raw.close();
     await server.stop();
   });

@@ -87,6 +87,22 @@ describe('a transaction', () => {
     await server.stop();
   });
 
+  it.each([
+    ['a missing exchange', { exchange: 'missing' }],
+    ['an invalid expiration', { properties: { expiration: 'soon' } }],
+    ['a full queue', {}],
+  ])('stores nothing after a publish with %s', async (_, options) => {
+    const server = await startAmqpServer();
+    const raw = await committing(server);
+    await raw.declare('full', { arguments: table({ 'x-max-length': 1, 'x-overflow': 'reject-publish' }) });
+    for (const body of ['a', 'b']) raw.publish('full', body, options);
+    raw.send(1, 'tx.commit', {});
+    expect(await raw.answer()).toMatch(/^CH 40[46]/);
+    await raw.close();
+    expect(counts(server)).toEqual([1, 0, 0]);
+    await server.stop();
+  });
+
   it('has a size limit', async () => {
     const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);

@@ -67,7 +67,7 @@ export class Namespace {
 /** A broker of its own with the queue `q`. */
 export async function ownServer(
   options: ServerOptions,
-  keys: { name: string; key: string; rights?: 'Send'[] }[] = [],
+  keys: { name: string; key: string; rights?: ('Send' | 'Listen')[] }[] = [],
 ) {
   const config = { ...options.config, connectors: { serviceBus: { queues: [{ name: 'q' }], keys } } };
   const running = await startServer({ ...options, connectors: ['service-bus'], alone: true, config });

@@ -440,3 +440,15 @@ describe('a WebSocket', () => {
       ]);
   });
 });
+
+it.each([
+  ['SEND', 'destination:/nowhere/x'],
+  ['ACK', 'id:unknown'],
+])('fails a COMMIT after a refused %s', async (command, header) => {
+  const client = await login();
+  await client.call('BEGIN', ['transaction:t']);
+  client.send('SEND', ['destination:/queue/partial', 'transaction:t'], 'x');
+  expect((await client.call(command, [header, 'transaction:t'])).command).toBe('ERROR');
+  expect(String((await client.call('COMMIT', ['transaction:t'])).body)).toContain('rolled back');
+  expect(depthOf('partial')).toEqual([0, 0]);
+});
