@@ -16,7 +16,7 @@ import type { ClientWriter } from './client-writer.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -40,6 +40,7 @@ export interface ChannelHost {
   readonly placement: Placement | undefined;
   readonly ids: IdSource;
   readonly clock: Clock;
+  readonly events: MessageEvents;
   /** Logs the setting that caused a refusal. Absent for clients inside the broker. */
   logRefusal?(setting: string, reason: string): void;
   readonly config: AmqpConfig;

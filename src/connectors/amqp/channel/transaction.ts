@@ -14,8 +14,8 @@ export interface HeldPublish {
   readonly messages: readonly OutgoingMessage[];
   /** Set for an unroutable mandatory publish, which is returned at the commit. */
   readonly returned: Content | undefined;
-  /** Sends it as a direct reply, at the commit. */
-  readonly reply: (() => void) | undefined;
+  /** After the commit: sends it as a direct reply, or reports that it reached nothing. */
+  readonly committed: () => void;
   /** Reports the publish as a message event, at the commit. Undefined when events were not observed. */
   readonly report?: (() => void) | undefined;
   readonly bytes: number;

@@ -1,9 +1,8 @@
 import type { SendOutcome } from '../../../core/queue-types.js';
 import { queueLock } from '../topology/lock-names.js';
 import { delayQueueOf } from '../topology/stream-delays.js';
-import type { Topology } from '../topology/topology.js';
-import type { Vhost } from '../topology/vhost.js';
 import type { Batch } from './batch.js';
+import type { RefusalHost } from './refused-publishes.js';
 
 /** The part of a send outcome that a confirm needs. */
 export interface Taken {
@@ -18,7 +17,7 @@ const TAKEN: Taken = { ok: true };
  * the message in every other queue.
  */
 export function withoutGone(
-  { topology, vhost }: { readonly topology: Topology; readonly vhost: Vhost },
+  { topology, vhost, events }: RefusalHost,
   { messages, commit }: Batch,
   outcomes: readonly SendOutcome[],
 ): readonly Taken[] {
@@ -31,7 +30,9 @@ export function withoutGone(
     if (topology.settles(queueLock(vhost, name)) === undefined)
       there.add(type === 'stream' ? delayQueueOf(channel) : channel);
   const isGone = (i: number): boolean => !there.has(messages[i]?.channel ?? '');
-  return outcomes.map((outcome, i) =>
-    !outcome.ok && outcome.error.kind === 'not-found' && isGone(i) ? TAKEN : outcome,
-  );
+  return outcomes.map((outcome, i) => {
+    if (outcome.ok || outcome.error.kind !== 'not-found' || !isGone(i)) return outcome;
+    events.countRefusedCopy(outcome.error);
+    return TAKEN;
+  });
 }

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage, Provenance } from '../../../core/message.js';
-import { newEvent, type MissedRoutes } from '../../../core/ports/observer.js';
+import type { Provenance } from '../../../core/message.js';
+import { newEvent, type MessageEvent, type MissedRoutes } from '../../../core/ports/observer.js';
 import { channelOf } from '../access/connector-access.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
 import { headersOf, publishedContent } from '../mapping/event-view.js';
@@ -30,6 +30,9 @@ export interface Published {
   /** Set only while message events are observed. */
   readonly observed: Observed | undefined;
 }
+
+/** What took a publish: queues or the consumer of a direct reply. Otherwise, why it is dropped. */
+export type Reached = 'queues' | 'requester' | 'unrouted' | 'inactive-subscriber' | 'slow-subscriber';
 
 /** What the copies of an observed publish share. */
 interface Observed {
@@ -81,11 +84,37 @@ export class PublishEvents {
     };
   }
 
-  /** `reached` is what took the message: queues, the consumer of a direct reply, or nothing. */
-  report(published: Published, reached: 'queues' | 'requester' | 'nothing'): void {
+  /** Call it for every publish that is observed or reaches no queue. */
+  report(published: Published, reached: Reached): void {
+    const { events } = this.#host;
+    const event = this.#reportPublished(published);
+    if (reached === 'queues') return;
+    const shared = event && {
+      at: event.at,
+      resource: event.resource,
+      messageId: event.messageId,
+      publication: event.publication,
+    };
+    if (reached === 'requester') {
+      if (shared) events.report({ ...shared, event: 'delivered', attempt: 1, content: event.content });
+      return;
+    }
+    const { publish } = published;
+    events.drop(reached, () => {
+      const why =
+        reached === 'slow-subscriber'
+          ? 'the requester of this direct reply does not read'
+          : this.#whyUnroutable(published);
+      const isReturned = publish.args.mandatory && reached !== 'inactive-subscriber';
+      const reason = isReturned ? `${why}; returned to the publisher (mandatory)` : why;
+      return shared && { ...shared, reason, suggestion: this.#queueMeant(publish) };
+    });
+  }
+
+  #reportPublished(published: Published): MessageEvent | undefined {
     const { read, body, observed } = published;
     const resource = observed?.provenance?.source;
-    if (observed === undefined || resource === undefined) return;
+    if (observed === undefined || resource === undefined) return undefined;
     const { events, clock, identity } = this.#host;
     const event = newEvent('published', clock.now(), resource, observed.id);
     event.client = identity.user;
@@ -94,27 +123,7 @@ export class PublishEvents {
     event.missed = observed.missed;
     if (observed.missed !== undefined) event.routingKey = published.publish.args.routingKey;
     events.emit(event);
-    if (reached === 'queues') return;
-    const shared = { at: event.at, resource, messageId: observed.id, publication: event.publication };
-    if (reached === 'requester')
-      events.report({ ...shared, event: 'delivered', attempt: 1, content: event.content });
-    else {
-      const returned = published.publish.args.mandatory ? '; returned to the publisher (mandatory)' : '';
-      const reason = this.#whyUnroutable(published) + returned;
-      events.report({ ...shared, event: 'dropped', reason, suggestion: this.#queueMeant(published.publish) });
-    }
-  }
-
-  /** Reports copies of reported publishes that the broker never stored. */
-  reportLost(copies: readonly OutgoingMessage[], reason: string): void {
-    const { events, clock } = this.#host;
-    for (const { id: messageId, provenance, channel } of copies) {
-      const resource = provenance?.source;
-      if (messageId === undefined || resource === undefined) continue;
-      const target = events.placeNamed(channel)?.resource;
-      const publication = provenance?.publication;
-      events.report({ event: 'dropped', at: clock.now(), resource, messageId, target, reason, publication });
-    }
+    return event;
   }
 
   /** For a publish through the default exchange that reached no queue. */

@@ -5,7 +5,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { ClientWriter, DeliveredContent } from '../channel/client-writer.js';
+import type { ClientWriter } from '../channel/client-writer.js';
 import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
 import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
 import type { Transaction } from '../channel/transaction.js';
@@ -19,8 +19,9 @@ import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Spread } from './batch.js';
 import { Batch, UNROUTED } from './batch.js';
+import { dropCopy, NOT_STORED, withoutDeletedStreams } from './dropped-copies.js';
 import { withoutGone, type Taken } from './gone-queues.js';
-import { PublishEvents, type Published } from './publish-events.js';
+import { PublishEvents, type Published, type Reached } from './publish-events.js';
 import { keysOf, PublishRouter } from './publish-router.js';
 import { reportRefusedCopies, type RefusalHost } from './refused-publishes.js';
 
@@ -55,14 +56,13 @@ const NO_REQUESTERS: readonly Requester[] = [];
 /** RabbitMQ 4 counts a direct reply as routed without checking that its requester is still there. */
 const ABSENT_REQUESTER: Requester = { deliver: () => true };
 
-/** Sends a direct reply. Returns whether any requester took it. */
-function deliverReply(requesters: readonly Requester[], content: DeliveredContent): boolean {
-  return requesters.filter((requester) => requester.deliver(content)).length > 0;
-}
-
-function reachedBy(queues: readonly Queue[], isReply: boolean): 'queues' | 'requester' | 'nothing' {
-  if (queues.length > 0) return 'queues';
-  return isReply ? 'requester' : 'nothing';
+/** Sends a publish to its requesters, if it is a direct reply. */
+function deliverReply(requesters: readonly Requester[], { publish, read, body }: Published): Reached {
+  if (requesters.length === 0) return 'unrouted';
+  const content = { route: publish.route, properties: read.bytes, body, sections: read.sections };
+  const takers = requesters.filter((requester) => requester.deliver(content));
+  if (takers.length === 0) return 'slow-subscriber';
+  return takers.every((one) => one === ABSENT_REQUESTER) ? 'inactive-subscriber' : 'requester';
 }
 
 /** The maximum number of queues that one batch may send this publish to. */
@@ -144,16 +144,9 @@ export class Publisher {
       return;
     }
     const number = channel.confirms?.take() ?? 0;
-    const replied =
-      requesters.length > 0 &&
-      deliverReply(requesters, {
-        route: publish.route,
-        properties: read.bytes,
-        body,
-        sections: read.sections,
-      });
-    if (observed !== undefined) this.#events.report(content, reachedBy(queues, replied));
-    if (queues.length === 0 && publish.args.mandatory && !replied) this.#return(channel, publish, read, body);
+    const replied = deliverReply(requesters, content);
+    if (queues.length === 0) this.#onNoQueue(channel, content, replied);
+    else if (observed !== undefined) this.#events.report(content, 'queues');
     if (queues.length > 1 && queues.length > queuesPerBatch(queues, content)) {
       this.#publishWide(channel, number, queues, content);
       return;
@@ -166,6 +159,13 @@ export class Publisher {
     this.#pendingBytes += body.length;
     const count = batch.messages.length + batch.events.length;
     if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
+  }
+
+  #onNoQueue(channel: AmqpChannel, content: Published, reached: Reached): void {
+    const { publish, read, body } = content;
+    this.#events.report(content, reached);
+    if (publish.args.mandatory && (reached === 'unrouted' || reached === 'slow-subscriber'))
+      this.#return(channel, publish, read, body);
   }
 
   /** Throws 406 if the `user_id` property names another user. */
@@ -263,9 +263,12 @@ export class Publisher {
       queues,
       messages: this.#messages(queues, content),
       returned: returned ? wire : undefined,
-      reply: requesters.length > 0 ? () => deliverReply(requesters, wire) : undefined,
+      committed: () => {
+        const reached = deliverReply(requesters, content);
+        if (queues.length === 0) this.#events.report(content, reached);
+      },
       report:
-        content.observed && (() => this.#events.report(content, reachedBy(queues, requesters.length > 0))),
+        content.observed && queues.length > 0 ? () => this.#events.report(content, 'queues') : undefined,
       bytes: body.length * Math.max(queues.length, 1),
     });
   }
@@ -342,8 +345,7 @@ export class Publisher {
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
     const { broker } = this.#host;
     if (commit === undefined && events.length === 0) return broker.send(messages, EARLY);
-    // Messages for a stream that was deleted meanwhile are dropped, as they are for a queue.
-    const append = events.filter((event) => broker.logStats(event.channel) !== undefined);
+    const append = withoutDeletedStreams(this.#host, events);
     return broker.send(
       messages,
       commit === undefined ? { append } : { append, allOrNothing: true, acks: commit.acks },
@@ -417,11 +419,8 @@ export class Publisher {
     if (batch.ended) return;
     batch.ended = true;
     this.#pendingBytes -= batch.bytes;
-    if (outcomes === undefined && this.#host.events.isObserved)
-      this.#events.reportLost(
-        [...batch.messages, ...batch.events],
-        'the broker did not store it, and did not confirm it',
-      );
+    if (outcomes === undefined)
+      for (const copy of [...batch.messages, ...batch.events]) dropCopy(this.#host, copy, NOT_STORED);
     const { channels, numbers, counts, spread, returns } = batch;
     if (returns !== undefined)
       for (const { channel, content } of returns) this.#writeReturn(channel, content);

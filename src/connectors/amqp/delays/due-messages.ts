@@ -6,6 +6,7 @@ import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
+import { withoutDeletedStreams } from '../connection/dropped-copies.js';
 import { decodeRoute, partsOf } from '../mapping/message-origin.js';
 import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
 import type { Queue } from '../topology/types.js';
@@ -80,11 +81,12 @@ async function route(
 
 /** The last journal entry also removes the waiting message, so a crash can repeat copies of a very wide fan-out but not lose one. */
 async function store(
-  { broker, events }: ConnectionContext,
+  context: ConnectionContext,
   delivery: Delivery,
   { policy, priority, bytes }: PublishProperties,
   queues: readonly Queue[],
 ): Promise<void> {
+  const { broker, events } = context;
   const { id, body, origin, clientId } = delivery.message;
   const provenance = events.isObserved ? { source: delivery.channel, parentId: id } : undefined;
   const copyFor = ({ channel }: Queue): OutgoingMessage => ({
@@ -102,9 +104,7 @@ async function store(
   for (let start = 0; start < queues.length; start += step) {
     const some = queues.slice(start, start + step);
     const acks = start + step >= queues.length ? [delivery] : [];
-    const append = some
-      .filter(({ type, channel }) => type === 'stream' && broker.logStats(channel) !== undefined)
-      .map(copyFor);
+    const append = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
     const outcomes = await broker.send(some.filter(({ type }) => type !== 'stream').map(copyFor), {
       acks,
       append,

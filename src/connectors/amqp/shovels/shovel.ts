@@ -2,7 +2,9 @@ import { setTimeout } from 'node:timers/promises';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Table } from '../../kit/schemas/read.js';
+import { channelOf } from '../access/connector-access.js';
 import type { ConnectionContext } from '../connection/context.js';
+import { propertiesByName } from '../mapping/neutral-view.js';
 import { clusterNameOf } from '../topology/cluster-name.js';
 import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
@@ -110,7 +112,21 @@ export class Shovel {
       await setTimeout(STOP_POLL_MS);
     this.#closing.abort();
     await this.#loops;
+    this.#reportLost();
     if (isRemoved) await this.#deleteCopyQueue();
+  }
+
+  /** With `on-publish` or `no-ack`, the source no longer has the messages that the shovel still holds. */
+  #reportLost(): void {
+    const { events, clock, topology } = this.#context;
+    const { name, vhost, copyQueue = '' } = this.record;
+    for (const { properties } of this.#transfer.takeAcknowledged())
+      events.drop('delivery-failed', () => ({
+        at: clock.now(),
+        resource: channelOf(topology.mapping, vhost, this.#plan.source.queue ?? copyQueue),
+        messageId: propertiesByName(properties)['message-id'] ?? '',
+        reason: `shovel '${name}' stopped before its destination confirmed it, and its ack-mode is ${this.#plan.ackMode}`,
+      }));
   }
 
   async #keepConnected(end: End, serve: (session: Session) => Promise<string>): Promise<void> {

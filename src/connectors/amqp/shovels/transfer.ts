@@ -95,6 +95,13 @@ export class Transfer {
     });
   }
 
+  /** Empties it, and returns the messages of which it had the only copy. */
+  takeAcknowledged(): readonly ShovelMessage[] {
+    const items = [...this.#items].filter((item) => item.acknowledge === undefined && item !== this.#probe);
+    this.#items.clear();
+    return items.map(({ message }) => message);
+  }
+
   #checkReady(): void {
     if (this.#destination !== undefined && this.#probe === undefined) this.#onReady?.();
   }

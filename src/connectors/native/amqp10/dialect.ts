@@ -30,7 +30,7 @@ const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameChar
 export function sessionOpener(
   parts: Omit<Server, 'nodes' | 'durables'>,
 ): (context: SessionContext) => Session {
-  const server: Server = { ...parts, nodes: new DynamicNodes(parts.service.ids), durables: new Set() };
+  const server: Server = { ...parts, nodes: new DynamicNodes(parts.service), durables: new Set() };
   const { maxFrameSize, idleTimeoutSeconds } = parts.config;
   // The transport drops a client after twice the interval that it asks for.
   const limits = { ...LIMITS_BEFORE_LOGIN, frameBytesMax: maxFrameSize, idleMs: idleTimeoutSeconds * 500 };

@@ -1,4 +1,5 @@
 import type { IdSource } from '../../../base/ids.js';
+import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Link, OutgoingLink, Sender, Terminus } from '../../kit/amqp10/dialect.js';
 import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
 import { DYNAMIC_PREFIX } from './config.js';
@@ -15,10 +16,12 @@ interface Node {
 /** Mailboxes in this node's memory, mostly for replies. One lasts as long as the link that made it, and only its connection reads it. */
 export class DynamicNodes {
   readonly #ids: IdSource;
+  readonly #events: MessageEvents;
   readonly #nodes = new Map<string, Node>();
   readonly #waiting = new WeakMap<object, { messages: number; bytes: number }>();
 
-  constructor(ids: IdSource) {
+  constructor({ ids, events }: { readonly ids: IdSource; readonly events: MessageEvents }) {
+    this.#events = events;
     this.#ids = ids;
   }
 
@@ -29,6 +32,8 @@ export class DynamicNodes {
     this.#nodes.set(address, node);
     link.onEnd(() => {
       this.#nodes.delete(address);
+      // A dynamic node is no channel, so its messages have no traces.
+      this.#events.countDrops('deleted', node.waiting.length);
       for (const message of node.waiting.splice(0)) this.#count(owner, message, -1);
     });
     return { ...asked, address, filter: undefined };

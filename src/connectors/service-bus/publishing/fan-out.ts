@@ -12,13 +12,14 @@ const EXPLAINED_RULES_MAX = 5;
 /** A subscription that does not get a message as an active one. */
 export interface Miss {
   readonly subscription: Entity;
-  readonly event: 'filtered' | 'dropped' | 'dead-lettered';
+  /** The trace event, or the reason for a drop. */
+  readonly event: 'filtered' | 'dead-lettered' | 'inactive-subscriber' | 'undeliverable';
   readonly reason: string;
 }
 
 export interface FanOut {
   readonly copies: readonly OutgoingMessage[];
-  /** Empty unless `explains` is set. */
+  /** Without `explains`, it leaves out those that are filtered. */
   readonly misses: readonly Miss[];
 }
 
@@ -41,7 +42,7 @@ export function fanOut(given: ServiceBusMessage, request: FanOutRequest): FanOut
   for (const subscription of subscriptions) {
     const { status, deadLetteringOnFilterEvaluationExceptions: keepsFailures } = subscription.settings;
     if (status === 'Disabled' || status === 'SendDisabled') {
-      copies.miss(subscription, 'dropped', `the subscription's status is ${status}`);
+      copies.miss(subscription, 'inactive-subscriber', `the subscription's status is ${status}`);
       continue;
     }
     const match = matchRules(subscription.rules, view, { ids, explain });
@@ -57,7 +58,7 @@ export function fanOut(given: ServiceBusMessage, request: FanOutRequest): FanOut
         );
       copies.miss(
         subscription,
-        keepsFailures ? 'dead-lettered' : 'dropped',
+        keepsFailures ? 'dead-lettered' : 'undeliverable',
         `the rule '${rule}' failed: ${description}`,
       );
     }
@@ -106,7 +107,7 @@ class Copies {
   }
 
   miss(subscription: Entity, event: Miss['event'], reason: string): void {
-    if (this.#request.explains) this.misses.push({ subscription, event, reason });
+    this.misses.push({ subscription, event, reason });
   }
 }
 

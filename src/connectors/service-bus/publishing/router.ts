@@ -71,7 +71,9 @@ export class Router {
       sequenceNumber: given.sequenceNumber,
     });
     const event = { at: now, resource: topic.channel, messageId: message.messageId, publication };
-    if (explains) reportMisses(events, event, subscriptions.length > 0 ? misses : undefined);
+    if (misses.length > 0) reportMisses(events, event, misses);
+    if (subscriptions.length === 0)
+      events.drop('unrouted', () => ({ ...event, reason: 'the topic has no subscriptions' }));
     return copies;
   }
 

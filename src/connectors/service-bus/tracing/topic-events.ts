@@ -24,23 +24,18 @@ export function reportPublished(
   return event.publication;
 }
 
-/** `misses` is undefined for a topic without subscriptions. */
+/** Counts the drops among them, even while no events are observed. */
 export function reportMisses(
   events: MessageEvents,
   publish: Pick<MessageEvent, 'at' | 'resource' | 'messageId' | 'publication'>,
-  misses: readonly Miss[] | undefined,
+  misses: readonly Miss[],
 ): void {
-  if (misses === undefined) {
-    events.report({ ...publish, event: 'dropped', reason: 'the topic has no subscriptions' });
-    return;
+  for (const [i, { subscription, event, reason }] of misses.entries()) {
+    const target = event === 'dead-lettered' ? subscription.deadLetters : subscription.channel;
+    const details = events.isObserved && i < MISSES_REPORTED_MAX ? { ...publish, reason, target } : undefined;
+    if (event !== 'filtered' && event !== 'dead-lettered') events.drop(event, () => details);
+    else if (details !== undefined) events.report({ ...details, event });
   }
-  for (const { subscription, event, reason } of misses.slice(0, MISSES_REPORTED_MAX))
-    events.report({
-      ...publish,
-      event,
-      reason,
-      target: event === 'dead-lettered' ? subscription.deadLetters : subscription.channel,
-    });
   const more = misses.length - MISSES_REPORTED_MAX;
   if (more > 0)
     events.report({

@@ -4,6 +4,7 @@ import type { AttachAnswer, OutgoingDelivery, OutgoingLink, Sender } from '../..
 import { refuseSelector } from '../../../kit/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
 import { as, NO_FIELDS } from '../../../kit/amqp10/types/value.js';
+import { channelOf } from '../../access/connector-access.js';
 import { readyCount, requirePermission } from '../../channel/checks.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';
 import { REPLY_QUEUE } from '../../channel/direct-replies.js';
@@ -16,6 +17,7 @@ import type { Queue } from '../../topology/types.js';
 import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { EMPTY_TABLE, type FieldTable, type FieldValue } from '../../wire/field-table.js';
+import { decodeProperties } from '../../wire/properties.js';
 import { VOLATILE_QUEUE } from '../descriptor.js';
 import { endLink } from '../errors.js';
 import { Presenter } from '../messages/delivered.js';
@@ -168,6 +170,7 @@ class ConsumerLink {
       // As in RabbitMQ, a reply is dropped if its requester has no credit or does not read.
       if (sender.credit > 0 && sender.waitingBytes < AMQP_LIMITS.replyBufferBytes)
         sender.send(this.#presenter.present(content), { context: tag });
+      else this.#dropReply(content);
       return;
     }
     const pieces = this.#presenter.present(content);
@@ -178,6 +181,16 @@ class ConsumerLink {
     this.#checkSize(pieces);
     sender.send(pieces, { context: tag });
     if (this.#isSettled) this.#channel.settle(tag, 'ack');
+  }
+
+  #dropReply({ properties }: ChannelDelivery['content']): void {
+    const { events, clock, topology, vhost } = this.#connection.session;
+    events.drop('slow-subscriber', () => ({
+      at: clock.now(),
+      resource: channelOf(topology.mapping, vhost.name, REPLY_QUEUE),
+      messageId: decodeProperties(properties).messageId ?? '',
+      reason: 'the requester of this direct reply has no credit or does not read',
+    }));
   }
 
   #checkSize(pieces: readonly Buffer[]): void {

@@ -1,4 +1,5 @@
 import type { OutgoingMessage } from '../../../../core/message.js';
+import { dropCopy, QUEUE_DELETED } from '../../connection/dropped-copies.js';
 import { isAppended } from '../../topology/stream-delays.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -20,6 +21,9 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     how === 'ack' && !isStreamDelivery(unacked) ? [unacked] : [],
   );
   for (const { report } of publishes) report?.();
+  const orphans = publishes.flatMap(({ queues, messages }) =>
+    messages.filter((_, i) => queues[i]?.alive !== true),
+  );
   channel.publishesInFlight++;
   const stored = await host
     .commit(messagesOf(publishes, false), messagesOf(publishes, true), acks)
@@ -29,7 +33,8 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
     throw new ReplyError(406, 'partial tx completion');
   }
   channel.acknowledgements.committed(settlements);
-  for (const { reply } of publishes) reply?.();
+  for (const copy of orphans) dropCopy(host, copy, QUEUE_DELETED);
+  for (const { committed } of publishes) committed();
   if (channel.closed) return;
   for (const { returned } of publishes) {
     if (returned !== undefined) host.writer.return(channel.number, 312, 'NO_ROUTE', returned);
