@@ -141,7 +141,7 @@ describe('a connection', () => {
     rig.clock.advance(999);
     expect(rig.connection.isClosed).toBe(false);
     rig.clock.advance(501);
-    expect(await conditionOf(rig, 'close')).toBe(CONDITIONS.resourceLimitExceeded);
+    expect(await conditionOf(rig, 'close')).toBe(CONDITIONS.connectionForced);
     rig.clock.advance(2000);
     expect([rig.stream.destroyed, rig.clock.pending]).toEqual([true, 0]);
   });

@@ -90,7 +90,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#handshake = new Handshake(this.#dialect.sasl, this.output);
     const { handshakeMs } = this.limits;
     const description = `The connection was not opened within ${handshakeMs} ms`;
-    this.#timers.push(this.#clock.after(handshakeMs, () => this.#closeAtLimit(description)));
+    this.#timers.push(this.#clock.after(handshakeMs, () => this.#force(description)));
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('drain', () => {
       this.intake.set('backlog', false);
@@ -139,7 +139,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   }
 
   evict(): void {
-    this.#closeAtLimit(OVER_BUDGET_TEXT);
+    this.#force(OVER_BUDGET_TEXT);
   }
 
   offer(link: Link): void | Promise<void> {
@@ -170,7 +170,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
         if (step !== true) this.#waitFor(step);
       }
     } catch (error) {
-      this.close(this.errorOf(error));
+      this.#closeFor(error);
     }
     this.intake.hold(this.#reader.partialBytes);
     this.intake.set('backlog', this.output.hasBacklog);
@@ -185,7 +185,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
         this.intake.set('dialect', false);
         this.#read();
       },
-      (error: unknown) => this.close(this.errorOf(error)),
+      (error: unknown) => this.#closeFor(error),
     );
   }
 
@@ -228,7 +228,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
       this.#hasHeard = false;
       return isActive;
     };
-    const expire = (): void => this.#closeAtLimit(`The client has sent nothing for ${silenceMs} ms`);
+    const expire = (): void => this.#force(`The client has sent nothing for ${silenceMs} ms`);
     return [...timers, watchSilence(this.#clock, silenceMs, takeActivity, expire)];
   }
 
@@ -244,8 +244,15 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.output.frame(0, endingValue(CODES.close, this.output.fitted(error)));
   }
 
-  #closeAtLimit(description: string): void {
-    this.close({ condition: CONDITIONS.resourceLimitExceeded, description });
+  /** For a cause that passes. rhea, and with it the JavaScript SDK of Service Bus, connects again only after this condition. */
+  #force(description: string): void {
+    this.close({ condition: CONDITIONS.connectionForced, description });
+  }
+
+  #closeFor(thrown: unknown): void {
+    const error = this.errorOf(thrown);
+    if (error.condition === CONDITIONS.internalError) this.#force(error.description ?? '');
+    else this.close(error);
   }
 
   #finish(error: ErrorInfo | undefined, writeLast?: () => void): void {
