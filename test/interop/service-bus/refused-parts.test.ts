@@ -22,7 +22,7 @@ async function begin(listener: string) {
   const name = await namespace.create('queue');
   const peer = await WirePeer.connect(server().address(listener).port, { sasl: { mechanism: 'ANONYMOUS' } });
   await peer.coordinator();
-  const relay = await peer.sender('');
+  const { handle: relay } = await peer.attach('sender', '', { receiverSettleMode: 0 });
   const transactionId = await peer.declare();
   const state = stateValue({ kind: 'transactional', transactionId, outcome: ACCEPTED });
   let id = 100;
@@ -87,7 +87,8 @@ describe.each(['service-bus', 'amqp'])('on the port of %s', (listener) => {
 
 it('fails a commit after a settlement in another dialect', async () => {
   const { peer, transaction, accept } = await begin('amqp');
-  await peer.send(await peer.sender('queues/other'), text('x'));
+  const { handle } = await peer.attach('sender', 'queues/other', { receiverSettleMode: 0 });
+  await peer.send(handle, text('x'));
   peer.wire.credit(await peer.receiver('queues/other', { receiverSettleMode: 0 }), 1);
   accept((await peer.wire.receive()).id);
   expect(await peer.discharge(transaction)).toBe('amqp:not-implemented');

@@ -92,6 +92,7 @@ export class Rig {
         flow: () => {
           seen.flows++;
         },
+        takesTransactions: true,
         disposition: (delivery, state) => void seen.dispositions.push([delivery, state]),
         abandoned: (deliveries) => seen.abandoned.push(...deliveries),
       },
