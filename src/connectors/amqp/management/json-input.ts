@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { parseExactJson } from '../../../base/exact-json.js';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject, tryParseJson } from '../../../base/json.js';
@@ -19,7 +20,10 @@ export function parseBody(body: Buffer): Table {
   const value = tryParseJson(json);
   if (value === undefined) throw badRequest('the body is not JSON');
   if (!isObject(value)) throw badRequest('the body is not a JSON object');
-  return value;
+  // These become field tables, which hold integers of 64 bits.
+  const tables = ['properties', 'arguments'].filter((name) => name in value);
+  const exact = tables.length === 0 ? value : (parseExactJson(json) as Table);
+  return { ...value, ...Object.fromEntries(tables.map((name) => [name, exact[name]])) };
 }
 
 /** The given fields of an object, validated; others are ignored. Throws a 400 error that names the first bad field. */

@@ -1,3 +1,4 @@
+import { parseExactJson } from '../../../base/exact-json.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import { formerName } from '../../kit/resources/message-format.js';
@@ -168,7 +169,7 @@ function fieldLike(field: FieldValue, text: string): FieldValue | undefined {
 function containerLike(field: FieldValue, text: string): FieldValue | undefined {
   let parsed: FieldValue | undefined;
   try {
-    parsed = tableFromJson({ value: JSON.parse(text) }).get('value');
+    parsed = tableFromJson({ value: parseExactJson(text) }).get('value');
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { parseExactJson } from '../../../base/exact-json.js';
 import { isObject } from '../../../base/json.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
@@ -18,7 +19,7 @@ export function headersToMetadata(headers: FieldTable | undefined): string {
 export function headersFromMetadata(metadata: string): FieldTable | undefined {
   if (!metadata.startsWith(`{"${ENVELOPE_KEY}":{`)) return undefined;
   try {
-    const envelope = JSON.parse(metadata) as Record<string, unknown>;
+    const envelope = parseExactJson(metadata) as Record<string, unknown>;
     const headers = envelope[ENVELOPE_KEY];
     if (Object.keys(envelope).length !== 1 || !isObject(headers)) return undefined;
     return tableFromJson(headers, 0);
@@ -79,6 +80,8 @@ function fieldFromJson(value: unknown, depth: number): FieldValue {
   if (typeof value === 'string') return stringField(value);
   if (typeof value === 'boolean') return { tag: 't', value };
   if (typeof value === 'number') return numberField(value);
+  if (typeof value === 'bigint')
+    return BigInt.asIntN(64, value) === value ? { tag: 'l', value } : stringField(String(value));
   if (Array.isArray(value)) return { tag: 'A', value: value.map((item) => fieldFromJson(item, depth + 1)) };
   if (isObject(value)) return { tag: 'F', value: tableFromJson(value, depth) };
   return { tag: 'V', value: null };

@@ -42,7 +42,11 @@ export function valueOf(json: unknown): Value {
   if (typeof json === 'boolean') return of.boolean(json);
   if (typeof json === 'string') return of.string(json);
   if (typeof json === 'number') return Number.isInteger(json) ? of.long(json) : of.double(json);
-  const [[marker, content] = ['', undefined]] = Object.entries(json as Record<string, unknown>);
+  if (typeof json === 'bigint')
+    return BigInt.asIntN(64, json) === json ? of.long(json) : of.string(String(json));
+  const [[marker, given] = ['', undefined]] = Object.entries(json as Record<string, unknown>);
+  // A large float is written without a point.
+  const content = typeof given === 'bigint' ? Number(given) : given;
   const numberType = NUMBER_TYPES.get(marker);
   if (typeof content === 'number' && numberType !== undefined) return { type: numberType, value: content };
   if (typeof content === 'number' && marker === '$ts') return of.timestamp(Math.round(content * 1000));
