@@ -1,8 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { createWebSocketStream, WebSocketServer } from 'ws';
+import { WebSocketServer } from 'ws';
 import { budgetWebSocket, type WebSocketBudgetOptions } from '../bodies/web-socket-budget.js';
 import type { HttpExchange } from '../http/http-listener.js';
+import { WebSocketStream } from '../net/web-socket-stream.js';
 
 /** The name in the standard's WebSocket binding, and the one in its drafts. */
 const SUBPROTOCOLS: readonly string[] = ['amqp', 'AMQPWSB10'];
@@ -37,6 +38,6 @@ export function acceptWebSocket(
   const request = { method: exchange.method, url: exchange.url, headers: exchange.headers };
   server.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (webSocket) => {
     budgetWebSocket(webSocket, socket, options);
-    serve(createWebSocketStream(webSocket));
+    serve(new WebSocketStream(webSocket));
   });
 }
