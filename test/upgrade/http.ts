@@ -26,3 +26,16 @@ export async function ask(portOf: PortOf, asked: Call): Promise<unknown> {
   if (status >= 300) throw new Error(`${asked[1]}: ${status} ${JSON.stringify(body)}`);
   return body;
 }
+
+export async function createResource(portOf: PortOf, kind: string, definition: object): Promise<void> {
+  await ask(portOf, ['api', `POST /api/v1/resources/${kind}`, definition]);
+}
+
+export async function browse(portOf: PortOf, queue: string) {
+  const answer = await ask(portOf, ['api', `GET /api/v1/queues/${queue}/browse`]);
+  return (answer as { messages: { body: string; attributes: Record<string, string> }[] }).messages;
+}
+
+export async function bodiesIn(portOf: PortOf, queue: string): Promise<string[]> {
+  return (await browse(portOf, queue)).map(({ body }) => body);
+}

@@ -1,5 +1,4 @@
-// `npm run record:release -- FOLDER`: writes test/upgrade/fixtures with the build of a release, which must be in FOLDER/dist.
-// The fixtures in the repository are those of commit 939d9ab.
+// `npm run record -- release COMMIT FOLDER`: writes test/upgrade/fixtures/COMMIT with that release's build, which must be in FOLDER/dist.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -9,14 +8,18 @@ import { temporaryFolder } from '../support/harness/folder.js';
 import { startNats } from '../support/cluster/nats-server.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { packFolder, writeGolden } from './archive.js';
-import { NATS_LAYOUT, newContents, type Recording } from './contents.js';
+import { NATS_LAYOUT, newContents, RELEASES, type Recording } from './contents.js';
 import { clusterSurface, surface } from './surface.js';
 
 /** Acknowledgements are written without waiting, and a cluster's node takes its partitions one by one. */
 const SETTLE_MS = 3000;
 
 process.env['METADATA_SERVER_DETECTION'] = 'none';
-const dist = resolve(process.argv[2] ?? '', 'dist');
+const [release = '', built = ''] = process.argv.slice(2);
+if (!RELEASES.includes(release))
+  throw new Error(`Add the release '${release}' to test/upgrade/contents.ts first`);
+mkdirSync(join(import.meta.dirname, 'fixtures', release), { recursive: true });
+const dist = resolve(built, 'dist');
 const main = join(dist, 'app/main.js');
 const folder = temporaryFolder();
 const at = (name: string): string => join(folder.path, name);
@@ -33,23 +36,23 @@ function polymq(args: readonly string[], environment: object): void {
 
 const empty = await start('empty');
 const load = (path: string) => import(pathToFileURL(join(dist, `${path}.js`)).href);
-writeGolden('surface', await surface(load, (listener) => empty.port(listener)));
+writeGolden(`${release}/surface`, await surface(load, (listener) => empty.port(listener)));
 await empty.kill();
 
 const broker = await start('store');
-const contents = newContents();
+const contents = newContents(release);
 for (const one of contents.toReversed()) await one.fill((listener) => broker.port(listener));
 await pause(SETTLE_MS);
 await broker.kill('SIGKILL');
-writeGolden('clients', { writtenAt: Date.now(), clients: contents } satisfies Recording);
-packFolder(at('store'), 'killed-store');
+writeGolden(`${release}/clients`, { writtenAt: Date.now(), clients: contents } satisfies Recording);
+packFolder(at('store'), `${release}/killed-store`);
 
 await (await start('store')).kill('SIGTERM');
-packFolder(at('store'), 'stopped-store');
+packFolder(at('store'), `${release}/stopped-store`);
 
 mkdirSync(at('export'));
 polymq(['store', 'export', at('export/store.export')], { STORE_PATH: at('store') });
-packFolder(at('export'), 'export');
+packFolder(at('export'), `${release}/export`);
 
 const nats = await startNats({ config: `jetstream { store_dir: "${at('nats')}" }` });
 const cluster = {
@@ -61,10 +64,10 @@ const cluster = {
 polymq(['store', 'import', at('export/store.export')], cluster);
 const node = await start('unused', cluster);
 await pause(SETTLE_MS);
-writeGolden('cluster-surface', await clusterSurface((listener) => node.port(listener)));
+writeGolden(`${release}/cluster-surface`, await clusterSurface((listener) => node.port(listener)));
 await node.kill('SIGTERM');
 nats.signal(0, 'SIGINT');
 await pause(SETTLE_MS);
-packFolder(at('nats'), 'jetstream');
+packFolder(at('nats'), `${release}/jetstream`);
 folder.remove();
 process.exit(0);

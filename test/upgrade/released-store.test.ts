@@ -8,13 +8,13 @@ import { silentLog } from '../../src/base/log.js';
 import { verifyStore } from '../../src/journal/disk/index.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { unpackFolder } from './archive.js';
-import { clockOfRecording, releasedStoreOptions, testReleasedContents } from './contents.js';
+import { clockOfRecording, releasedStoreOptions, RELEASES, testReleasedContents } from './contents.js';
 
-describe.each([
-  { fixture: 'killed-store', what: 'a store of version 0.1.0 after SIGKILL' },
-  { fixture: 'stopped-store', what: 'a store of version 0.1.0 after a clean stop' },
-  { fixture: 'export', what: 'an export file of version 0.1.0' },
-])('$what', ({ fixture }) => {
+const FIXTURES = RELEASES.flatMap((release) =>
+  ['killed-store', 'stopped-store', 'export'].map((fixture) => ({ release, fixture })),
+);
+
+describe.each(FIXTURES)('the $fixture of release $release', ({ release, fixture }) => {
   const folder = temporaryFolder();
   const store = { path: join(folder.path, 'store') };
   let start: () => Promise<RunningBroker>;
@@ -22,17 +22,17 @@ describe.each([
 
   beforeAll(async () => {
     if (fixture === 'export') {
-      unpackFolder(fixture, folder.path);
+      unpackFolder(`${release}/${fixture}`, folder.path);
       const parts = {
         config: configFrom({ store }),
-        clock: clockOfRecording(),
+        clock: clockOfRecording(release),
         ids: new SystemIds(),
         log: silentLog,
       };
       await importStore(parts, join(folder.path, 'store.export'));
-    } else unpackFolder(fixture, store.path);
+    } else unpackFolder(`${release}/${fixture}`, store.path);
     expect((await verifyStore(store.path)).damages).toEqual([]);
-    const options = releasedStoreOptions();
+    const options = releasedStoreOptions(release);
     start = () => startPolymq({ ...options, config: { ...options.config, store } });
     broker = await start();
   });
@@ -42,6 +42,7 @@ describe.each([
   });
 
   testReleasedContents(
+    release,
     () => broker,
     async () => {
       await broker.stop();

@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { SystemClock } from '../../src/base/clock.js';
 import { startServer } from '../support/broker/server.js';
 import { readGolden } from './archive.js';
+import { RELEASES } from './contents.js';
 import { missingFrom, surface, type Load } from './surface.js';
 
 /** The default is now `auto`: like `*`, except that a public page cannot call a loopback address. */
@@ -16,15 +17,15 @@ class OffsetClock extends SystemClock {
   }
 }
 
-it('keeps every export, setting, default, command, flag, route, JSON field and metric of version 0.1.0', async () => {
+it('keeps every export, setting, default, command, flag, route, JSON field and metric of each release', async () => {
   const amqp = { managementEnable: true, managementPort: 0 };
   const clock = new OffsetClock();
   const broker = await startServer({ alone: true, clock, config: { connectors: { amqp } } });
   onTestFinished(() => broker.stop());
   // `/ping` leaves out an uptime of 0 seconds.
   clock.offsetMs = 1_000;
-  const load: Load = (path) =>
-    import(/* @vite-ignore */ new URL(`../../src/${path}.ts`, import.meta.url).href);
+  const load: Load = (path) => import(/* @vite-ignore */ `../../src/${path}.js`);
   const now = await surface(load, (listener) => broker.address(listener).port);
-  expect(missingFrom(now, readGolden('surface'))).toEqual(CHANGED_ON_PURPOSE);
+  const released = RELEASES.flatMap((release) => readGolden(`${release}/surface`));
+  expect(missingFrom(now, released)).toEqual(CHANGED_ON_PURPOSE);
 });

@@ -3,47 +3,51 @@ import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { readGolden, unpackFolder } from '../../upgrade/archive.js';
-import { NATS_LAYOUT, releasedStoreOptions, testReleasedContents } from '../../upgrade/contents.js';
+import { NATS_LAYOUT, releasedStoreOptions, RELEASES, testReleasedContents } from '../../upgrade/contents.js';
 import { clusterSurface, missingFrom } from '../../upgrade/surface.js';
 
-describe.skipIf(natsMissing !== undefined)('the JetStream streams of version 0.1.0', () => {
-  const folder = temporaryFolder();
-  let nats: NatsServers;
-  let start: () => Promise<void>;
-  let node: RunningBroker;
+describe.skipIf(natsMissing !== undefined).each(RELEASES)(
+  'the JetStream streams of release %s',
+  (release) => {
+    const folder = temporaryFolder();
+    let nats: NatsServers;
+    let start: () => Promise<void>;
+    let node: RunningBroker;
 
-  beforeAll(async () => {
-    unpackFolder('jetstream', folder.path);
-    nats = await startNats({ config: `jetstream { store_dir: "${folder.path}" }` });
-    const options = releasedStoreOptions();
-    start = async () => {
-      node = await startPolymq({
-        ...options,
-        config: { ...options.config, store: { engine: 'nats' }, nats: { url: nats.url, ...NATS_LAYOUT } },
-      });
-      await vi.waitFor(async () => {
-        const metrics = await fetch(`http://127.0.0.1:${node.address('api').port}/metrics`);
-        expect(await metrics.text()).toContain('polymq_partitions_unowned 0');
-      }, 30_000);
-    };
-    await start();
-  });
-  afterAll(async () => {
-    await node.stop();
-    await nats.stop();
-    folder.remove();
-  });
-
-  it("keep the released fields and metrics of a cluster's node", async () => {
-    const now = await clusterSurface((listener) => node.address(listener).port);
-    expect(missingFrom(now, readGolden('cluster-surface'))).toEqual([]);
-  });
-
-  testReleasedContents(
-    () => node,
-    async () => {
-      await node.stop();
+    beforeAll(async () => {
+      unpackFolder(`${release}/jetstream`, folder.path);
+      nats = await startNats({ config: `jetstream { store_dir: "${folder.path}" }` });
+      const options = releasedStoreOptions(release);
+      start = async () => {
+        node = await startPolymq({
+          ...options,
+          config: { ...options.config, store: { engine: 'nats' }, nats: { url: nats.url, ...NATS_LAYOUT } },
+        });
+        await vi.waitFor(async () => {
+          const metrics = await fetch(`http://127.0.0.1:${node.address('api').port}/metrics`);
+          expect(await metrics.text()).toContain('polymq_partitions_unowned 0');
+        }, 30_000);
+      };
       await start();
-    },
-  );
-});
+    });
+    afterAll(async () => {
+      await node.stop();
+      await nats.stop();
+      folder.remove();
+    });
+
+    it("keep the released fields and metrics of a cluster's node", async () => {
+      const now = await clusterSurface((listener) => node.address(listener).port);
+      expect(missingFrom(now, readGolden(`${release}/cluster-surface`))).toEqual([]);
+    });
+
+    testReleasedContents(
+      release,
+      () => node,
+      async () => {
+        await node.stop();
+        await start();
+      },
+    );
+  },
+);

@@ -156,7 +156,7 @@ describe('reads from a damaged segment', () => {
 
   it('verify a store written by version 0.1.0', async () => {
     const store = newStore();
-    unpackFolder('stopped-store', store.directory);
+    unpackFolder('939d9ab/stopped-store', store.directory);
     const segment = (await findSegments(nodeFiles, store.directory, 64 * MIB))[0]!;
     const entries: Body[][] = [];
     await walkSegment(nodeFiles, {

@@ -5,8 +5,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../support/stored-samples/contents.js';
-import { ask, type Call } from './http.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
+import { ask, type Call } from '../http.js';
+import { awsSettings, createQueue } from './aws-clients.js';
 
 const PROJECT = '/v1/projects/test-project';
 const name = (path: string): string => `projects/test-project/${path}`;
@@ -122,14 +123,7 @@ const READS: readonly Call[] = [
 ];
 
 function aws(portOf: PortOf): { sqs: SQS; sns: SNS } {
-  const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };
-  const settings = { endpoint: `http://127.0.0.1:${portOf('aws')}`, region: 'us-east-1', credentials };
-  return { sqs: new SQS(settings), sns: new SNS(settings) };
-}
-
-async function createQueue(sqs: SQS, QueueName: string, Attributes = {}): Promise<string> {
-  const { QueueUrl } = await sqs.createQueue({ QueueName, Attributes });
-  return (await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['QueueArn'] })).Attributes!['QueueArn']!;
+  return { sqs: new SQS(awsSettings(portOf)), sns: new SNS(awsSettings(portOf)) };
 }
 
 const urlOf = async (sqs: SQS, QueueName: string) => (await sqs.getQueueUrl({ QueueName })).QueueUrl;
