@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
+import { nextTurn } from '../base/turn.js';
 import { createMemoryJournal } from '../journal/memory/index.js';
 import type { ChannelName } from './channel-name.js';
 import { openBroker, type OpenBroker } from './broker.js';
@@ -42,6 +43,23 @@ describe('a broker that may no longer be the leader', () => {
     const answer = receive();
     leadership.held = false;
     await expect(answer).rejects.toMatchObject(unavailable);
+  });
+
+  it('takes a snapshot as soon as a late renewal of its lease has arrived', async () => {
+    leadership.held = false;
+    const taken = broker.snapshot().take();
+    clock.advance(3_000);
+    await nextTurn();
+    leadership.held = true;
+    clock.advance(100);
+    expect((await taken).stateBytes).toBeGreaterThan(0);
+  });
+
+  it('takes no snapshot if its lease is not renewed', async () => {
+    leadership.held = false;
+    const taken = broker.snapshot().take();
+    clock.advance(11_000);
+    await expect(taken).rejects.toThrow(/not the leader/);
   });
 
   it('confirms nothing and changes nothing', async () => {

@@ -8,8 +8,9 @@ import { writeCheckpoint, type PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
 import { addBlankChunks } from './table-image.js';
 
-/** How long a snapshot waits for a moment without a registry change or a seek in progress. */
+/** How long a snapshot waits for a moment with a valid lease, and without a registry change or a seek in progress. */
 const QUIET_WAIT_MS_MAX = 10_000;
+const LEASE_POLL_MS = 20;
 
 /** What a reader needs in order to treat a snapshot as a journal. */
 export interface SnapshotHead {
@@ -54,13 +55,16 @@ export class Snapshot {
     const clock = realTime(this.#state.core.clock);
     // One hold at a time, or the end of another backup's would end this one's unnoticed.
     const began = clock.now();
-    while (!this.#housekeeping.canCheckpoint || pipeline.holdsCommits) {
-      if (clock.now() - began > QUIET_WAIT_MS_MAX)
+    while (!leadership.held || !this.#housekeeping.canCheckpoint || pipeline.holdsCommits) {
+      if (clock.now() - began > QUIET_WAIT_MS_MAX) {
+        if (!leadership.held) throw notLeader();
         throw new BrokerError('unavailable', 'Resources are being changed without a pause. Try again later');
-      await nextTurn();
+      }
+      if (leadership.held) await nextTurn();
+      // A node that is short of CPU renews its lease late, and is still the leader afterwards.
+      else await new Promise<void>((resolve) => clock.after(LEASE_POLL_MS, resolve));
     }
     if (this.#isClosed) throw new BrokerError('unavailable', 'The backup has ended');
-    if (!leadership.held) throw notLeader();
     pipeline.flushDeferred();
     const waiting = pipeline.waiting();
     const arriving = waiting.flatMap((operation) => operation.slots ?? []);
