@@ -12,6 +12,7 @@ export default {
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
+    'test/explorer/run.ts',
     'test/conformance/support/record-modules.ts',
     'test/system/clients/service-bus/vendor/*.ts',
     'web/src/main.tsx',
@@ -34,6 +35,7 @@ export default {
   ignoreDependencies: [
     '@cdktn/hcl2json',
     '@fontsource-variable/inter',
+    'dependency-cruiser',
     'jest',
     'koffi',
     'light-my-request',

@@ -1,10 +1,15 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { builtModules } from './scripts/built-modules.js';
+import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
 
 /*
- * A test's folder decides its project, and the project's prefix is its suite. `npm test` runs `fast:*`, which needs only
- * Node.js. `npm run test:system`, `test:faults` and `test:terraform` run the others.
+ * A test's folder decides its project, apart from the files in scripts/suite-files.ts, and the project's prefix is its suite.
+ * `npm test` runs `fast:*`, which needs only Node.js. CONTRIBUTING.md has the commands of the others.
  */
+
+// eslint-disable-next-line no-restricted-syntax -- the test commands set these
+const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER } = process.env;
 
 const shared = {
   pool: 'forks',
@@ -13,29 +18,33 @@ const shared = {
   unstubEnvs: true,
   // A condition that is waited for may take long on a busy machine.
   expect: { poll: { timeout: 15_000 } },
-  // The clouds' SDKs would look for their metadata servers: tests talk to this machine only.
-  env: { METADATA_SERVER_DETECTION: 'none', NO_GCE_CHECK: 'true', AWS_EC2_METADATA_DISABLED: 'true' },
+  env: {
+    // The clouds' SDKs would look for their metadata servers: tests talk to this machine only.
+    METADATA_SERVER_DETECTION: 'none',
+    NO_GCE_CHECK: 'true',
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
+    // Tests download nothing: `npm run test:setup` has filled npm's cache.
+    npm_config_offline: 'true',
+  },
 } as const;
 
-/** Tests that replace a module, or look at V8 and its heap, in a folder whose other files share a process. */
-const ALONE = '{src,test/interop,test/cross}/**/*.alone.test.ts';
+/** Tests that look at V8 and its heap, in a folder whose other files share a process. */
+const ALONE = '{src,test}/**/*.alone.test.ts';
+/** Tests that replace a module of the product, which vitest can do only if it loads the sources itself. */
+const MOCKED = 'test/**/*.mocked.test.ts';
+/** Every protocol with a real client, and through a SIGKILL. */
+const CORE_CONFORMANCE = 'test/conformance/{drivers,durable}.test.ts';
 const FOREIGN_CLIENTS = 'test/system/clients/**/*.test.ts';
 const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 
-/** The long simulations. `npm run test:system` runs them beside the other projects, at a low priority. */
-const SEEDS = ['test/simulation/**/seeds*.test.ts'];
 /** Simulations allocate much that is soon garbage. */
 const LARGE_YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 
 /** Small files that take long, the longest first. */
-const LONG = [
-  'fault/kill',
-  'install/package',
-  'install/windows',
-  'system/clients/amqp/rabbitmq',
-  'system/clients/gcp/google-clients',
-  'system/cluster/node-life',
-].map((name) => `test/${name}.test.ts`);
+const LONG = ['process/leftovers/leftovers', 'fault/kill', 'install/package', 'system/cluster/node-life'].map(
+  (name) => `test/${name}.test.ts`,
+);
 
 /** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
 class LongFirst extends BaseSequencer {
@@ -54,8 +63,7 @@ const real = { ...shared, testTimeout: 120_000, hookTimeout: 300_000, sequence: 
 /** These tests wait a third of their time and start few processes. Against a cluster, each has three nodes. */
 const clients = {
   ...real,
-  // eslint-disable-next-line no-restricted-syntax -- `npm run test:cluster` sets it
-  maxWorkers: process.env['POLYMQ_TEST_CLUSTER'] === undefined ? 3 : 2,
+  maxWorkers: POLYMQ_TEST_CLUSTER === undefined ? 3 : 2,
   sequence: { groupOrder: 2 },
   isolate: false,
 };
@@ -65,52 +73,67 @@ export default defineConfig({
     // Two cores are the smallest machine the suite is made for; servers under test need a share of them.
     maxWorkers: 2,
     sequence: { sequencer: LongFirst },
-    coverage: {
-      provider: 'v8',
-      include: ['src/**/*.ts'],
-      exclude: ['src/**/gen/**', 'src/**/*.test.ts'],
-      // Branches: reads of typed arrays need a fallback that the types ask for and nothing reaches.
-      thresholds: { 'src/{base,core}/**/*.ts': { lines: 95, branches: 85 } },
-    },
+    // What a test prints, such as its seed, is shown only if it fails.
+    silent: 'passed-only',
     // Where files are not isolated they share a process, for loading the product and the SDKs takes as long as most of them.
     projects: [
       {
         name: 'fast:unit',
         ...quick,
-        include: ['{src,web}/**/*.test.ts', 'test/{contract,property,repository}/**/*.test.ts'],
-        exclude: [ALONE],
+        include: ['{src,web}/**/*.test.ts', 'test/{contract,repository}/**/*.test.ts'],
+        exclude: [ALONE, ...SLOW_UNITS],
         isolate: false,
       },
-      {
-        name: 'fast:process',
-        ...real,
-        include: ['test/{process,conformance,upgrade,fuzz}/**/*.test.ts', ALONE],
-      },
+      { name: 'fast:conformance', ...real, include: [CORE_CONFORMANCE], isolate: false },
+      { name: 'fast:upgrade', ...real, include: ['test/upgrade/**/*.test.ts'], isolate: false },
       {
         name: 'fast:clients',
         ...clients,
         include: ['test/{interop,cross}/**/*.test.ts'],
-        exclude: [ALONE],
+        exclude: [ALONE, MOCKED, ...SLOW_CLIENTS],
       },
+      { name: 'system:unit', ...real, include: SLOW_UNITS, isolate: false },
       {
         name: 'system:simulation',
         ...quick,
         include: ['test/simulation/**/*.test.ts'],
-        exclude: SEEDS,
         execArgv: LARGE_YOUNG_GENERATION,
       },
-      { name: 'system:seeds', ...quick, include: SEEDS, execArgv: LARGE_YOUNG_GENERATION },
+      {
+        name: 'system:conformance',
+        ...real,
+        include: ['test/conformance/**/*.test.ts'],
+        exclude: [CORE_CONFORMANCE],
+        isolate: false,
+      },
+      { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
+      { name: 'system:mocked', ...real, include: [MOCKED] },
       {
         name: 'system:process',
         ...real,
-        include: ['test/{fault,install,system}/**/*.test.ts'],
-        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS],
-        // Tests download nothing: `npm run test:setup` has filled npm's cache.
-        env: { ...shared.env, npm_config_offline: 'true' },
+        include: ['test/{fault,fuzz,install,process,system}/**/*.test.ts', ALONE],
+        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS, MOCKED, ...HEAVY],
       },
-      { name: 'system:clients', ...clients, include: [FOREIGN_CLIENTS] },
-      { name: 'faults:cluster', ...real, include: [CLUSTER_FAULTS] },
+      {
+        name: 'system:clients',
+        ...clients,
+        include: [FOREIGN_CLIENTS, ...SLOW_CLIENTS],
+        exclude: [ALONE, ...HEAVY],
+      },
+      { name: 'extended:process', ...real, include: HEAVY, exclude: [FOREIGN_CLIENTS] },
+      { name: 'extended:clients', ...clients, include: HEAVY.filter((files) => files.includes('/clients/')) },
+      // Each file runs a whole cluster under load.
+      {
+        name: 'faults:cluster',
+        ...real,
+        maxWorkers: 1,
+        sequence: { groupOrder: 3 },
+        include: [CLUSTER_FAULTS],
+      },
       { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
-    ].map((test) => ({ test })),
+    ].map((test) => ({
+      test,
+      plugins: POLYMQ_TEST_BUILT === '1' && !test.include.includes(MOCKED) ? [builtModules] : [],
+    })),
   },
 });

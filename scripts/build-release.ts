@@ -3,27 +3,31 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
-export const RELEASE = '95c202c632fb83eceec8244493fc5222cb5f69ab';
+export const RELEASE = '950a20b253ce511ab8d9a2771c20ee7f018297ae';
+/** Tests use this release to show what happens when a node lacks a feature. */
+export const RELEASE_BEFORE_KAFKA = '95c202c632fb83eceec8244493fc5222cb5f69ab';
 
 const root = join(import.meta.dirname, '..');
-const folder = join(root, '.cache/releases', RELEASE.slice(0, 7));
+const folderOf = (commit: string): string => join(root, '.cache/releases', commit.slice(0, 7));
 const STEP_MS_MAX = 900_000;
 
-/** The folder of the current release, if `buildRelease` has built it. */
-export function builtRelease(): string | undefined {
+/** The folder of a release, if `buildRelease` has built it. */
+export function builtRelease(commit: string): string | undefined {
+  const folder = folderOf(commit);
   return existsSync(folder) ? folder : undefined;
 }
 
 /**
- * The folder of the current release, built from this repository's history with the dependencies of its own lock file.
+ * The folder of a release, built from this repository's history with the dependencies of its own lock file.
  * The build is kept in .cache/releases. Returns undefined if the history lacks the commit, as in a shallow clone.
  */
-export function buildRelease(): string | undefined {
+export function buildRelease(commit: string): string | undefined {
+  const folder = folderOf(commit);
   if (existsSync(folder)) return folder;
-  if (spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: root }).status !== 0)
+  if (spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status !== 0)
     return undefined;
 
-  console.log(`Building the release ${RELEASE.slice(0, 7)} into .cache/releases`);
+  console.log(`Building the release ${commit.slice(0, 7)} into .cache/releases`);
   // The folder gets its name at the end, so that an interrupted build does not count.
   const unfinished = `${folder}.unfinished`;
   const archive = join(unfinished, 'source.tar');
@@ -31,20 +35,21 @@ export function buildRelease(): string | undefined {
     void execFileSync(command, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'], timeout: STEP_MS_MAX });
   rmSync(unfinished, { recursive: true, force: true });
   mkdirSync(unfinished, { recursive: true });
-  run(root, 'git', 'archive', `--output=${archive}`, RELEASE);
+  run(root, 'git', 'archive', `--output=${archive}`, commit, 'src', 'package.json', 'package-lock.json');
   run(unfinished, 'tar', 'xf', archive);
   rmSync(archive);
   run(
     unfinished,
     'npm',
     'ci',
-    '--include=dev',
+    '--omit=dev',
     '--ignore-scripts',
     '--prefer-offline',
     '--no-audit',
     '--no-fund',
   );
-  run(unfinished, 'npm', 'run', '--silent', 'build');
+  // The release's own build would take ten times as long, for a console and declarations that no test uses.
+  run(unfinished, process.execPath, join(root, 'scripts/build-modules.js'), 'dist', 'src');
   renameSync(unfinished, folder);
   return folder;
 }

@@ -1,18 +1,31 @@
-// `npm run check`: format, lint, types, layer rules, dead code. In two lanes of about the same length.
+// `npm run check [-- NAME...]`: runs every check, or the named ones, two at a time.
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 
-/** @param {string[]} scripts of package.json; each runs, whatever became of the one before */
-async function inTurn(scripts) {
-  for (const script of scripts) {
-    const child = spawn(`npm run --silent ${script}`, { shell: true, stdio: 'inherit' });
-    await new Promise((resolve) => child.once('close', resolve));
-    if (child.exitCode === 0) continue;
-    process.stderr.write(`npm run ${script} failed\n`);
+/** The longest comes first. */
+const CHECKS = {
+  // One process, because each would load the types of the whole project.
+  lint: 'node --max-old-space-size=8192 --max-semi-space-size=64 node_modules/eslint/bin/eslint.js .',
+  types: 'tsc --noEmit && tsc --noEmit -p web',
+  format: 'prettier --check --log-level warn .',
+  layers: 'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web',
+  unused: 'knip',
+};
+
+const waiting = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS);
+if (!waiting.every((name) => Object.hasOwn(CHECKS, name))) {
+  console.error(`Usage: npm run check -- [${Object.keys(CHECKS).join('|')}]...`);
+  process.exit(2);
+}
+
+async function runWaiting() {
+  while (waiting.length > 0) {
+    const name = waiting.shift();
+    const [code] = await once(spawn(CHECKS[name], { shell: true, stdio: 'inherit' }), 'close');
+    if (code === 0) continue;
+    console.error(`npm run check -- ${name} failed`);
     process.exitCode = 1;
   }
 }
 
-await Promise.all([
-  inTurn(['lint -- --ignore-pattern test/', 'layers', 'unused']),
-  inTurn(['format:check', 'types', 'lint:test']),
-]);
+await Promise.all([runWaiting(), runWaiting()]);

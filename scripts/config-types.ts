@@ -23,7 +23,7 @@ export async function configTypes(): Promise<string> {
   const root: Group = new Map();
   for (const { key, otherKeys, field } of SETTINGS)
     for (const path of [key, ...otherKeys]) add(root, path.split('.'), typeOf(formOf(field)));
-  const source = `// Generated from the settings by \`npm run docs:configuration\`. Do not edit.
+  const source = `// Generated from the settings by \`npm run generate -- settings\`. Do not edit.
 
     /** The settings of a test broker, in the shape of polymq.yaml. docs/settings.md describes them. */
     export interface TestBrokerConfig ${groupType(root)}`;

@@ -1,9 +1,10 @@
-// Prints the slowest files and the skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
+// Prints the progress, the slowest files and the skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 import type { Counts } from './counts.js';
 
-const SLOWEST_FILES = 20;
+const SLOWEST_FILES = Number(process.env['POLYMQ_TEST_SLOWEST'] ?? 5);
+const PROGRESS_EVERY_MS = 15_000;
 
 function printSlowest(modules: readonly TestModule[]): void {
   if (modules.length < 2) return;
@@ -19,6 +20,21 @@ function printSlowest(modules: readonly TestModule[]): void {
 }
 
 export default class CountReporter implements Reporter {
+  #files = 0;
+  #finished = 0;
+  #printedAt = 0;
+
+  onTestRunStart(files: readonly unknown[]): void {
+    this.#files = files.length;
+  }
+
+  onTestModuleEnd(): void {
+    this.#finished += 1;
+    if (performance.now() - this.#printedAt < PROGRESS_EVERY_MS) return;
+    this.#printedAt = performance.now();
+    console.log(`${this.#finished} of ${this.#files} files after ${Math.round(this.#printedAt / 1000)} s`);
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     printSlowest(modules);
     const counts: Counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 };

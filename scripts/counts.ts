@@ -12,6 +12,15 @@ export function report(results: readonly Counts[]): void {
   process.exitCode = total('failed') > 0 ? 1 : 0;
 }
 
+/** The counts in a line that `report` has printed. */
+export function parseCounts(line: string): Counts | undefined {
+  const [, passed, failed, skipped = '0'] =
+    /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/.exec(line) ?? [];
+  return passed === undefined
+    ? undefined
+    : { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
+}
+
 /** Ends a command whose whole suite cannot run here. The suite counts as one skipped test. */
 export function skipSuite(reason: string): never {
   console.log(`Skipped: ${reason}`);

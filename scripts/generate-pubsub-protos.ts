@@ -18,7 +18,7 @@ import { installProtobufTools } from './protobuf-tools.js';
 
 /**
  * Regenerates the Pub/Sub messages in src/connectors/gcp/wire/gen. The descriptors come from Google's Go module, because the protos in
- * the Node client lag behind the service. Needs Go. Run: node --import tsx scripts/generate-pubsub-protos.ts
+ * the Node client lag behind the service. Needs Go. Run: npm run generate -- pubsub
  */
 
 const GO_MODULE = 'cloud.google.com/go/pubsub/v2@v2.10.0';

@@ -26,6 +26,7 @@ import {
 
 const STEP_MS_MAX = 900_000;
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const extended = process.argv.includes('--extended');
 
 function run(command: string | undefined, args: readonly string[], cwd?: string): boolean {
   if (command === undefined) return false;
@@ -44,7 +45,8 @@ function installPythonSdk(sdk: PythonSdk): boolean {
 }
 
 function installPython(): boolean {
-  return Object.values(PYTHON_SDKS).map(installPythonSdk).every(Boolean);
+  const { kafka, kubemq, mqtt } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kubemq, mqtt]).map(installPythonSdk).every(Boolean);
 }
 
 function installJars({ project, repository, jars, installed }: typeof JAVA_SDK): boolean {
@@ -61,17 +63,19 @@ function installJars({ project, repository, jars, installed }: typeof JAVA_SDK):
 }
 
 function installJava(): boolean {
+  const hasKafka = javaWithKafka() !== undefined || installJars(KAFKA_JARS);
+  if (!extended) return hasKafka;
   return [
+    hasKafka,
     javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
     javaWithAmqp10() !== undefined || installJars(AMQP10_JARS),
-    javaWithKafka() !== undefined || installJars(KAFKA_JARS),
     javaWithServiceBus() !== undefined || installJars(SERVICE_BUS_JARS),
     javaWithSpring() !== undefined || installJars(SPRING_JARS),
   ].every(Boolean);
 }
 
 function installGo(): boolean {
-  return Object.values(GO_PROGRAMS)
+  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka])
     .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
     .every(Boolean);
 }

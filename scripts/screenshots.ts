@@ -1,5 +1,5 @@
 /**
- * `npm run screenshots`: runs a shop on a dev broker, and saves every page of the console in .cache/screenshots, at desktop
+ * `npm run generate -- screenshots`: runs a shop on a dev broker, and saves every page of the console in .cache/screenshots, at desktop
  * width in both themes and at phone width. With `--watch` the broker keeps running, and Enter takes them again. `--view NAME`
  * chooses pages.
  */

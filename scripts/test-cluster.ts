@@ -7,7 +7,7 @@ import { SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
 import { report, skipSuite, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
-const CLIENT_PROJECTS = ['--project=fast:clients', '--project=system:clients'];
+const CLIENT_PROJECTS = ['--project=*:clients'];
 
 if (natsMissing !== undefined) skipSuite(natsMissing);
 

@@ -1,10 +1,11 @@
-// `npm run test:setup`: installs the clients, servers and tools that the suites beyond `npm test` use. The tests themselves change
-// nothing on the machine and download nothing.
+// `npm run test:setup [-- --extended]`: installs the clients, servers and tools of CI's suites, and with the flag also those of
+// `npm run test:extended`. The tests themselves change nothing on the machine and download nothing.
 import { spawn, spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
 import {
   CURRENT_NATS,
   foreignTools,
@@ -22,11 +23,12 @@ import {
   MAVEN_TEST,
   TESTING_EXAMPLES,
 } from '../test/support/deploy/testing-examples.js';
-import { buildRelease } from './build-release.js';
+import { buildRelease, RELEASE, RELEASE_BEFORE_KAFKA } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
 import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
 
 const root = join(import.meta.dirname, '..');
+const { extended } = parseArgs({ options: { extended: { type: 'boolean', default: false } } }).values;
 const STEP_MS_MAX = 600_000;
 const WINDOWS_NODE_VERSION = '20.20.2';
 /** The newest release that Go can install as a module. */
@@ -97,6 +99,7 @@ function fillNpmCache(): boolean {
   try {
     writeFileSync(join(folder.path, 'package.json'), JSON.stringify({ private: true, dependencies }));
     if (!npm('install')) return false;
+    if (!extended) return true;
     // An install from git builds with the lock file's packages.
     for (const name of ['package.json', 'package-lock.json'])
       cpSync(join(root, name), join(folder.path, name));
@@ -109,7 +112,7 @@ function fillNpmCache(): boolean {
 /** Downloads the libraries of a project in examples/testing and compiles it, in the background. It runs none of its tests. */
 async function prepareExample(folder: string, command: string, args: readonly string[]): Promise<void> {
   const path = program(command, '');
-  if (path === undefined) return;
+  if (path === undefined || !extended) return;
   console.log(`Downloading the libraries of examples/testing/${folder}`);
   const child = spawn(path, args, {
     cwd: join(TESTING_EXAMPLES, folder),
@@ -123,7 +126,12 @@ async function prepareExample(folder: string, command: string, args: readonly st
 /** In a process of its own, so that its steps go on while this one is blocked by another installation. */
 async function installSdks(): Promise<void> {
   const script = join(import.meta.dirname, 'install-sdks.ts');
-  await once(spawn(process.execPath, ['--import', 'tsx', script], { stdio: ['ignore', 1, 2] }), 'close');
+  await once(
+    spawn(process.execPath, ['--import', 'tsx', script, ...process.argv.slice(2)], {
+      stdio: ['ignore', 1, 2],
+    }),
+    'close',
+  );
 }
 
 const background = Promise.all([
@@ -132,18 +140,21 @@ const background = Promise.all([
   // Maven downloads its JUnit runner only when it looks for tests, so it looks for a tag that no test has.
   prepareExample('junit', 'mvn', [...MAVEN_TEST, '--quiet', '-Dgroups=no-such-tag']),
 ]);
-installDebianPackages(missingDebianPackages());
+installDebianPackages(missingDebianPackages(extended));
 installCondaPackages();
 buildCurrentNats();
-buildH2spec();
-installWindowsNode();
+if (extended) {
+  buildH2spec();
+  installWindowsNode();
+}
 const isCached = fillNpmCache();
 if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
-const release = buildRelease();
+const release = buildRelease(RELEASE);
+buildRelease(RELEASE_BEFORE_KAFKA);
 await background;
 
 lookAgain();
-for (const { name, found } of foreignTools())
+for (const { name, found } of foreignTools(extended))
   console.log(`${name}: ${found ?? 'missing; its tests are skipped'}`);
 console.log(`The current release: ${release ?? 'not in the git history; the upgrade test is skipped'}`);
 process.exitCode = isCached ? 0 : 1;

@@ -31,7 +31,7 @@ if (natsMissing !== undefined) skipSuite(natsMissing);
 
 const folder =
   values.from ??
-  buildRelease() ??
+  buildRelease(RELEASE) ??
   skipSuite(`the git history lacks the release ${RELEASE}. Fetch the whole history, or pass --from FOLDER`);
 const release = resolve(folder, 'dist/app/main.js');
 if (!existsSync(release)) refuse(`${folder} is not a built release: it has no dist/app/main.js`);

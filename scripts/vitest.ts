@@ -10,11 +10,9 @@ interface VitestOptions {
   /** The Node.js binary. Defaults to the one that runs this script. */
   readonly node?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** Whether another run writes to the same terminal. */
-  readonly sharesTerminal?: boolean;
 }
 
-/** Tests that start the broker as a process use the build, which starts three times faster than the sources. */
+/** Tests use the build, which loads and runs faster than the sources. */
 export function buildForTests(): void {
   if (!isBuilt() && !compile())
     console.log('The build failed, so the broker under test runs from its sources.');
@@ -30,7 +28,7 @@ function countsOf(file: string): Counts {
 
 /** Runs vitest with these arguments. A run that fails without a failed test counts as one failure. */
 export async function runVitest(args: readonly string[], options: VitestOptions = {}): Promise<Counts> {
-  const { node = process.execPath, env, sharesTerminal = false } = options;
+  const { node = process.execPath, env } = options;
   const folder = temporaryFolder();
   const countsFile = join(folder.path, 'counts.json');
   const child = spawn(
@@ -38,14 +36,19 @@ export async function runVitest(args: readonly string[], options: VitestOptions 
     [
       join(root, 'node_modules/vitest/vitest.mjs'),
       'run',
-      `--reporter=${process.stdout.isTTY && !sharesTerminal ? 'default' : 'dot'}`,
+      '--reporter=minimal',
       '--reporter=./scripts/count-reporter.ts',
       ...args,
     ],
     {
       cwd: root,
       stdio: ['ignore', 'inherit', 'inherit'],
-      env: { ...process.env, ...env, POLYMQ_TEST_COUNTS: countsFile },
+      env: {
+        POLYMQ_TEST_BUILT: isBuilt() ? '1' : '0',
+        ...process.env,
+        ...env,
+        POLYMQ_TEST_COUNTS: countsFile,
+      },
     },
   );
   await once(child, 'close');

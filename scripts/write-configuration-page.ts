@@ -1,4 +1,4 @@
-// `npm run docs:configuration`: writes docs/settings.md and the test kit's types from the schema. Tests say when they are out of date.
+// `npm run generate -- settings`: writes docs/settings.md and the test kit's types from the schema. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';

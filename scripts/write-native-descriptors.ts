@@ -1,4 +1,4 @@
-// `node --import tsx scripts/write-native-descriptors.ts`: writes the descriptors of the native API's .proto files, which
+// `npm run generate -- native`: writes the descriptors of the native API's .proto files, which
 // reflection serves and the REST API takes its names from. A test says when they differ from the files.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -9,7 +9,7 @@ export function consoleTypes(): string {
   const types = Object.entries(RESPONSE_SCHEMAS)
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, schema]) => `${commentOf(schema)}export type ${name} = ${typeOf(schema, '')};\n`);
-  return `// Generated from src/ops/api/responses by \`npm run docs:openapi\`. Do not edit.\n\n${types.join('')}`;
+  return `// Generated from src/ops/api/responses by \`npm run generate -- openapi\`. Do not edit.\n\n${types.join('')}`;
 }
 
 function commentOf({ description }: JsonSchema): string {

@@ -85,7 +85,7 @@ describe('the settings', () => {
     expect([...CONNECTOR_SWITCHES].sort()).toEqual(others.sort());
   });
 
-  it('are documented as they are (`npm run docs:configuration`)', async () => {
+  it('are documented as they are (`npm run generate -- settings`)', async () => {
     const file = join(import.meta.dirname, '../../docs/settings.md');
     const page = await format(configurationPage(SETTINGS), {
       ...(await resolveConfig(file)),

@@ -1,4 +1,4 @@
-import { polymq, spawnWithExample, startBroker } from './support/brokers.js';
+import { polymq, spawnWithExample, useBroker } from './support/brokers.js';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -41,17 +41,14 @@ describe.each([
   ['a backup and a restore', 'restored', ['held red', 'ready green']],
   ['an export and an import', 'imported', ['held red', 'last blue', 'ready green']],
 ])('Durable: after %s', (_, store, expected) => {
+  const broker = useBroker({ STORE_ENGINE: 'disk', STORE_PATH: pathOf(store), TEST_API_ENABLE: 'true' });
+  // A lease may outlive the broker.
+  beforeAll(() => new AdminApi(broker()).call('POST', 'test/clock', { advanceMs: 3_600_000 }));
+
   it.each(DRIVERS.map((driver, i) => [driver.name, driver, nameOf(i)] as const))(
     '%s has its resources and every confirmed message',
     async (__, driver, name) => {
-      const broker = await startBroker({
-        STORE_ENGINE: 'disk',
-        STORE_PATH: pathOf(store),
-        TEST_API_ENABLE: 'true',
-      });
-      // A lease may outlive the broker.
-      await new AdminApi(broker).call('POST', 'test/clock', { advanceMs: 3_600_000 });
-      const client = await connect(driver, broker);
+      const client = await connect(driver, broker());
       expect(await takeAll(client, name, expected.length)).toEqual(expected);
       await client.send(name, 'new', 'red');
       expect(await takeAll(client, name, 1)).toEqual(['new red']);

@@ -14,11 +14,11 @@ import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/
 const PROBES = ['GET /health', 'GET /ready', 'GET /ready/consumers', 'GET /metrics'];
 
 describe('the OpenAPI document', { timeout: 120_000 }, () => {
-  it('is up to date (run `npm run docs:openapi`)', () => {
+  it('is up to date (run `npm run generate -- openapi`)', () => {
     expect(JSON.parse(OPENAPI_TEXT)).toEqual(JSON.parse(openApiDocument()));
   });
 
-  it('has up-to-date types for the console (run `npm run docs:openapi`)', () => {
+  it('has up-to-date types for the console (run `npm run generate -- openapi`)', () => {
     expect(readFileSync(CONSOLE_TYPES_FILE, 'utf8')).toBe(consoleTypes());
   });
 

@@ -1,4 +1,4 @@
-// Runs the kill test for any number of kills: `npm run fault -- --kills 1000 --seed 7 --lanes 2 --only sqs,amqp`.
+// Runs the kill test for any number of kills: `npm run fault -- kills --kills 1000 --seed 7 --lanes 2 --only sqs,amqp`.
 import { parseArgs } from 'node:util';
 import { runKills } from './kills.js';
 

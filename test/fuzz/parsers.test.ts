@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { scaled, seedOr } from '../support/harness/switches.js';
+import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
 import { runFuzzer } from './run-fuzzer.js';
 
 /** Below this many cases, the share of accepted inputs says nothing. */
@@ -32,6 +32,6 @@ describe('parser fuzzing', () => {
       expect(accepted / run.cases).toBeGreaterThan(0.3);
       expect(accepted / run.cases).toBeLessThan(0.97);
     },
-    Math.max(120_000, scaled(120_000)),
+    Math.max(120_000, scaledTimeout(120_000)),
   );
 });

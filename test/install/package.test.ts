@@ -1,70 +1,32 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectClient } from '../support/clients/mcp.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { program } from '../support/harness/foreign.js';
-import { dashboardScript, demo, freshClone, installInto, launch, root, run } from './project.js';
-
-/** A git install fetches the development dependencies and compiles. */
-const INSTALL_MS_MAX = 600_000;
-
-/** The flags of the manual's command. */
-const GIT_FLAGS = /^npm install (.*?) git\+/m
-  .exec(readFileSync(join(root, 'docs/install.md'), 'utf8'))![1]!
-  .split(' ');
+import { INSTALL_MS_MAX, testInstallation } from './installed.js';
+import { freshClone, launch, root, run } from './project.js';
 
 const folder = temporaryFolder();
 const clone = join(folder.path, 'clone');
 /** The space and the `#` break every path that is used as a URL without being converted. */
-const projectOf = (name: string): string => join(folder.path, `my app #${name}`);
+const project = join(folder.path, 'my app #tarball');
 const busybox = program('busybox', 'true');
 let tarball = '';
 
 beforeAll(async () => {
   freshClone(clone);
-  // Stands for `npm ci`, which the git install below runs for real.
+  // Stands for `npm ci`, which git.test.ts runs for real.
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'));
   tarball = join(clone, (await run(clone, ['npm', 'pack', '--silent'])).out.trim());
 }, INSTALL_MS_MAX);
 afterAll(() => folder.remove());
 
-describe.each([
-  { way: 'a tarball', source: () => [tarball] },
-  { way: 'a git URL', source: () => [...GIT_FLAGS, `git+${pathToFileURL(clone).href}`] },
-])('the package installed from $way', ({ way, source }) => {
-  const project = projectOf(way);
-  let printed = '';
-  beforeAll(async () => {
-    printed = await installInto(project, ...source());
-  }, INSTALL_MS_MAX);
-
-  it('installs without an engine warning', async () => {
-    expect(printed).toMatch(/added \d+ packages/);
-    expect(printed).not.toContain('EBADENGINE');
-    // Fails when a version does not match what its dependent asks for.
-    await run(project, ['npm', 'ls', '--all']);
-  });
-
-  it('serves the dashboard and all 20 pairs of clients, and drains when npx gets SIGTERM', async () => {
-    const broker = await launch(project, ['npx', '--no', 'polymq', 'serve', '--all']);
-    try {
-      expect((await dashboardScript(broker.addresses)).headers.get('content-type')).toMatch(/javascript/);
-      expect(await demo(broker.addresses)).toContain('All 20 pairs work.');
-      expect((await broker.stop()).log).toMatch(/"message":"draining"[\s\S]*"message":"stopped"/);
-    } finally {
-      broker.dispose();
-    }
-  });
-});
-
-describe('the installed library', () => {
-  const project = projectOf('library');
+describe('the package installed from a tarball', () => {
   const main = join(project, 'node_modules/polymq/dist/app/main.js');
-  beforeAll(() => installInto(project, tarball), INSTALL_MS_MAX);
+  testInstallation(project, () => [tarball]);
 
   it('passes publint', async () => {
     const bytes = new Uint8Array(readFileSync(tarball));

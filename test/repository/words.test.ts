@@ -128,7 +128,7 @@ describe('the check of older words', () => {
     "The high-water mark passes Kafka's transaction markers.",
     'A page of another site, in the home directory, is deposited in a new metric family.',
     "publish(`${base}.mark`, { role: 'owner', service: 'site', letters: 0, subChannels: 0 });",
-    'npm run fault:cluster -- --faults kill-owner',
+    'npm run fault -- cluster --faults kill-owner',
   ])('accepts %j', (line) => {
     expect(olderWordsIn('a.ts', line)).toEqual([]);
   });

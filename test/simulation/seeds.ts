@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { yieldToOtherTests } from './priority.js';
 import { withoutStacks } from './stacks.js';
 import { World } from './world.js';
 import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
 
-/** As many as the planted bugs need. More do not fit into the time of CI; POLYMQ_TEST_SCALE=5 runs 10,000. */
+/** At scale 1, as many as the planted bugs need. */
 const SEEDS = scaled(2_000);
 const FIRST_SEED = seedOr(1);
 
@@ -18,7 +17,6 @@ export function simulationOfSeeds(half: 0 | 1): void {
       { timeout: 60_000 + seeds.length * 2_000 },
       async () => {
         if (SEEDS > 1) withoutStacks();
-        yieldToOtherTests();
         const total = { confirmed: 0, delivered: 0, leaders: 0 };
         for (const seed of seeds) {
           try {

@@ -8,10 +8,11 @@ import {
   WORKING,
 } from '../../../test/support/core/peer-brokers.js';
 import { randomFrom } from '../../../test/support/harness/random.js';
+import { scaled } from '../../../test/support/harness/switches.js';
 import { BrokerError } from '../errors.js';
 import { LONGEST_PAUSE_MS } from './outbox.js';
 
-const SEEDS = 40;
+const SEEDS = scaled(40);
 const STEPS = 150;
 const FAILED = new BrokerError('unavailable', 'the disk failed');
 const IGNORE = (): undefined => undefined;

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { FastifyInstance } from 'fastify';
 
-/** Written by `npm run docs:openapi`. */
+/** Written by `npm run generate -- openapi`. */
 export const OPENAPI_FILE = new URL('../../../docs/openapi.json', import.meta.url);
 
 export function openApiRoute(app: FastifyInstance): void {

@@ -2,7 +2,7 @@ import { textOfDefault, type Setting } from './setting.js';
 
 const HEAD = `# Settings reference
 
-<!-- Written by \`npm run docs:configuration\` from the schema; do not edit. -->
+<!-- Written by \`npm run generate -- settings\` from the schema; do not edit. -->
 
 Each entry gives a setting's environment variable, its command-line flag and its key in the configuration file.
 [Configuration](configuration.md) explains precedence, the file format and how to declare queues and topics.

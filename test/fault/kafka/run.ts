@@ -1,4 +1,4 @@
-// Runs the Kafka ledger for any number of faults: `npm run fault:kafka -- --faults 100 --seed 7 --partitions 4`.
+// Runs the Kafka ledger for any number of faults: `npm run fault -- kafka --faults 100 --seed 7 --partitions 4`.
 import { parseArgs } from 'node:util';
 import { randomFrom } from '../../support/harness/random.js';
 import { CLUSTER_FAULTS, type Fault } from '../nodes.js';

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
 import { natsMissing } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { scaled } from '../../support/harness/switches.js';
+import { scaled, scaledTimeout } from '../../support/harness/switches.js';
 import { Nodes, type Fault } from '../nodes.js';
 import { Device } from './device.js';
 
@@ -46,7 +46,7 @@ async function expectBalanced(nodes: Nodes, faults: readonly Fault[]): Promise<v
 const repeated = (times: number, ...faults: Fault[]): Fault[] =>
   Array.from({ length: scaled(times) }, () => faults).flat();
 
-describe('the MQTT ledger', { timeout: scaled(300_000) + 300_000 }, () => {
+describe('the MQTT ledger', { timeout: scaledTimeout(300_000) + 300_000 }, () => {
   it('has every message in order, and those with QoS 2 once, on one node that is killed', async () => {
     await expectBalanced(await startNodes(undefined), repeated(5, 'kill-controller'));
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { natsMissing } from '../../support/cluster/nats-server.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
+import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
 import type { Fault } from '../nodes.js';
 import { problemsIn, type Books, type Held } from './books.js';
 import { runLedger, type LedgerOptions } from './ledger.js';
@@ -15,7 +15,7 @@ async function expectSound(options: Omit<LedgerOptions, 'seed'>): Promise<void> 
   expect(problems).toEqual([]);
 }
 
-describe(`the Service Bus ledger (seed ${seed})`, { timeout: scaled(300_000) + 300_000 }, () => {
+describe(`the Service Bus ledger (seed ${seed})`, { timeout: scaledTimeout(300_000) + 300_000 }, () => {
   it('balances on one node that is killed, in its backup, and in a cluster made from its export', () =>
     expectSound({
       faults: repeated(5, 'kill-controller'),

@@ -9,7 +9,7 @@ import { startRabbitMq } from './rabbitmq.js';
 /**
  * Runs probes against a real RabbitMQ and saves its answers in `rabbitmq-<major>.<minor>-answers.json`.
  *
- *     npm run record:amqp -- [--rabbitmq PREFIX] [TEXT…]
+ *     npm run record -- amqp [--rabbitmq PREFIX] [TEXT…]
  *
  * PREFIX is where RabbitMQ is installed (default: `/usr`). With TEXT, the probes whose names contain one of the texts are
  * recorded. Without, those that have no answer yet are.

@@ -9,7 +9,7 @@ import { Probe } from './probes/probe.js';
 /*
  * Runs all probes against a real RabbitMQ and saves its answers in `rabbitmq-<major>.<minor>-answers.json`.
  *
- *     npm run record:amqp10 -- --rabbitmq PREFIX
+ *     npm run record -- amqp10 --rabbitmq PREFIX
  */
 const PROBE_MS_MAX = 20_000;
 

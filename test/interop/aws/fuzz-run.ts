@@ -1,4 +1,4 @@
-// `npm run fuzz:aws -- --requests 1000000 --seed 7` sends random requests, in rounds, to brokers in separate processes.
+// `npm run fault -- aws-fuzz --requests 1000000 --seed 7` sends random requests, in rounds, to brokers in separate processes.
 import { parseArgs } from 'node:util';
 import { residentMiB } from '../../../bench/harness/cpu.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

@@ -68,7 +68,8 @@ describe('topics', () => {
     const ids = Array.from({ length: 7 }, (_, i) => `page-${i}`);
     await Promise.all(ids.map((id) => publisher.createTopic({ name: topicName(id) })));
     const seen: string[] = [];
-    for await (const { name } of publisher.listTopicsAsync({ project: `projects/${PROJECT}`, pageSize: 2 })) {
+    const request = { project: `projects/${PROJECT}`, pageSize: 2 };
+    for await (const { name } of publisher.listTopicsAsync(request, { autoPaginate: false })) {
       seen.push(name ?? '');
     }
     expect(seen.filter((name) => name.includes('page-'))).toEqual(ids.map(topicName));

@@ -55,7 +55,12 @@ describe('schemas', () => {
     const [basic] = await schemas.getSchema({ name: schemaName('life'), view: 'BASIC' });
     expect(basic).toMatchObject({ definition: '', revisionId: created.revisionId });
 
-    const [listed] = await schemas.listSchemas({ parent: project, pageSize: 1 });
+    const listed = [];
+    for await (const one of schemas.listSchemasAsync(
+      { parent: project, pageSize: 1 },
+      { autoPaginate: false },
+    ))
+      listed.push(one);
     expect(listed.map(({ name, definition }) => [name, definition])).toEqual([
       [schemaName('life'), ''],
       [schemaName('life2'), ''],
@@ -107,7 +112,10 @@ describe('schemas', () => {
     ).rejects.toMatchObject({ code: status.NOT_FOUND });
 
     const ids = async (): Promise<unknown[]> => {
-      const [revisions] = await schemas.listSchemaRevisions({ name: schemaName('revised'), pageSize: 2 });
+      const request = { name: schemaName('revised'), pageSize: 2 };
+      const revisions = [];
+      for await (const one of schemas.listSchemaRevisionsAsync(request, { autoPaginate: false }))
+        revisions.push(one);
       return revisions.map(({ revisionId }) => revisionId);
     };
     expect(await ids()).toEqual([third.revisionId, second.revisionId, first.revisionId]);

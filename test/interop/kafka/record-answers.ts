@@ -1,4 +1,4 @@
-// `npm run record:kafka`: runs every probe against the Apache Kafka of `npm run test:setup`, and saves its answers.
+// `npm run record -- kafka`: runs every probe against the Apache Kafka of `npm run test:setup`, and saves its answers.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startRealKafka } from '../../support/clients/kafka-java.js';

@@ -6,7 +6,7 @@ import { startRabbitMq } from '../amqp/rabbitmq.js';
 import { PROBES } from './probes.js';
 import { runProbe, type Answers } from './run-probe.js';
 
-/** `npm run record:stomp -- --rabbitmq PREFIX` runs all probes against that RabbitMQ's STOMP plug-in and saves its answers. */
+/** `npm run record -- stomp --rabbitmq PREFIX` runs all probes against that RabbitMQ's STOMP plug-in and saves its answers. */
 const { values } = parseArgs({ options: { rabbitmq: { type: 'string' } } });
 const stompPort = await freePort();
 const rabbit = await startRabbitMq(values.rabbitmq, stompPort);

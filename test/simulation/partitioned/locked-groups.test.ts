@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Recovery } from '../../../src/core/recovery/recovery.js';
 import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
-import { yieldToOtherTests } from '../priority.js';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
 
@@ -17,7 +16,6 @@ describe(
   () => {
     it(`processes each message once and in order, ${SEEDS} seeds`, async () => {
       if (SEEDS > 1) withoutStacks();
-      yieldToOtherTests();
       const total = { processed: 0, parked: 0 };
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
         try {

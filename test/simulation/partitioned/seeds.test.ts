@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { yieldToOtherTests } from '../priority.js';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
 import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
@@ -14,7 +13,6 @@ const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${
 describe('a cluster with several partitions in which everything goes wrong', () => {
   it(`keeps its guarantees, ${SEEDS} seeds`, { timeout: 60_000 + SEEDS * 10_000 }, async () => {
     if (SEEDS > 1) withoutStacks();
-    yieldToOtherTests();
     const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       try {

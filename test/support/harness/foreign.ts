@@ -175,8 +175,8 @@ export function program(name: string, versionFlag = '--version'): string | undef
   });
 }
 
-/** Everything foreign that some test can use. */
-export function foreignTools(): readonly ForeignTool[] {
+/** The foreign tools of CI's suites, and with `extended` also those that only `npm run test:extended` uses. */
+export function foreignTools(extended: boolean): readonly ForeignTool[] {
   return [
     { name: 'pika', found: pythonWith('pika'), debianPackages: ['python3-pika'] },
     { name: 'kombu', found: pythonWith('kombu'), debianPackages: ['python3-kombu'] },
@@ -184,8 +184,6 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'bunny', found: rubyWith('bunny'), debianPackages: ['ruby-bunny'] },
     { name: 'php-amqplib', found: phpWith('PhpAmqpLib'), debianPackages: ['php-amqplib', 'php-cli'] },
     { name: 'amqp-tools', found: amqpTools(), debianPackages: ['amqp-tools'] },
-    { name: 'stomp.py', found: pythonWith('stomp'), debianPackages: ['python3-stomp'] },
-    { name: "Spring's broker relay", found: javaWithSpring(), debianPackages: [] },
     { name: 'Paho for Python', found: pythonWithSdk(PYTHON_SDKS.mqtt), debianPackages: [] },
     {
       name: "Mosquitto's clients",
@@ -198,6 +196,30 @@ export function foreignTools(): readonly ForeignTool[] {
       found: pythonWith('boto3, pycurl, kombu.transport.SQS'),
       debianPackages: ['python3-kombu', 'python3-boto3', 'python3-pycurl'],
     },
+    { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
+    { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
+    { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
+    { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
+    { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
+    { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
+    { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
+    { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
+    { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },
+    { name: 'zsh', found: program('zsh'), debianPackages: ['zsh'] },
+    { name: 'fish', found: program('fish'), debianPackages: ['fish'] },
+    { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },
+    { name: 'systemd-analyze', found: program('systemd-analyze'), debianPackages: ['systemd'] },
+    { name: 'ip and tc', found: program('tc', '-V'), debianPackages: ['iproute2'] },
+    { name: 'Docker Compose', found: program('docker-compose', 'version'), debianPackages: [] },
+    { name: 'Helm', found: program('helm', 'version'), debianPackages: [] },
+    ...(extended ? extendedTools() : []),
+  ];
+}
+
+function extendedTools(): readonly ForeignTool[] {
+  return [
+    { name: 'stomp.py', found: pythonWith('stomp'), debianPackages: ['python3-stomp'] },
+    { name: "Spring's broker relay", found: javaWithSpring(), debianPackages: [] },
     {
       name: 'pytest',
       found: pythonWith('pytest, boto3'),
@@ -208,38 +230,22 @@ export function foreignTools(): readonly ForeignTool[] {
     { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },
     { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
     { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
-    { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
-    { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
     { name: 'AMQP 1.0 clients for Java', found: javaWithAmqp10(), debianPackages: [] },
     { name: 'AMQP 1.0 client for Python', found: pythonWithSdk(PYTHON_SDKS.amqp10), debianPackages: [] },
     { name: 'AMQP 1.0 client for Go', found: goWithModulesOf(GO_PROGRAMS.amqp10), debianPackages: [] },
-    { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
     { name: 'Service Bus SDK for Python', found: pythonWithSdk(PYTHON_SDKS.serviceBus), debianPackages: [] },
     { name: 'Service Bus SDK for Java', found: javaWithServiceBus(), debianPackages: [] },
     { name: 'Service Bus SDK for Go', found: goWithModulesOf(GO_PROGRAMS.serviceBus), debianPackages: [] },
     { name: 'Pub/Sub client for Python', found: pythonWithSdk(PYTHON_SDKS.pubsub), debianPackages: [] },
-    { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     {
       name: 'moto and the Functions Framework',
       found: pythonWithSdk(PYTHON_SDKS.otherServices),
       debianPackages: [],
     },
-    { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
-    { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
-    { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
     { name: 'h2spec', found: program('h2spec'), debianPackages: [] },
-    { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },
-    { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },
-    { name: 'zsh', found: program('zsh'), debianPackages: ['zsh'] },
-    { name: 'fish', found: program('fish'), debianPackages: ['fish'] },
-    { name: 'BusyBox', found: program('busybox', 'true'), debianPackages: ['busybox'] },
     { name: 'Wine', found: program('wine', ''), debianPackages: ['wine', 'wine64'] },
-    { name: 'systemd-analyze', found: program('systemd-analyze'), debianPackages: ['systemd'] },
-    { name: 'ip and tc', found: program('tc', '-V'), debianPackages: ['iproute2'] },
-    { name: 'Docker Compose', found: program('docker-compose', 'version'), debianPackages: [] },
-    { name: 'Helm', found: program('helm', 'version'), debianPackages: [] },
     {
       name: 'Node.js for Windows',
       found: existsSync(WINDOWS_NODE) ? WINDOWS_NODE : undefined,
@@ -248,8 +254,8 @@ export function foreignTools(): readonly ForeignTool[] {
   ];
 }
 
-export function missingDebianPackages(): readonly string[] {
-  const missing = foreignTools().filter((tool) => tool.found === undefined);
+export function missingDebianPackages(extended: boolean): readonly string[] {
+  const missing = foreignTools(extended).filter((tool) => tool.found === undefined);
   return [...new Set(missing.flatMap((tool) => tool.debianPackages))];
 }
 

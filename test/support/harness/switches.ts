@@ -14,11 +14,17 @@ export function seedOr(usual: number): number {
   return numberOf('POLYMQ_TEST_SEED', POLYMQ_TEST_SEED);
 }
 
-export const SCALE = numberOf('POLYMQ_TEST_SCALE', POLYMQ_TEST_SCALE ?? '1');
+/** `npm run test:extended` runs the randomized tests at scale 1. */
+export const SCALE = numberOf('POLYMQ_TEST_SCALE', POLYMQ_TEST_SCALE ?? '0.2');
 
-/** How many seeds, inputs or kills a test makes: the `usual` number times POLYMQ_TEST_SCALE, and at least one. */
-export function scaled(usual: number): number {
-  return Math.max(1, Math.round(usual * SCALE));
+/** How many seeds, inputs or kills a test makes: the `full` number times POLYMQ_TEST_SCALE, and at least one. */
+export function scaled(full: number): number {
+  return Math.max(1, Math.round(full * SCALE));
+}
+
+/** A time limit that grows with a scale above 1. */
+export function scaledTimeout(ms: number): number {
+  return ms * Math.max(1, SCALE);
 }
 
 /** The variables that repeat one seed of a test that runs many. */

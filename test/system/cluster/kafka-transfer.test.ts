@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../interop/kafka/kafka-server.js';
@@ -16,7 +16,7 @@ import { startKafkaNode } from '../../support/kafka/nodes.js';
 import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
 
 const SUCCESS = { code: 0, error: '' };
-const release = builtRelease();
+const release = builtRelease(RELEASE_BEFORE_KAFKA);
 const folder = temporaryFolder();
 const pathOf = (name: string): string => join(folder.path, name);
 afterAll(() => folder.remove());
@@ -66,7 +66,7 @@ describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
   });
 });
 
-describe.skipIf(release === undefined)('the previous release', () => {
+describe.skipIf(release === undefined)('a release without Kafka', () => {
   const main = join(release ?? '', 'dist/app/main.js');
 
   it('opens a store that Kafka clients have connected to, and refuses one with a topic', async () => {

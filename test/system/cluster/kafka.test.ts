@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { builtRelease } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
@@ -25,7 +25,7 @@ import { startKafkaNode } from '../../support/kafka/nodes.js';
 
 const PATIENTLY = { timeout: 60_000 };
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
-const release = builtRelease();
+const release = builtRelease(RELEASE_BEFORE_KAFKA);
 
 const portOf = (node: RunningBroker): number => node.address('kafka').port;
 const ascending = (ports: readonly number[]): number[] => ports.toSorted((a, b) => a - b);
@@ -222,7 +222,7 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
   });
 
   it.skipIf(release === undefined)(
-    'refuses the first topic, with the name of a node that runs the previous release',
+    'refuses the first topic, with the name of a node that runs a release without Kafka',
     async () => {
       const cluster = { ...newCluster(), partitions: 4 };
       const main = join(release!, 'dist/app/main.js');

@@ -1,4 +1,4 @@
-// Generated from the settings by `npm run docs:configuration`. Do not edit.
+// Generated from the settings by `npm run generate -- settings`. Do not edit.
 
 /** The settings of a test broker, in the shape of polymq.yaml. docs/settings.md describes them. */
 export interface TestBrokerConfig {

@@ -1,5 +1,5 @@
 // Every response of the admin API. An export's name is also its name in the OpenAPI document and in the console's types.
-// After a change, run `npm run docs:openapi`.
+// After a change, run `npm run generate -- openapi`.
 export * from './broker.js';
 export * from './channels.js';
 export * from './messages.js';

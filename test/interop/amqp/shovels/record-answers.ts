@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { startRabbitMq } from '../rabbitmq.js';
 import { runProbes } from './probes.js';
 
-/** `npm run record:shovels -- --rabbitmq PREFIX` runs the probes against that RabbitMQ's shovel plug-in and saves its answers. */
+/** `npm run record -- shovels --rabbitmq PREFIX` runs the probes against that RabbitMQ's shovel plug-in and saves its answers. */
 const { values } = parseArgs({ options: { rabbitmq: { type: 'string' } } });
 const rabbit = await startRabbitMq(values.rabbitmq, undefined, ['rabbitmq_shovel_management']);
 try {

@@ -1,4 +1,4 @@
-// Generated from src/ops/api/responses by `npm run docs:openapi`. Do not edit.
+// Generated from src/ops/api/responses by `npm run generate -- openapi`. Do not edit.
 
 export type Alias = {
   readonly alias: string;

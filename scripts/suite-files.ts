@@ -1,0 +1,42 @@
+// The test files that run in a later suite than the rest of their folder.
+
+const files = (names: readonly string[]): string[] => names.map((name) => `test/${name}.test.ts`);
+
+/** These need only Node.js, but fill limits or take too long for `npm test` in other ways. `npm run test:system` runs them. */
+export const SLOW_UNITS = [
+  'src/app/loading',
+  'src/connectors/amqp/topology/vhost',
+  'src/connectors/aws/scheduler/firing/engine',
+  'src/connectors/gcp/transforms/transforms',
+  'src/core/queue/state/dedup-window',
+  'src/journal/disk/{read/block-cache,recovery/recovery,write/arenas}',
+  'test/property/**/*',
+].map((name) => `${name}.test.ts`);
+
+/** The same, of the tests with real clients. */
+export const SLOW_CLIENTS = files([
+  'cross/{demo,admin/resource-cost}',
+  'interop/*/{fuzz,load,robustness}',
+  'interop/amqp/{completeness,dialect,reconnect}',
+  'interop/aws/{function-timeouts,sns-durable,sns-operations,waiting-polls}',
+  'interop/concurrent-changes',
+  'interop/gcp/{fan-out,push}',
+  'interop/kafka/sessions',
+  'interop/native/{faults,known-problems}',
+  'interop/service-bus/wire',
+  'interop/{dev,faults,import,messages,security,test-kit}/**/*',
+]);
+
+/** These start programs that take long to install or to run. `npm run test:extended` runs them. */
+export const HEAVY = files([
+  'install/{git,windows}',
+  'system/clients/amqp/{management-lists,rabbitmq,shovels}',
+  'system/clients/amqp10/clients',
+  'system/clients/aws/{other-sdks,other-services}',
+  'system/clients/gcp/*',
+  'system/clients/h2spec',
+  'system/clients/kafka/{admin-tools,console-tools,groups,streams,transactions}',
+  'system/clients/service-bus/*',
+  'system/clients/stomp/clients',
+  'system/examples/testing-examples',
+]);

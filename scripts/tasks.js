@@ -1,0 +1,42 @@
+// `npm run fault|generate|record -- NAME [arguments]`: runs one program of a group. Without a name, it lists the group.
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { compile, isBuilt, root } from './compile.js';
+
+const GROUPS = {
+  fault: {
+    kills: 'test/fault/run.ts',
+    cluster: 'test/fault/cluster/run.ts',
+    kafka: 'test/fault/kafka/run.ts',
+    'aws-fuzz': 'test/interop/aws/fuzz-run.ts',
+  },
+  generate: {
+    settings: 'scripts/write-configuration-page.ts',
+    openapi: 'scripts/write-openapi.ts',
+    kafka: 'scripts/generate-kafka.ts',
+    pubsub: 'scripts/generate-pubsub-protos.ts',
+    native: 'scripts/write-native-descriptors.ts',
+    screenshots: 'scripts/screenshots.ts',
+  },
+  record: {
+    amqp: 'test/interop/amqp/record-answers.ts',
+    amqp10: 'test/interop/amqp10/record-answers.ts',
+    stomp: 'test/interop/stomp/record-answers.ts',
+    shovels: 'test/interop/amqp/shovels/record-answers.ts',
+    kafka: 'test/interop/kafka/record-answers.ts',
+    release: 'test/upgrade/record.ts',
+  },
+};
+
+const [group, name] = process.argv.slice(2);
+const programs = GROUPS[group];
+if (!Object.hasOwn(programs, name)) {
+  console.error(`Usage: npm run ${group} -- ${Object.keys(programs).join('|')} [arguments]`);
+  process.exit(2);
+}
+const needsBuild = group === 'fault' || name === 'screenshots';
+if (needsBuild && !isBuilt() && !compile()) process.exit(1);
+
+const program = join(root, programs[name]);
+process.argv.splice(1, 3, program);
+await import(pathToFileURL(program).href);
