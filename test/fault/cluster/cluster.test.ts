@@ -1,20 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { natsMissing } from '../../support/cluster/nats-server.js';
-import { seedOr } from '../../support/harness/switches.js';
+import { scaled, seedOr } from '../../support/harness/switches.js';
 import { runClusterFaults } from './exercise.js';
 import { networkMissing } from './network.js';
 
 const missing = networkMissing ?? natsMissing;
-/** One fault of each kind. `npm run fault:cluster` runs all of them, and pairs. */
+/** One fault of each kind. `npm run fault -- cluster` runs all of them, and pairs. */
 const FAULTS = [
   'kill-owner',
   'cut-owner',
   'kill-nats-leader',
+  'starve-all',
   'stop-owner',
   'freeze-owner',
   'kill-standby',
   'cut-nats-follower',
 ];
+/** CI runs the first four. */
+const ROUNDS = Math.max(4, scaled(FAULTS.length));
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
 const BETWEEN_SENDS_MS = 20;
@@ -27,13 +30,13 @@ describe.skipIf(missing !== undefined)(
       { timeout: 600_000 },
       async () => {
         const lines = await runClusterFaults({
-          rounds: FAULTS.length,
+          rounds: ROUNDS,
           seed: SEED,
           faults: FAULTS,
           betweenSendsMs: BETWEEN_SENDS_MS,
         });
         console.log(lines.join('\n'));
-        expect(lines).toHaveLength(FAULTS.length + 1);
+        expect(lines).toHaveLength(ROUNDS + 1);
       },
     );
   },

@@ -3,6 +3,7 @@ import { sleep } from '../exercise.js';
 import type { Machine } from './machine.js';
 import type { Machines } from './machines.js';
 import type { Network, Side } from './network.js';
+import { starve } from './starve.js';
 
 type Undo = () => Promise<void>;
 type Pick = (machines: Machines) => Promise<Machine>;
@@ -110,6 +111,16 @@ function frozen(name: string, who: Pick): Fault {
   };
 }
 
+function starved(name: string, who: (machines: Machines) => Promise<readonly Machine[]>): Fault {
+  return {
+    name,
+    aim: async (machines) => {
+      const victims = await who(machines);
+      return async () => starve(victims);
+    },
+  };
+}
+
 const slowNetwork = ofNetwork('slow-network', (machines) => {
   const names = [...machines.nodes, ...machines.servers].map(({ name }) => name);
   return Promise.resolve({
@@ -163,6 +174,9 @@ const SINGLE: readonly Fault[] = [
   frozen('freeze-owner', leader),
   frozen('freeze-standby', follower),
   frozen('freeze-nats-leader', natsLeader),
+  starved('starve-owner', async (machines) => [await leader(machines)]),
+  starved('starve-nats', async ({ servers }) => servers),
+  starved('starve-all', async ({ nodes, servers }) => [...nodes, ...servers]),
   cutOneWay('deafen-owner', leader, 'to'),
   cutOneWay('mute-owner', leader, 'from'),
   cutOneWay('deafen-nats-leader', natsLeader, 'to'),

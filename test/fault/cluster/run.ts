@@ -1,5 +1,5 @@
 // Runs the cluster faults for any number of rounds:
-// `npm run fault:cluster -- --rounds 100 --seed 7 --faults kill-owner,cut-owner`
+// `npm run fault -- cluster --rounds 100 --seed 7 --faults kill-owner,cut-owner`
 import { parseArgs } from 'node:util';
 import { natsMissing } from '../../support/cluster/nats-server.js';
 import { runClusterFaults } from './exercise.js';
