@@ -1,6 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import type { MessageEvent } from '../ports/observer.js';
+import type { EventDetails, MessageEvent } from '../ports/observer.js';
 import { idIn, placeOf, resourceNamed } from '../queue/reports/reporting.js';
 
 /** A message that a fault applies to, or only its channel. */
@@ -31,7 +31,7 @@ export class FaultReports {
   report(
     { resource, messageId = '', resourceKind, queueSlot, content }: FaultSubject,
     reason: string,
-    details?: Partial<MessageEvent>,
+    details?: EventDetails & { readonly event?: 'acked' | 'nacked' },
   ): void {
     const core = this.#core;
     const subject = { resource: resourceNamed(core, resource), messageId, resourceKind, queueSlot, content };

@@ -296,13 +296,8 @@ export class MessageEvents {
   }
 
   /** Emits an event with a few details. Code that runs for every message fills in a `newEvent` instead. */
-  report(event: MessageEvent): void {
-    this.emit(
-      Object.assign(
-        newEvent(event.event as PlainEventKind, event.at, event.resource, event.messageId),
-        event,
-      ),
-    );
+  report(event: PlainEvent): void {
+    this.emit(Object.assign(newEvent(event.event, event.at, event.resource, event.messageId), event));
   }
 
   /** Sets the view of the channels that `owns` accepts. */
