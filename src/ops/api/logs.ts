@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import { sendTargetOf, unheardWarning } from '../messages/implicit-topics.js';
 import type { ResourceService } from '../resources/resource-service.js';
-import { probeFor } from './publish.js';
+import { probeFor, runWhereServed } from './publish.js';
 import type { Clock } from '../../base/clock.js';
 import type { Broker } from '../../core/broker-api.js';
 import { channelName } from '../../core/channel-name.js';
@@ -71,7 +71,14 @@ export function logRoutes(
     if (topic !== undefined && (!topic.usesLog || hasTopicOptions))
       return reply
         .status(201)
-        .send(await sendToTopic({ client, senderId: sender, manager: resources.manager }, topic, messages));
+        .send(
+          await sendToTopic(
+            { client, senderId: sender, manager: resources.manager },
+            topic,
+            messages,
+            (call) => runWhereServed({ clients, source, service }, request, call),
+          ),
+        );
     rejectTopicOptions(channel, messages);
     const stored = await client.broker.append(
       messages.map((message) => outgoing(channel, sender, message)),

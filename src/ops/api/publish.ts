@@ -45,7 +45,7 @@ interface Parts {
 }
 
 /** In a cluster, some connectors run only on the controller's leader. */
-async function runWhereServed(
+export async function runWhereServed(
   { clients, source, service }: Parts,
   request: FastifyRequest,
   call: PublishCall,

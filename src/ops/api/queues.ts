@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import { createStandIn, sendTargetOf, unheardWarning } from '../messages/implicit-topics.js';
 import type { ResourceService } from '../resources/resource-service.js';
-import { probeFor } from './publish.js';
+import { probeFor, runWhereServed } from './publish.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
@@ -147,7 +147,11 @@ function sendRoute(app: FastifyInstance, context: Context): void {
     if (topic !== undefined)
       return reply
         .status(201)
-        .send(await sendToTopic({ client, senderId, manager: resources.manager }, topic, messages));
+        .send(
+          await sendToTopic({ client, senderId, manager: resources.manager }, topic, messages, (call) =>
+            runWhereServed(context, request, call),
+          ),
+        );
     rejectTopicOptions(channel, messages);
     if (unheard !== undefined) await createStandIn(client, unheard);
     const outcomes = await client.broker.send(

@@ -1,3 +1,4 @@
+import type { PublishCall } from '../messages/publish.js';
 import { cannotPublish, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
   PublishRequest,
@@ -19,20 +20,27 @@ export interface Sender {
   readonly senderId: string;
 }
 
+/** Runs a publish on the node that serves its resource. */
+type Forward = (call: PublishCall) => Promise<unknown>;
+
 /** Publishes the messages of a send request. Throws when none of them could be published. */
 export async function sendToTopic(
   { manager, ...sender }: Sender,
   topic: Resource,
   messages: readonly NewMessage[],
+  forward: Forward,
 ): Promise<Json<'SendResults'>> {
-  manager.publisherOf(sender.client, topic);
-  const { takesDelay = false } = manager.collection(topic.kind);
+  const { takesDelay = false, publish } = manager.collection(topic.kind);
+  const isElsewhere = publish === undefined && topic.isImplicit === true;
+  if (!isElsewhere) manager.publisherOf(sender.client, topic);
   const converted = messages.map((message) => topicMessageOf(topic, message, takesDelay));
-  const { ids, error, vanished } = await publishAndWatch(manager, {
-    ...sender,
-    resource: topic,
-    messages: converted,
-  });
+  const { ids, error, vanished } = isElsewhere
+    ? await forwardEach(forward, topic, converted)
+    : await publishAndWatch(manager, {
+        ...sender,
+        resource: topic,
+        messages: converted,
+      });
   if (error !== undefined && ids.length === 0) throw error;
   const results = messages.map((_, index) => {
     const id = ids[index];
@@ -46,6 +54,37 @@ export async function sendToTopic(
     topic: { type: topic.type, name: topic.name },
     ...(vanished && { warnings: [vanishedWarning(topic)] }),
   };
+}
+
+async function forwardEach(
+  forward: Forward,
+  { kind, id }: Resource,
+  messages: readonly TopicMessage[],
+): Promise<PublishResult & { readonly vanished: boolean }> {
+  const ids: string[] = [];
+  let vanished = false;
+  try {
+    for (const { body, tags, groupId, deduplicationId } of messages) {
+      const message = {
+        body: Buffer.from(body).toString('base64'),
+        bodyEncoding: 'base64',
+        attributes: Object.fromEntries(tags),
+        groupId,
+        deduplicationId,
+        dryRun: false,
+      } as const;
+      const { messageId, warnings } = (await forward({
+        do: 'publish',
+        to: { kind, id },
+        message,
+      })) as Json<'PublishResult'>;
+      ids.push(messageId);
+      vanished ||= warnings !== undefined;
+    }
+  } catch (caught) {
+    return { ids, error: BrokerError.from(caught), vanished };
+  }
+  return { ids, vanished };
 }
 
 /** `vanished`: a message was published but stored nowhere. */
