@@ -16,6 +16,7 @@ import { BatchService } from './batches/batch-service.js';
 import { readCommitted } from './batches/committed-records.js';
 import { setAsideEvent } from './damaged-events.js';
 import { setCursor, EventLog, isBatchLog, type BatchLog } from './event-log.js';
+import { countLogDrops } from './log-drops.js';
 import { contentOf } from './held-copies.js';
 import { Rewinds } from './rewinds.js';
 import { Subscription, type SubscriptionHost } from './subscription.js';
@@ -117,6 +118,11 @@ export class LogService {
     return log;
   }
 
+  /** Like `drop`, for a deletion that someone has asked for now. */
+  delete(log: EventLog): void {
+    countLogDrops(this.#core, log, 'deleted', () => this.drop(log));
+  }
+
   /** Deletes a log in memory; the caller has journaled it. */
   drop(log: EventLog): void {
     log.deleted = true;
@@ -166,12 +172,7 @@ export class LogService {
     const { retentionCount, retentionBytes, retentionMs } = log.settings;
     if (retentionCount === 0 && retentionBytes === 0 && retentionMs === 0) return;
     const first = log.retainFrom(this.#core.clock.now());
-    const start = log.batches?.start ?? log.index.first;
-    this.dropBefore(log, first);
-    const removed = (log.batches?.start ?? log.index.first) - start;
-    // The subscriptions of a topic keep their own copies.
-    if (removed > 0 && this.#core.events.placeOf(log, 'log')?.view.hasTopics === false)
-      this.#core.events.countDrops('log-retention', removed);
+    countLogDrops(this.#core, log, 'log-retention', () => this.dropBefore(log, first));
     if (retentionMs > 0 && log.index.first <= log.committed) {
       this.#ages.set(log.id, log.index.storedAt(log.index.first) + retentionMs);
     }

@@ -335,7 +335,7 @@ export class ChangeSteps {
         w.u32(log.id);
       },
       apply: () => {
-        if (!log.deleted) this.#parts.logs.drop(log);
+        if (!log.deleted) this.#parts.logs.delete(log);
       },
     };
   }

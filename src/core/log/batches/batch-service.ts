@@ -20,6 +20,7 @@ import { BrokerError } from '../../errors.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { Admission } from '../../queue/enqueue/admission.js';
 import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
+import { countLogDrops } from '../log-drops.js';
 import { appendBatch } from './batch-appends.js';
 import { findTime, measure, readPage } from './batch-reads.js';
 import { writeRewrite } from './batch-rewrites.js';
@@ -112,7 +113,8 @@ export class BatchService implements BatchLogs {
   async trim({ channel, before }: Parameters<BatchLogs['trim']>[0]): Promise<LogOffsets> {
     const log = this.#require(channel);
     this.#admission.checkChange(false);
-    this.#host.dropOffsetsBefore(log, Math.min(before, log.batches.end));
+    const start = Math.min(before, log.batches.end);
+    countLogDrops(this.#core, log, 'purged', () => this.#host.dropOffsetsBefore(log, start));
     await new Promise<void>((commit, lose) =>
       this.#core.pipeline.whenDurable({ position: -1, commit, lose }),
     );

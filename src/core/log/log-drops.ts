@@ -1,0 +1,24 @@
+import type { CoreContext } from '../core-context.js';
+import type { DropReason } from '../drop-reasons.js';
+import type { EventLog } from './event-log.js';
+
+const sizeOf = ({ deleted, batches, committed, index }: EventLog): number => {
+  if (deleted) return 0;
+  return batches === undefined ? committed + 1 - index.first : batches.end - batches.start;
+};
+
+/**
+ * Runs `remove`, and counts the events or offsets that it takes out of a log. They are not traced, because their ids would have to be
+ * read from the store. A topic's log counts nothing, because its subscriptions keep their own copies.
+ */
+export function countLogDrops(
+  { events }: CoreContext,
+  log: EventLog,
+  reason: DropReason,
+  remove: () => void,
+): void {
+  const before = sizeOf(log);
+  remove();
+  const count = before - sizeOf(log);
+  if (count > 0 && events.placeOf(log, 'log')?.view.hasTopics === false) events.countDrops(reason, count);
+}
