@@ -23,7 +23,7 @@ export function delayOf({ system: { scheduledAt = 0 } }: ServiceBusMessage, now:
 /** A partitioned entity detects duplicates within one partition key. A session id takes the place of that key. */
 function duplicateKeyOf({ settings }: Entity, { content, system }: ServiceBusMessage): string | undefined {
   const key = settings.enablePartitioning ? (system.sessionId ?? system.partitionKey) : undefined;
-  return key === undefined || content.id === undefined ? content.id : JSON.stringify([content.id, key]);
+  return key === undefined ? content.id : JSON.stringify([content.id, key]);
 }
 
 /** The message for the entity's own queue. In a topic's queue it does not expire, because its life begins when it is copied. */

@@ -1,3 +1,4 @@
+import { nextTurn } from '../../../base/turn.js';
 import type { CoreContext } from '../../core-context.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import type { MessageSelector } from '../../queue-types.js';
@@ -191,7 +192,7 @@ export class Selection {
       return undefined;
     }
     if (this.#wants(message)) return true;
-    if (++this.#misses % MISSES_PER_TURN === 0) this.#pause(new Promise((resolve) => setImmediate(resolve)));
+    if (++this.#misses % MISSES_PER_TURN === 0) this.#pause(nextTurn());
     return false;
   }
 

@@ -36,7 +36,9 @@ async function put(name: string, value: object): Promise<void> {
   await call(server, 'PUT', path, {
     value: { 'src-uri': 'amqp://', 'dest-uri': 'amqp://', 'reconnect-delay': 0.01, ...value },
   });
-  onTestFinished(async () => void (await call(server, 'DELETE', path)));
+  onTestFinished(async () => {
+    await call(server, 'DELETE', path);
+  });
 }
 
 /** The same broker under another address. `platform` has six letters, and replaces the name by which it introduces itself. */
