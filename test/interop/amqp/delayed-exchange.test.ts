@@ -43,7 +43,7 @@ describe('a delayed exchange', () => {
     const again = await RawAmqp.open(second.port);
     expect(await again.get('q')).toMatch(/^basic\.get-empty/);
     clock.advance(30_500);
-    await expect.poll(() => again.get('q')).toMatch(/^get-ok #1 later\/k \+0 "in a minute"/);
+    expect(await again.get('q')).toMatch(/^get-ok #1 later\/k \+0 "in a minute"/);
     clock.advance(5_000_000_000);
     expect(await again.get('q')).toMatch(/^basic\.get-empty/);
     expect(await again.exchange('later', TYPE, options)).toBe('exchange.declare-ok');
@@ -96,7 +96,23 @@ describe('a delayed exchange', () => {
     await server.stop();
   });
 
-  it('routes by the bindings at the end of the delay, and leaves nothing behind', async () => {
+  it('keeps a message in the queues that it reaches when it is published', async () => {
+    const clock = new ManualClock();
+    const server = await startAmqpServer({ clock });
+    const raw = await RawAmqp.open(server.port);
+    await raw.exchange('later', TYPE, options);
+    await raw.declare('q');
+    await raw.bind('q', 'later', 'k');
+    raw.publish('k', 'kept', { exchange: 'later', properties: delayed({ tag: 'I', value: 1_000 }) });
+    await raw.call(1, 'exchange.delete', { ticket: 0, exchange: 'later', ifUnused: false, nowait: false });
+    expect(server.broker.queueStats(channelName('amqp.default.q'))?.delayed).toBe(1);
+    clock.advance(1_010);
+    expect(await raw.get('q')).toContain('"kept"');
+    await raw.close();
+    await server.stop();
+  });
+
+  it('routes a message that has no queue yet at the end of its delay, and leaves nothing behind', async () => {
     const clock = new ManualClock();
     const server = await startAmqpServer({ clock });
     const raw = await RawAmqp.open(server.port);
@@ -104,26 +120,24 @@ describe('a delayed exchange', () => {
       raw.publish(key, body, { exchange: 'later', properties: delayed({ tag: 'I', value: 1_000 }) });
     await raw.exchange('later', TYPE, options);
     send('k', 'before any binding');
-    await raw.declare('early');
-    await raw.bind('early', 'later', 'k');
-    send('k', 'after one');
+    send('k', 'another');
+    send('full', 'refused');
     send('other', 'for nobody');
     await raw.declare('late');
     await raw.declare('full', { arguments: table({ 'x-max-length': 1, 'x-overflow': 'reject-publish' }) });
     await raw.declare('stream', { durable: true, arguments: table({ 'x-queue-type': 'stream' }) });
     for (const queue of ['late', 'full', 'stream']) await raw.bind(queue, 'later', 'k');
     await raw.bind('full', 'later', 'full');
-    send('full', 'refused');
     const held = (name: string) => {
       const stats = server.broker.queueStats(channelName(`amqp.default.${name}`));
       return stats && stats.ready + stats.delayed + stats.inFlight;
     };
     await expect.poll(() => held('exchanges:delays')).toBe(4);
     clock.advance(1_010);
-    await expect.poll(() => ['early', 'late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 2, 1, 0]);
+    await expect.poll(() => ['late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 1, 0]);
     expect(server.broker.logStats(channelName('amqp.default.stream'))?.events).toBe(2);
     expect(await raw.get('late')).toContain('later/k +1 "before any binding"');
-    send('k', 'outlives its exchange');
+    send('other', 'outlives its exchange');
     await expect.poll(() => held('exchanges:delays')).toBe(1);
     await raw.call(1, 'exchange.delete', { ticket: 0, exchange: 'later', ifUnused: false, nowait: false });
     clock.advance(1_010);

@@ -194,9 +194,7 @@ describe('delayed messages', () => {
       const due = Array.from({ length: count }, (_, i) => delayOf(i)).filter(
         (delay) => delay <= until,
       ).length;
-      const answers: string[] = [];
-      while (got.length + answers.length < due) answers.push(await raw.answer());
-      for (const answer of [...answers, ...(await raw.rest())]) got.push(Number(/"(\d+)"/.exec(answer)?.[1]));
+      for (const answer of await raw.rest()) got.push(Number(/"(\d+)"/.exec(answer)?.[1]));
       expect([until, got.length]).toEqual([until, due]);
     }
     expect(got).toEqual(got.toSorted((a, b) => a - b));

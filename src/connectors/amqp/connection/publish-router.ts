@@ -103,15 +103,15 @@ export class PublishRouter {
     return queues;
   }
 
-  /** The queue in which a publish with a delay waits, if it passes a delayed exchange. `routed` is what `route` has just returned. */
+  /** The queue in which a publish with a delay waits, if it passes a delayed exchange and has no queue yet. `routed` is what `route` has just returned. */
   delayQueue(
     publish: PublishMethod,
     read: PublishProperties,
     routed: readonly Queue[],
   ): readonly Queue[] | undefined {
     const exchange = this.lastExchange;
-    const isReturned = routed.length === 0 && publish.args.mandatory && publish.isTranslated !== true;
-    if (exchange === undefined || isReturned) return undefined;
+    const isReturned = publish.args.mandatory && publish.isTranslated !== true;
+    if (routed.length > 0 || exchange === undefined || isReturned) return undefined;
     const waits =
       isDelayed(exchange) ||
       this.#vhost

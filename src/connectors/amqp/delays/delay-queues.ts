@@ -31,8 +31,8 @@ interface Running {
 }
 
 /**
- * Keeps one queue for each virtual host with a delayed exchange, in which messages wait until they are routed. No policy applies to it. It
- * outlives the exchanges while it has messages, because a client may declare them again.
+ * Keeps one queue for each virtual host with a delayed exchange, in which messages that have no queue yet wait until they are due.
+ * No policy applies to it. It outlives the exchanges while it has messages, because a client may declare them again.
  */
 export class DelayQueues implements Delays {
   readonly #context: ConnectionContext;

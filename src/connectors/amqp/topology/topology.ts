@@ -34,9 +34,9 @@ import type { Binding, Exchange, ExchangeDefinition, Outlet, Queue, QueueDefinit
 import { isDelayed } from './types.js';
 import { Vhost } from './vhost.js';
 
-/** The queues in which the messages of delayed exchanges wait. */
+/** The queues in which the messages of delayed exchanges wait if they have no queue yet. */
 export interface Delays {
-  /** The virtual host's queue. Undefined while it is missing; messages then wait in the queues that they reach now. */
+  /** The virtual host's queue. Undefined while it is missing; such messages are then unroutable. */
   queuesOf(vhost: Vhost): readonly [Queue] | undefined;
   /** Creates or deletes that queue, as the exchanges need it. It does not reject. */
   review(vhost: Vhost, isDeleted?: boolean): Promise<void>;
