@@ -39,7 +39,7 @@ export function keepNumberText(holder: object, key: string, text: string): void 
 export function keepingNumbers<T>(value: T, text: string): T {
   if (typeof value !== 'object' || value === null) return value;
   const quoted = text.replace(TOKEN, (token) =>
-    token.startsWith('"') || String(Number(token)) === token ? token : `"${token}"`,
+    token.startsWith('"') || (token.length < 16 && String(Number(token)) === token) ? token : `"${token}"`,
   );
   if (quoted.length === text.length) return value;
   const pending: [object, unknown][] = [[value, JSON.parse(quoted.trimStart())]];
@@ -57,6 +57,25 @@ export function keepingNumbers<T>(value: T, text: string): T {
 /** One member of an object, as `stringifyExactJson` writes it. */
 export function stringifyMember(holder: object, key: string): string {
   return exactNumberAt(holder, key) ?? stringifyExactJson((holder as Record<string, unknown>)[key]);
+}
+
+/** A member that was written as an integer of 64 bits which a number cannot hold exactly. */
+export function longIntegerAt(holder: object, key: string): bigint | undefined {
+  const text = exactNumberAt(holder, key);
+  if (text === undefined || !/^-?\d{16,19}$/.test(text) || Number.isSafeInteger(Number(text)))
+    return undefined;
+  const value = BigInt(text);
+  return BigInt.asIntN(64, value) === value ? value : undefined;
+}
+
+/** Returns `copy`, which inherits the digits of such members of the objects that it was made from. */
+export function withLongIntegers<T extends object>(copy: T, ...originals: readonly object[]): T {
+  for (const original of originals)
+    for (const key of Object.keys(original)) {
+      const value = longIntegerAt(original, key);
+      if (value !== undefined) keepNumberText(copy, key, String(value));
+    }
+  return copy;
 }
 
 function exactNumberAt(holder: object, key: string): string | undefined {

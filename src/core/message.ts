@@ -46,7 +46,7 @@ export interface OutgoingMessage {
    * queues share one stored content, and with it one minted id. Messages with a `dedupId` share nothing.
    */
   readonly copyOf?: OutgoingMessage | undefined;
-  /** Read only for message events, and not stored. */
+  /** Read only for message events and the counts of drops, and not stored. */
   readonly provenance?: Provenance | undefined;
 }
 
@@ -62,6 +62,13 @@ export interface Provenance {
   readonly publication?: number | undefined;
   /** See `MessageEvent.traceContext`. */
   readonly traceContext?: string | undefined;
+  /** Its sender is a part of the broker that keeps the message if the send is refused, so a refusal is no drop. */
+  readonly isKept?: true | undefined;
+}
+
+/** Use it whether or not events are observed, because drops are always counted. */
+export function keptBySender(provenance: Provenance | undefined): Provenance {
+  return { ...provenance, isKept: true };
 }
 
 /** Whether `message` can refer to what was stored for `stored`. */

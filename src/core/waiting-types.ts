@@ -76,6 +76,8 @@ export interface Wait extends NamedConsumer {
   readonly readyAt?: number | undefined;
   /** For `in-flight`, whether the message has been delivered before. */
   readonly isRedelivered?: boolean | undefined;
+  /** For `in-line`, whether the consumer has a selector. */
+  readonly hasSelector?: boolean | undefined;
   /** When the wait ends by itself. */
   readonly until?: number | undefined;
   /** The cause of a pause, a fault or a dead letter's wait, as a sentence fragment. For `group-locked`, the group. */

@@ -1,3 +1,4 @@
+import { isReserved, type ChannelPrefix } from '../connectors/kit/channel-prefixes.js';
 import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
 import type { Broker } from '../core/broker-api.js';
 import { channelName } from '../core/channel-name.js';
@@ -11,9 +12,16 @@ export async function setAlias(
   broker: Broker,
   names: { alias: string; channel: string; replace?: boolean },
   manager?: ResourceManager,
+  prefixes: readonly ChannelPrefix[] = manager?.prefixes ?? [],
 ): Promise<void> {
   const alias = channelName(names.alias);
   const channel = channelName(names.channel);
+  const reserved = [alias, channel].find((name) => isReserved(prefixes, name));
+  if (reserved !== undefined)
+    throw new BrokerError(
+      'invalid-argument',
+      `An alias cannot use '${reserved}', which is internal to the broker.`,
+    );
   await broker.refresh([]);
   const known = broker.aliases(alias).find((one) => one.alias === alias);
   if (known?.channel === broker.resolve(channel)) return;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { stringifyExactJson, withLongIntegers } from '../../base/exact-json.js';
 import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
 import { readValue } from '../../ops/config/read-value.js';
 import type { Setting } from '../../ops/config/setting.js';
@@ -68,9 +69,10 @@ function merged(earlier: unknown, later: unknown, place: string, onConflict: OnC
   if (earlier === undefined || later === undefined) return earlier ?? later;
   if (isTable(earlier) && isTable(later)) {
     const keys = Object.keys({ ...earlier, ...later });
-    return Object.fromEntries(
+    const both = Object.fromEntries(
       keys.map((key) => [key, merged(earlier[key], later[key], `${place}.${key}`, onConflict)]),
     );
+    return withLongIntegers(both, later, earlier);
   }
   if (isResourceList(earlier) && isResourceList(later))
     return joined(earlier, later, identityOf, (first, second, label) =>
@@ -91,5 +93,5 @@ function fieldsOf(entry: unknown): readonly unknown[] | undefined {
 
 /** An entry without identifying fields, such as a binding, is identified by all its content. */
 function identityOf(entry: unknown): string {
-  return fieldsOf(entry)?.join(', ') ?? JSON.stringify(entry);
+  return fieldsOf(entry)?.join(', ') ?? stringifyExactJson(entry ?? null);
 }

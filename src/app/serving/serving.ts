@@ -186,7 +186,8 @@ export class Serving {
   /** Applies the configured aliases. They replace stored aliases of the same name. */
   async setAliases(): Promise<void> {
     for (const { alias, channel } of this.#parts.config.aliases) {
-      await setAlias(this.#serves().broker, { alias, channel, replace: true }).catch((error: unknown) => {
+      const names = { alias, channel, replace: true };
+      await setAlias(this.#serves().broker, names, undefined, CHANNELS).catch((error: unknown) => {
         throw new Error(
           `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${textOf(error)}`,
           {

@@ -219,3 +219,6 @@ export function withInitialUser(config: AmqpConfig): AmqpConfig {
     users: [{ name: initialUser || 'guest', password: initialPassword || 'guest' }, ...users],
   };
 }
+
+/** Ends the channel of a virtual host's delayed messages that have no queue yet. In a client's queue, a colon is refused or encoded. */
+export const DELAYS_SUFFIX = '.exchanges:delays';

@@ -3,7 +3,7 @@ import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { replacing } from '../kit/schemas/settings.js';
 import { describeDialect } from './amqp10/descriptor.js';
-import { amqpConfigSchema, withInitialUser } from './config.js';
+import { DELAYS_SUFFIX, amqpConfigSchema, withInitialUser } from './config.js';
 import { HEADER_TYPES } from './mapping/header-types.js';
 import { stompConfigSchema, stompListeners } from './stomp/config.js';
 
@@ -161,6 +161,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   channels: [
     {
       prefix: 'amqp.',
+      reservedSuffix: DELAYS_SUFFIX,
       kind: 'amqp-queue',
       type: 'AMQP queue',
       messagingSystem: 'rabbitmq',

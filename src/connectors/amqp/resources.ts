@@ -14,7 +14,7 @@ import {
   type ResourceRouting,
 } from '../kit/resources/resources.js';
 import { channelOf } from './access/connector-access.js';
-import type { AmqpConfig } from './config.js';
+import { DELAYS_SUFFIX, type AmqpConfig } from './config.js';
 import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './declared/kinds.js';
 import { fieldToJson, tableToJson } from './mapping/json-headers.js';
 import { AMQP_FORMAT } from './mapping/message-format.js';
@@ -141,7 +141,24 @@ function valuesOf<T>(map: ReadonlyMap<string, T>, name: string | undefined): Ite
   return value === undefined ? [] : [value];
 }
 
+function delayQueue(channel: ChannelName): Resource {
+  const name = channel.slice(PREFIX.length, -DELAYS_SUFFIX.length);
+  return {
+    kind: 'amqp-queue',
+    id: channel,
+    type: 'AMQP virtual host',
+    name,
+    channel,
+    role: 'internal',
+    usesLog: false,
+    queueDeletion:
+      'It holds the messages of delayed exchanges, and is deleted when neither they nor their messages are left.',
+    describe: () => ({ definition: { name }, links: [] }),
+  };
+}
+
 function findQueue(vhosts: readonly VhostView[], channel: ChannelName): Resource | undefined {
+  if (channel.endsWith(DELAYS_SUFFIX)) return delayQueue(channel);
   // A channel ends with its queue's name, which may be percent-encoded. Only a stream's delay queue needs the search below.
   const ending = channel.slice(channel.indexOf('.', PREFIX.length) + 1);
   for (const vhost of vhosts) {

@@ -13,6 +13,15 @@ export interface ChannelPrefix {
    * connector existed. `always` is only for the prefixes that the first release reserved.
    */
   readonly ownedWith: 'always' | OwningEntry;
+  /** Ends the names of the connector's own queues that no route or alias may use. */
+  readonly reservedSuffix?: string;
+}
+
+export function isReserved(prefixes: readonly ChannelPrefix[], name: string): boolean {
+  return prefixes.some(
+    ({ prefix, reservedSuffix }) =>
+      reservedSuffix !== undefined && name.startsWith(prefix) && name.endsWith(reservedSuffix),
+  );
 }
 
 export interface OwningEntry {

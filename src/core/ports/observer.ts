@@ -181,6 +181,8 @@ export function newEvent(
 export interface ProtocolView extends ProtocolTerms {
   /** The resource that a queue or log belongs to. Undefined for one that holds the connector's own state, which has no events. */
   resourceOf(channel: ChannelName): ChannelName | undefined;
+  /** Whether a queue holds messages that have yet to be routed. They have not arrived anywhere. */
+  readonly isBeforeRouting?: (channel: ChannelName) => boolean;
   /** A channel's name with its resource spelled as clients spell it. Absent: channel names have that spelling. */
   readonly decodedNameOf?: (channel: ChannelName) => string;
   /** A message group as clients name it, from the part of its channel after the separator. Absent: that part itself. */
@@ -279,6 +281,12 @@ export class MessageEvents {
   ): void {
     const blank = newEvent('expired', details.at, details.resource, details.messageId);
     this.#notify({ ...blank, ...details, event, dropReason });
+  }
+
+  /** Traces a message that reached nobody as `dropped`, without a count or a `dropReason`, because it is stored for later subscribers. */
+  traceRetained(details: DropEvent): void {
+    const blank = newEvent('expired', details.at, details.resource, details.messageId);
+    this.#notify({ ...blank, ...details, event: 'dropped' });
   }
 
   emit(event: PlainEvent): void {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isReserved } from '../../connectors/kit/channel-prefixes.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Requirement } from '../../core/access/resource.js';
@@ -128,7 +129,8 @@ function checkName(parts: RouteParts, end: EndName): void {
   const refuse = (problem: string): never => {
     throw new BrokerError('invalid-argument', `The route's ${side} '${end.channel}' ${problem}.`);
   };
-  if (end.channel.includes(TAP_PREFIX)) refuse('is internal to the broker');
+  if (end.channel.includes(TAP_PREFIX) || isReserved(parts.manager.prefixes, end.channel))
+    refuse('is internal to the broker');
   const kind = findEnd(parts, end)?.kind ?? end.kind;
   for (const one of kind === undefined ? parts.manager.kinds : [kind]) {
     const problem = parts.manager.collection(one).routeEnd?.nameProblem?.(end.channel, side);

@@ -37,6 +37,10 @@ export class ChannelPattern {
     return isAlias ? real : [this.#queue ?? this.text, ...real];
   }
 
+  isBeforeRouting(channel: ChannelName): boolean {
+    return this.#naming.viewOf(channel).isBeforeRouting?.(channel) === true;
+  }
+
   isSameChannel(one: ChannelName, other: ChannelName): boolean {
     return this.#naming.resolve(one) === this.#naming.resolve(other);
   }

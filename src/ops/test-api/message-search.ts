@@ -105,7 +105,11 @@ export class MessageSearch {
       this.#ids.add(entry.messageId);
     if (this.query.event !== undefined) {
       if (entry.event === this.query.event && this.isAt(entry)) this.#offer(entry);
-    } else if (entry.event === 'enqueued' || entry.event === 'delivered') this.#readArrival(entry);
+    } else if (
+      (entry.event === 'enqueued' || entry.event === 'delivered') &&
+      !this.pattern.isBeforeRouting(entry.resource)
+    )
+      this.#readArrival(entry);
   }
 
   /** A publish counts only when an event shows that its message has arrived somewhere, and then once for all its copies. */

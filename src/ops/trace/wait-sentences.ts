@@ -78,6 +78,8 @@ function causeOf(wait: Wait, moment: Moment): string {
     case 'store-behind':
       return 'deliveries are paused because the store cannot keep up with writes';
     case 'in-line':
+      if (wait.hasSelector === true)
+        return `it is ready, but ${who} has a selector and takes only the messages that match it`;
       return since === undefined
         ? `it is ready, and ${who} is taking messages`
         : `it is ready for the next poll; ${who} last polled ${ago}`;

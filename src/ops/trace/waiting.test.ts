@@ -132,6 +132,13 @@ describe('why a message waits', () => {
     });
   });
 
+  it.each(['consume', 'receive'] as const)('names the selector of a %s', async (how) => {
+    const q = await queue();
+    await q.send('q', 'a');
+    await q[how]({ selector: () => false });
+    expect((await q.why('a'))?.sentence).toMatch(/^it is ready, but worker .* has a selector/);
+  });
+
   it('follows a queue from no consumer to polls, their limit and their end', async () => {
     const q = await queue();
     await q.send('q', 'a', 'b', 'c');

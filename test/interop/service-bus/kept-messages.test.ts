@@ -29,6 +29,17 @@ it('does not delete an entity that forwards, or its topic, as idle', async () =>
   await expect.poll(() => depthOf(target)).toBe(1);
 });
 
+it('counts no drop when a forwarding target is full', async () => {
+  const target = await namespace.create('queue');
+  const source = await namespace.create('queue', { forwardTo: target });
+  await server().broker.change([
+    { do: 'update-queue', channel: channelOf(target), settings: { maxLengthBytes: 1 } },
+  ]);
+  await namespace.client().createSender(source).sendMessages({ body: 'too much' });
+  await expect.poll(() => depthOf(`${source}/$Transfer/$DeadLetterQueue`)).toBe(1);
+  expect(await metricsOf(server())).toMatch(/reason="queue-full"\S* 0/);
+});
+
 it.each([
   [true, 'partitionKey', 2],
   [true, 'sessionId', 2],

@@ -1,7 +1,9 @@
+import type { Clock } from '../../../base/clock.js';
 import type { SendOutcome } from '../../../core/queue-types.js';
 import { queueLock } from '../topology/lock-names.js';
 import { delayQueueOf } from '../topology/stream-delays.js';
 import type { Batch } from './batch.js';
+import { dropCopy, QUEUE_DELETED } from './dropped-copies.js';
 import type { RefusalHost } from './refused-publishes.js';
 
 /** The part of a send outcome that a confirm needs. */
@@ -17,7 +19,7 @@ const TAKEN: Taken = { ok: true };
  * the message in every other queue.
  */
 export function withoutGone(
-  { topology, vhost, events }: RefusalHost,
+  { topology, vhost, events, clock }: RefusalHost & { readonly clock: Clock },
   { messages, commit }: Batch,
   outcomes: readonly SendOutcome[],
 ): readonly Taken[] {
@@ -32,7 +34,9 @@ export function withoutGone(
   const isGone = (i: number): boolean => !there.has(messages[i]?.channel ?? '');
   return outcomes.map((outcome, i) => {
     if (outcome.ok || outcome.error.kind !== 'not-found' || !isGone(i)) return outcome;
-    events.countRefusedCopy(outcome.error);
+    const copy = messages[i];
+    if (copy?.provenance?.isKept === true) dropCopy({ events, clock }, copy, QUEUE_DELETED);
+    else events.countRefusedCopy(outcome.error);
     return TAKEN;
   });
 }

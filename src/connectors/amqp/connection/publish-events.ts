@@ -2,7 +2,12 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Provenance } from '../../../core/message.js';
-import { newEvent, type MessageEvent, type MissedRoutes } from '../../../core/ports/observer.js';
+import {
+  newEvent,
+  type DropEvent,
+  type MessageEvent,
+  type MissedRoutes,
+} from '../../../core/ports/observer.js';
 import { channelOf } from '../access/connector-access.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
 import { headersOf, publishedContent } from '../mapping/event-view.js';
@@ -29,6 +34,8 @@ export interface Published {
   readonly body: Buffer;
   /** Set only while message events are observed. */
   readonly observed: Observed | undefined;
+  /** See `Delays.metadataFor`. */
+  readonly metadata?: string | undefined;
 }
 
 /** What took a publish: queues or the consumer of a direct reply. Otherwise, why it is dropped. */
@@ -100,15 +107,19 @@ export class PublishEvents {
       return;
     }
     const { publish } = published;
-    events.drop(reached, () => {
+    const isReturned = publish.args.mandatory && reached !== 'inactive-subscriber';
+    const describe = (): DropEvent | undefined => {
       const why =
         reached === 'slow-subscriber'
           ? 'the requester of this direct reply does not read'
           : this.#whyUnroutable(published);
-      const isReturned = publish.args.mandatory && reached !== 'inactive-subscriber';
       const reason = isReturned ? `${why}; returned to the publisher (mandatory)` : why;
       return shared && { ...shared, reason, suggestion: this.#queueMeant(publish) };
-    });
+    };
+    if (isReturned && publish.isKept === true) {
+      const refusal = shared && describe();
+      if (refusal) events.report({ ...refusal, event: 'refused' });
+    } else events.drop(reached, describe);
   }
 
   #reportPublished(published: Published): MessageEvent | undefined {

@@ -110,7 +110,7 @@ export class PublishRouter {
     routed: readonly Queue[],
   ): readonly Queue[] | undefined {
     const exchange = this.lastExchange;
-    const isReturned = publish.args.mandatory && publish.isTranslated !== true;
+    const isReturned = publish.args.mandatory && (publish.isTranslated !== true || publish.isKept === true);
     if (routed.length > 0 || exchange === undefined || isReturned) return undefined;
     const waits =
       isDelayed(exchange) ||

@@ -2,7 +2,7 @@ import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
+import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
@@ -118,13 +118,8 @@ export class Publisher {
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.#router.delayQueue(publish, read, routed) ?? routed);
     const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
-    // A message's expiration begins when it is routed.
-    const content = {
-      publish,
-      read: queues === routed ? read : { ...read, policy: { delayMs } },
-      body,
-      observed,
-    };
+    const given = { publish, read, body, observed };
+    const content = queues === routed ? given : this.#forDelayQueue(given, delayMs);
     const requesters =
       queues.length === 0 || read.extraKeys.length > 0 ? this.#requesters(content) : NO_REQUESTERS;
     this.published++;
@@ -159,6 +154,14 @@ export class Publisher {
     this.#pendingBytes += body.length;
     const count = batch.messages.length + batch.events.length;
     if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
+  }
+
+  /** A message's expiration begins when it is routed. */
+  #forDelayQueue(content: Published, delayMs: number): Published {
+    const publication = content.observed?.provenance?.publication;
+    const metadata =
+      publication === undefined ? undefined : this.#host.topology.delays?.metadataFor(publication);
+    return { ...content, read: { ...content.read, policy: { delayMs } }, metadata };
   }
 
   #onNoQueue(channel: AmqpChannel, content: Published, reached: Reached): void {
@@ -223,17 +226,22 @@ export class Publisher {
    * Builds one message for each queue. All but the first are copies, so that the content is stored
    * once.
    */
-  #messages(queues: readonly Queue[], { publish, read, body, observed }: Published): OutgoingMessage[] {
+  #messages(
+    queues: readonly Queue[],
+    { publish, read, body, observed, metadata }: Published,
+  ): OutgoingMessage[] {
     const messages = new Array<OutgoingMessage>(queues.length);
     if (queues.length === 0) return messages;
     const origin = this.#router.origin(publish, read);
+    const provenance = publish.isKept === true ? keptBySender(observed?.provenance) : observed?.provenance;
     for (let i = 0; i < queues.length; i++) {
       const { channel, type } = queues[i] as Queue;
       const message = {
         channel,
         body,
         id: observed?.id,
-        provenance: observed?.provenance,
+        metadata,
+        provenance,
         clientId: this.#host.identity.user,
         policy: read.policy,
         origin,
@@ -420,7 +428,8 @@ export class Publisher {
     batch.ended = true;
     this.#pendingBytes -= batch.bytes;
     if (outcomes === undefined)
-      for (const copy of [...batch.messages, ...batch.events]) dropCopy(this.#host, copy, NOT_STORED);
+      for (const copy of [...batch.messages, ...batch.events])
+        if (copy.provenance?.isKept !== true) dropCopy(this.#host, copy, NOT_STORED);
     const { channels, numbers, counts, spread, returns } = batch;
     if (returns !== undefined)
       for (const { channel, content } of returns) this.#writeReturn(channel, content);

@@ -1,3 +1,4 @@
+import { withLongIntegers } from '../../../base/exact-json.js';
 import { ContentError } from '../../kit/files/problem.js';
 import type { ImportedFile, Importer } from '../../kit/importer.js';
 import { isTable, readShape, type Table } from '../../kit/schemas/read.js';
@@ -156,10 +157,13 @@ class Conversion {
     const read = readShape(queueDefinition, entry);
     if ('problems' in read) return `${read.problems[0].path.join('.')} ${read.problems[0].text}`;
     const queue = read.value;
-    const given: Table = {
-      ...((type === 'quorum' || type === 'stream') && { 'x-queue-type': type }),
-      ...queue.arguments,
-    };
+    const given: Table = withLongIntegers(
+      {
+        ...((type === 'quorum' || type === 'stream') && { 'x-queue-type': type }),
+        ...queue.arguments,
+      },
+      queue.arguments,
+    );
     try {
       const queueType = queueTypeOf(tableFromJson(given));
       const kept = this.#only(given, place, (key) =>
@@ -253,7 +257,7 @@ class Conversion {
       if (reason !== undefined) this.notes.push(`${place}.${key}: skipped: ${reason}`);
       return reason === undefined;
     });
-    return Object.fromEntries(kept);
+    return withLongIntegers(Object.fromEntries(kept), table);
   }
 }
 

@@ -1,3 +1,4 @@
+import { keepNumberText, withLongIntegers } from '../../../base/exact-json.js';
 import { tryJson } from '../../kit/files/json.js';
 import { ContentError } from '../../kit/files/problem.js';
 import { asBoolean, asNumber } from '../../kit/files/scalars.js';
@@ -107,7 +108,7 @@ const SECTIONS: Readonly<
       arguments:
         binding.value('arguments') === undefined
           ? jsonArgumentsOf(binding)
-          : { ...binding.texts('arguments'), ...jsonArgumentsOf(binding) },
+          : joinArguments(binding.texts('arguments'), jsonArgumentsOf(binding)),
     }),
   ],
 };
@@ -167,10 +168,14 @@ function policyOf(resource: TerraformResource): Table {
 }
 
 function argumentsOf(settings: TerraformBlock): Table {
-  return {
-    ...typed(settings.texts('arguments')),
-    ...settings.attempt('arguments_json', () => jsonArgumentsOf(settings)),
-  };
+  return joinArguments(
+    typed(settings.texts('arguments')),
+    settings.attempt('arguments_json', () => jsonArgumentsOf(settings)),
+  );
+}
+
+function joinArguments(first: Table, second: Table = {}): Table {
+  return withLongIntegers({ ...first, ...second }, first, second);
 }
 
 function jsonArgumentsOf(block: TerraformBlock): Table {
@@ -181,5 +186,8 @@ function jsonArgumentsOf(block: TerraformBlock): Table {
 function typed(texts: Readonly<Record<string, string>>): Table {
   const valueOf = (key: string, text: string): unknown =>
     !TEXT_KEY.test(key) && /^(-?\d+|true|false)$/.test(text) ? (tryJson(text) ?? text) : text;
-  return Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, valueOf(key, text)]));
+  const table = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, valueOf(key, text)]));
+  for (const [key, text] of Object.entries(texts))
+    if (typeof table[key] === 'number') keepNumberText(table, key, text);
+  return table;
 }

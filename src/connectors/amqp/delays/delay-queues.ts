@@ -1,3 +1,4 @@
+import { DELAYS_SUFFIX } from '../config.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -8,11 +9,8 @@ import { isDelayed, type Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 
-/** No queue of a client has this name, because a colon is refused or encoded. */
-const NAME = 'exchanges:delays';
-
 const QUEUE: Omit<Queue, 'channel'> = {
-  name: NAME,
+  name: DELAYS_SUFFIX.slice(1),
   type: 'classic',
   durable: true,
   exclusiveTo: undefined,
@@ -40,6 +38,8 @@ export class DelayQueues implements Delays {
   readonly #running = new Map<string, Running>();
   readonly #locks = new NameLocks();
   #isStarted = false;
+  /** The numbers of publications start again in each process. */
+  #runId: string | undefined;
 
   constructor(context: ConnectionContext) {
     this.#context = context;
@@ -63,6 +63,15 @@ export class DelayQueues implements Delays {
     return undefined;
   }
 
+  metadataFor(publication: number): string {
+    return `${(this.#runId ??= this.#context.ids.uuid())} ${publication}`;
+  }
+
+  readonly #publicationIn = (metadata: string): number | undefined => {
+    const [runId, publication] = metadata.split(' ', 2);
+    return runId === this.#runId ? Number(publication) : undefined;
+  };
+
   review(vhost: Vhost, isDeleted = false): Promise<void> {
     return this.#locks
       .run({ exclusive: [vhost.name] }, () => this.#review(vhost, isDeleted))
@@ -77,7 +86,7 @@ export class DelayQueues implements Delays {
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
     const { broker, topology } = this.#context;
     if (!this.#isStarted) return;
-    const channel = `${PREFIX}${topology.mapping.vhostSegment(vhost.name)}.${NAME}` as ChannelName;
+    const channel = `${PREFIX}${topology.mapping.vhostSegment(vhost.name)}${DELAYS_SUFFIX}` as ChannelName;
     const exists = broker.queueStats(channel) !== undefined;
     const isNeeded = !isDeleted && this.#isNeeded(vhost, channel);
     if (exists && !isNeeded) await broker.change([{ do: 'delete-queue', channel, ifEmpty: !isDeleted }]);
@@ -99,7 +108,12 @@ export class DelayQueues implements Delays {
     const { routeWhenDue } = await import('./due-messages.js');
     if (!this.#isStarted || this.#running.has(vhost.name)) return;
     const onOrphan = (): void => this.#context.supervise(this.review(vhost));
-    const loop = routeWhenDue(this.#context, { vhost, channel, onOrphan });
+    const loop = routeWhenDue(this.#context, {
+      vhost,
+      channel,
+      onOrphan,
+      publicationIn: this.#publicationIn,
+    });
     this.#running.set(vhost.name, { queues: [{ ...QUEUE, channel }], loop });
   }
 

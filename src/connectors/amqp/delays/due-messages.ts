@@ -4,9 +4,11 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
+import { channelOf } from '../access/connector-access.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { withoutDeletedStreams } from '../connection/dropped-copies.js';
+import { AMQP_VIEW } from '../mapping/event-view.js';
 import { decodeRoute, partsOf } from '../mapping/message-origin.js';
 import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';
 import type { Queue } from '../topology/types.js';
@@ -22,6 +24,7 @@ interface DelayQueue {
   readonly channel: ChannelName;
   /** Called after a message has been dropped because its exchange is gone. */
   readonly onOrphan: () => void;
+  readonly publicationIn: (metadata: string) => number | undefined;
 }
 
 /** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
@@ -55,17 +58,25 @@ export function routeWhenDue(context: ConnectionContext, from: DelayQueue): Deli
 
 async function route(
   context: ConnectionContext,
-  { vhost, onOrphan }: DelayQueue,
+  { vhost, onOrphan, publicationIn }: DelayQueue,
   delivery: Delivery,
 ): Promise<void> {
-  const drop = (reason: string): Promise<unknown> =>
-    context.broker.settle({
-      tokens: [delivery],
-      settlement: { kind: 'ack' },
-      report: { event: 'dropped', dropReason: 'unrouted', reason },
-    });
   const parts = partsOf(delivery.message);
   const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
+  const { events, clock, topology } = context;
+  const { message } = delivery;
+  const publication = events.isObserved ? publicationIn(message.metadata) : undefined;
+  const drop = async (reason: string): Promise<void> => {
+    await remove(context, delivery);
+    events.drop('unrouted', () => ({
+      at: clock.now(),
+      resource: name === '' ? delivery.channel : channelOf(topology.mapping, vhost.name, name),
+      messageId: message.id,
+      publication,
+      reason,
+      content: () => AMQP_VIEW.contentOf(message),
+    }));
+  };
   const exchange = vhost.exchanges.get(name);
   if (parts === undefined || exchange === undefined) {
     await drop(`exchange '${name}' did not exist when the delay ended`);
@@ -75,7 +86,7 @@ async function route(
   const read = readPublishProperties(Buffer.from(parts.properties));
   const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
   const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
-  if (queues.length > 0) await store(context, delivery, read, queues);
+  if (queues.length > 0) await store(context, delivery, read, { queues, publication });
   else await drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
 }
 
@@ -84,11 +95,11 @@ async function store(
   context: ConnectionContext,
   delivery: Delivery,
   { policy, priority, bytes }: PublishProperties,
-  queues: readonly Queue[],
+  { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
 ): Promise<void> {
   const { broker, events } = context;
   const { id, body, origin, clientId } = delivery.message;
-  const provenance = events.isObserved ? { source: delivery.channel, parentId: id } : undefined;
+  const provenance = events.isObserved ? { source: delivery.channel, parentId: id, publication } : undefined;
   const copyFor = ({ channel }: Queue): OutgoingMessage => ({
     channel,
     id,
@@ -112,6 +123,12 @@ async function store(
     for (const outcome of outcomes) if (!outcome.ok) events.countRefusedCopy(outcome.error);
     // A send that stores nothing may leave its acknowledgement undone.
     if (acks.length > 0 && append.length === 0 && !outcomes.some(({ ok }) => ok))
-      await broker.settle({ tokens: acks, settlement: { kind: 'ack' } });
+      await remove(context, delivery);
   }
+}
+
+/** Removes a message that no queue has taken. Its drop is reported at its exchange, or at the queues that refused it. */
+async function remove({ broker }: ConnectionContext, delivery: Delivery): Promise<void> {
+  const report = { event: 'moved', reason: 'its delay ended' } as const;
+  await broker.settle({ tokens: [delivery], settlement: { kind: 'ack' }, report });
 }

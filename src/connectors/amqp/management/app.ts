@@ -136,5 +136,5 @@ function send(reply: FastifyReply, { status, body, headers = {} }: ApiAnswer): F
     .status(status ?? 200)
     .headers(headers)
     .type('application/json')
-    .send(Buffer.from(JSON.stringify(body)));
+    .send(Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body)));
 }

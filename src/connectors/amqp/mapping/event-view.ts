@@ -1,4 +1,5 @@
 import { unescape } from 'node:querystring';
+import { DELAYS_SUFFIX } from '../config.js';
 import type { Tags } from '../../../core/message.js';
 import {
   PLAIN_VIEW,
@@ -28,6 +29,7 @@ export const AMQP_VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   // The queue in which a stream's delayed messages wait has no events.
   resourceOf: (channel) => (channel.endsWith(DELAY_QUEUE_SUFFIX) ? undefined : channel),
+  isBeforeRouting: (channel) => channel.endsWith(DELAYS_SUFFIX),
   decodedNameOf(channel) {
     const decoded = unescape(channel);
     // A name that still looks encoded is the channel of another queue.

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { parseExactJson } from '../../../base/exact-json.js';
+import { longIntegerAt, parseExactJson } from '../../../base/exact-json.js';
 import { isObject } from '../../../base/json.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
@@ -60,6 +60,17 @@ export function fieldToJson(field: FieldValue): unknown {
   }
 }
 
+/** Like `tableToJson`, for `stringifyExactJson`: integers of 64 bits are bigints, so that they are not read back as text. */
+export function tableToExactJson(table: FieldTable): unknown {
+  return Object.fromEntries(Array.from(table, ([key, field]) => [key, fieldToExactJson(field)]));
+}
+
+function fieldToExactJson(field: FieldValue): unknown {
+  if (field.tag === 'F') return tableToExactJson(field.value);
+  if (field.tag === 'A') return field.value.map(fieldToExactJson);
+  return typeof field.value === 'bigint' ? field.value : fieldToJson(field);
+}
+
 function safeInteger(value: bigint): number | string {
   const number = Number(value);
   return Number.isSafeInteger(number) ? number : value.toString();
@@ -70,7 +81,7 @@ export function tableFromJson(value: Record<string, unknown>, depth = 0): FieldT
   const table = new Map<string, FieldValue>();
   for (const [key, item] of Object.entries(value)) {
     if (Buffer.byteLength(key) > 255) throw new RangeError('a header name is longer than 255 bytes');
-    table.set(key, fieldFromJson(item, depth + 1));
+    table.set(key, fieldFromJson(longIntegerAt(value, key) ?? item, depth + 1));
   }
   return table;
 }
@@ -82,7 +93,13 @@ function fieldFromJson(value: unknown, depth: number): FieldValue {
   if (typeof value === 'number') return numberField(value);
   if (typeof value === 'bigint')
     return BigInt.asIntN(64, value) === value ? { tag: 'l', value } : stringField(String(value));
-  if (Array.isArray(value)) return { tag: 'A', value: value.map((item) => fieldFromJson(item, depth + 1)) };
+  if (Array.isArray(value))
+    return {
+      tag: 'A',
+      value: value.map((item, index) =>
+        fieldFromJson(longIntegerAt(value, String(index)) ?? item, depth + 1),
+      ),
+    };
   if (isObject(value)) return { tag: 'F', value: tableFromJson(value, depth) };
   return { tag: 'V', value: null };
 }

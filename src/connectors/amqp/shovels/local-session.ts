@@ -139,7 +139,7 @@ export class LocalSession implements Session {
     try {
       if (!this.#requireVhost()) return;
       if (this.#target?.args.exchange !== exchange || this.#target.args.routingKey !== routingKey)
-        this.#target = publishTarget(exchange, routingKey);
+        this.#target = { ...publishTarget(exchange, routingKey), isKept: true };
       this.#channel.publish(this.#target, properties, body, (outcome) => done(REFUSALS[outcome]));
     } catch (caught) {
       done(reasonOf(caught));

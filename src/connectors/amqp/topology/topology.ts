@@ -38,6 +38,8 @@ import { Vhost } from './vhost.js';
 export interface Delays {
   /** The virtual host's queue. Undefined while it is missing; such messages are then unroutable. */
   queuesOf(vhost: Vhost): readonly [Queue] | undefined;
+  /** The metadata by which a waiting message's later events are linked to its publish. */
+  metadataFor(publication: number): string;
   /** Creates or deletes that queue, as the exchanges need it. It does not reject. */
   review(vhost: Vhost, isDeleted?: boolean): Promise<void>;
 }

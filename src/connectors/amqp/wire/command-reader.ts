@@ -15,6 +15,8 @@ export interface PublishMethod {
   readonly route: Buffer;
   /** The broker has set `mandatory` itself, to learn whether the message is routed. No client gets the message back. */
   readonly isTranslated?: true;
+  /** A shovel of this broker sends it, and keeps the message if it is returned or refused. */
+  readonly isKept?: true;
 }
 
 /** Receives whole commands. `properties` (flags and list) and `body` may be views of larger buffers. */

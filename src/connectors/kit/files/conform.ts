@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import { keepNumberText, NUMBER_TEXT } from '../../../base/exact-json.js';
+import { longIntegerAt, withLongIntegers, keepNumberText, NUMBER_TEXT } from '../../../base/exact-json.js';
 import { isTable, readShape, type Table } from '../schemas/read.js';
 import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.js';
 import type { Path, Problem } from './problem.js';
@@ -91,7 +91,7 @@ class Conversion {
       const text = item instanceof Unquoted ? item[NUMBER_TEXT] : undefined;
       if (text !== undefined) keepNumberText(copy, key, text);
     }
-    return copy;
+    return withLongIntegers(copy, value as Table);
   }
 
   #choice({ choices, isOpen }: ChoiceForm, value: unknown, path: Path): string | undefined {
@@ -126,7 +126,7 @@ class Conversion {
       const isEmptyText = item === null && field === undefined && itemForm === 'text';
       entries.push([field ?? key, isEmptyText ? '' : this.of(itemForm, item, [...path, key])]);
     }
-    return Object.fromEntries(entries);
+    return withLongIntegersOf(form, table, Object.fromEntries(entries));
   }
 
   #otherKey({ fields, others, misspelt }: MapForm, key: string, above: Path): void {
@@ -150,6 +150,16 @@ class Conversion {
         isWarning: misspelt === 'warning',
       });
   }
+}
+
+/** Returns `copy` with the digits of the long integers in `table`, except in the fields that are text. */
+function withLongIntegersOf(form: MapForm, table: Table, copy: Table): Table {
+  for (const key of Object.keys(table)) {
+    const value = longIntegerAt(table, key);
+    if (value !== undefined && (typeof copy[key] === 'number' || (form.fields[key] ?? form.others) === 'any'))
+      keepNumberText(copy, key, String(value));
+  }
+  return copy;
 }
 
 function fieldOf({ fields, anyCase }: MapForm, key: string): string | undefined {

@@ -1,3 +1,4 @@
+import { keepingNumbers } from '../../../base/exact-json.js';
 import { isJsonTooDeep } from '../../../base/json-depth.js';
 import { nestingError } from './expansion.js';
 import { ContentError, lineAt, pastingError } from './problem.js';
@@ -27,7 +28,8 @@ export function parseJson(text: string): unknown {
 export function tryJson(text: string): unknown {
   if (isJsonTooDeep(text)) return undefined;
   try {
-    return JSON.parse(text);
+    const value: unknown = JSON.parse(text);
+    return /\d{16}/.test(text) ? keepingNumbers(value, text) : value;
   } catch {
     return undefined;
   }

@@ -1,3 +1,4 @@
+import { longIntegerAt } from '../../../base/exact-json.js';
 import { isTable } from '../schemas/read.js';
 import type { Path, Problem } from './problem.js';
 import { Unquoted } from './scalars.js';
@@ -45,9 +46,18 @@ export function expandVariables(
   return { value: mapTexts(value, [], expandText), problems };
 }
 
-/** A copy of `value` that `expandVariables` turns back into `value`. */
+/** A copy of `value` that `expandVariables` turns back into `value`. It is for writing YAML, so long integers become bigints. */
 export function escapeVariables(value: unknown): unknown {
-  return mapTexts(value, [], (text) => text.replaceAll('${', () => '$${'));
+  return mapTexts(withBigints(value), [], (text) => text.replaceAll('${', () => '$${'));
+}
+
+function withBigints(value: unknown): unknown {
+  if (Array.isArray(value))
+    return value.map((item, index) => longIntegerAt(value, String(index)) ?? withBigints(item));
+  if (!isTable(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, item]) => [key, longIntegerAt(value, key) ?? withBigints(item)]),
+  );
 }
 
 /** A copy of `value` with `change` applied to every text and every key, except program code. */

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { stringifyExactJson } from '../../../base/exact-json.js';
+import { withLongIntegers, stringifyExactJson } from '../../../base/exact-json.js';
 import { isTable, isUnknownName, type Table } from './read.js';
 
 /** Text that is not empty. */
@@ -89,7 +89,7 @@ export function tableOf<T>(value: v.GenericSchema<unknown, T>) {
           addIssue({ message, path: [place, ...path] });
         }
       }
-      return Object.fromEntries(entries);
+      return withLongIntegers(Object.fromEntries(entries), dataset.value);
     }),
     // Lets the file reader see the type of the values.
     v.metadata({ tableOf: value }),

@@ -98,8 +98,7 @@ export class Publisher {
       if (error === undefined) {
         counters.published_messages_total++;
         if (direct.length > 0) this.#sendDirect(new DirectCopy(message, now), direct, trace);
-        if (!isMatched) counters.unmatched_messages_total++;
-        if (!isMatched) context.events.drop('unrouted', () => trace?.unmatched());
+        if (!isMatched) this.#reportUnmatched(trace, change !== undefined);
       } else change?.undo();
       publication.done(error ?? fullQueueError(publication, bridged, refused), isMatched);
     };
@@ -112,6 +111,13 @@ export class Publisher {
     if (change !== undefined) messages.push(change.record);
     if (state !== undefined) messages.push(state);
     writer.write({ messages, appends: bridged?.appends, acks: queued && fromInbox && [fromInbox], done });
+  }
+
+  #reportUnmatched(trace: PublishTrace | undefined, isStored: boolean): void {
+    const { context, counters } = this.#parts;
+    counters.unmatched_messages_total++;
+    if (!isStored) context.events.drop('unrouted', () => trace?.unmatched());
+    else if (trace !== undefined) context.events.traceRetained(trace.unmatched());
   }
 
   /** Sorts the subscribers of a message into those that get a queued copy and those that get it directly. */

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
+import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { Delivery, SettleReport } from '../../../core/queue-types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { ServiceBusConfig } from '../config.js';
@@ -88,7 +88,10 @@ export class Forwarder {
     if (target === undefined)
       throw new ServiceBusError('amqp:not-found', `The forwarding target '${path}' does not exist.`);
     checkSend(target, [message], config);
-    const { sends } = router.route(target, [message], sending);
+    const { sends } = router.route(target, [message], {
+      ...sending,
+      provenance: keptBySender(sending.provenance),
+    });
     await this.#replace(delivery, sends, {
       event: 'moved',
       target: target.channel,

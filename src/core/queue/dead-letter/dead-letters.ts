@@ -258,6 +258,7 @@ export class DeadLetters {
     queue: Queue,
     view: MessageView,
     provenance: Provenance | undefined,
+    isKept = false,
   ): readonly DeadLetterCopy[] | undefined {
     const target = targetOfRefused(queue);
     let copies: readonly DeadLetterCopy[] | undefined = [];
@@ -265,7 +266,10 @@ export class DeadLetters {
       copies = 'channel' in target ? [target] : this.#routes.copiesOfRefused(queue, target.route, view);
       if (copies !== undefined) queue.groupedQueue.deadLettered++;
     }
-    if (copies?.length === 0) countDrops(this.#core, queue, 'queue-full');
+    if (copies?.length === 0) {
+      if (isKept) return copies;
+      countDrops(this.#core, queue, 'queue-full');
+    }
     if (copies === undefined || !isReporting(this.#core)) return copies;
     reportSendRefused(this.#core, queue, { message: view, provenance }, copies);
     const onward = provenanceFrom(this.#core, queue, view);
@@ -274,14 +278,15 @@ export class DeadLetters {
 
   /** Dead-letters a message that a full queue rejected, if the queue is set to, without enqueuing it first. */
   refuse(queue: Queue, message: OutgoingMessage): void {
+    const isKept = message.provenance?.isKept === true;
     if (targetOfRefused(queue) === undefined && !isReporting(this.#core)) {
-      countDrops(this.#core, queue, 'queue-full');
+      if (!isKept) countDrops(this.#core, queue, 'queue-full');
       return;
     }
     const w = new ByteWriter(message.body.length + 256);
     encodeMessage(w, message, queue.groupedQueue.base.id, 0);
     const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
-    this.#routes.resend(queue, view, this.copiesOfRefused(queue, view, message.provenance) ?? []);
+    this.#routes.resend(queue, view, this.copiesOfRefused(queue, view, message.provenance, isKept) ?? []);
   }
 }
 

@@ -14,6 +14,7 @@ export interface Poller extends Holder {
   consumer: string | undefined;
   lastPollAt: number;
   inFlightMax: number | undefined;
+  hasSelector: boolean;
 }
 
 export interface PausedConsumer extends Holder {
@@ -43,7 +44,12 @@ export class Receivers {
 
   /** Notes a receive, and returns the number for its leases. */
   polled(
-    { consumer, connection, inFlightMax }: NamedConsumer & Pick<ReceiveRequest, 'inFlightMax'>,
+    {
+      consumer,
+      connection,
+      inFlightMax,
+      selector,
+    }: NamedConsumer & Pick<ReceiveRequest, 'inFlightMax' | 'selector'>,
     now: number,
   ): number {
     const pollers = (this.#pollers ??= new Map<string, Poller>());
@@ -51,12 +57,20 @@ export class Receivers {
     let poller = pollers.get(key);
     if (poller === undefined) {
       if (pollers.size >= REMEMBERED_MAX) pollers.delete(pollers.keys().next().value as string);
-      poller = { holder: ++this.#count, consumer, connection, lastPollAt: now, inFlightMax };
+      poller = {
+        holder: ++this.#count,
+        consumer,
+        connection,
+        lastPollAt: now,
+        inFlightMax,
+        hasSelector: false,
+      };
       pollers.set(key, poller);
     }
     poller.consumer = consumer;
     poller.lastPollAt = now;
     poller.inFlightMax = inFlightMax;
+    poller.hasSelector = selector !== undefined;
     this.lastPoller = poller;
     return poller.holder;
   }

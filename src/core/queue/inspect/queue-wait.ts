@@ -16,8 +16,10 @@ export function queueWaitOf(core: CoreContext, member: Queue, leases: QueueLease
     (one) =>
       (one.only ?? member.name) === member.name && (one.request.single !== true || queue.active === one),
   );
-  const free = consumers.find((one) => hungry(one) || one.loading);
-  if (free !== undefined) return { code: 'in-line', ...namesOf(free.request) };
+  const taking = consumers.filter((one) => hungry(one) || one.loading);
+  const free = taking.find(({ request }) => request.selector === undefined) ?? taking[0];
+  if (free !== undefined)
+    return { code: 'in-line', ...namesOf(free.request), hasSelector: free.request.selector !== undefined };
   const polling = pollingWaitOf(queue, core.clock.now());
   if (polling?.code === 'in-line') return polling;
   return consumersWaitOf(queue, consumers, leases) ?? absenceOf(queue, polling);
@@ -32,7 +34,9 @@ function pollingWaitOf(queue: GroupedQueue, now: number): Wait | undefined {
     return { code: 'not-polled', ...last };
   const count = queue.inFlight.size;
   const isAtLimit = count > 0 && count >= (poller.inFlightMax ?? Infinity);
-  return isAtLimit ? { code: 'in-flight-limit', count } : { code: 'in-line', ...last };
+  return isAtLimit
+    ? { code: 'in-flight-limit', count }
+    : { code: 'in-line', ...last, hasSelector: poller.hasSelector };
 }
 
 /** Describes consumers that all lack credit. Undefined if there are none. */

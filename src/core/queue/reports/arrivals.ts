@@ -112,7 +112,8 @@ export function reportSent(
 function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: SendOutcome): void {
   const isCopy = message.provenance?.source !== undefined;
   // A full queue has reported its refusal.
-  if (!outcome.ok && (!isCopy || outcome.error.kind === 'limit')) return;
+  if (!outcome.ok && (!isCopy || outcome.error.kind === 'limit' || message.provenance?.isKept === true))
+    return;
   const place = placeNamed(core, outcome.ok ? outcome.channel : message.channel);
   // The publisher of a duplicate gets the id of the first message.
   const id = outcome.ok && !isCopy ? outcome.id : message.id;

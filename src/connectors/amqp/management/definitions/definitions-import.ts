@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
+import { withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../kit/schemas/read.js';
 import { isPluginKey } from '../../mapping/policy-definition.js';
@@ -306,5 +307,6 @@ function textOf(item: Table, field: string): string {
 }
 
 function without(values: Table, keys: readonly string[]): Table {
-  return Object.fromEntries(Object.entries(values).filter(([key]) => !keys.includes(key)));
+  const kept = Object.entries(values).filter(([key]) => !keys.includes(key));
+  return withLongIntegers(Object.fromEntries(kept), values);
 }

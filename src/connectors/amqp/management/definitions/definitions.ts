@@ -1,11 +1,12 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { stringifyExactJson } from '../../../../base/exact-json.js';
 import type { Log } from '../../../../base/log.js';
 import type { Table } from '../../../kit/schemas/read.js';
 import { FREE_ACCESS } from '../../access/access-policy.js';
 import type { LocalAccess } from '../../access/local-access.js';
 import type { ConnectionContext } from '../../connection/context.js';
-import { tableToJson } from '../../mapping/json-headers.js';
+import { tableToExactJson } from '../../mapping/json-headers.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { Api } from '../api.js';
 import { readDefinitions, uploadedFile } from './definitions-file.js';
@@ -27,9 +28,9 @@ export function definitionRoutes(api: Api): readonly Route[] {
   const upload = async (call: ApiCall, vhost?: Vhost): Promise<ApiAnswer> =>
     reportOf(await importDefinitions(api, call, call.body, vhost?.name));
   return [
-    adminRoute('GET', 'definitions', () => ({ body: exportAll(api) })),
+    adminRoute('GET', 'definitions', () => ({ body: encodeJson(exportAll(api)) })),
     adminRoute('GET', 'definitions/:', (call) => ({
-      body: { ...head(api), ...partsOf(api, vhostOf(call), false) },
+      body: encodeJson({ ...head(api), ...partsOf(api, vhostOf(call), false) }),
     })),
     { ...adminRoute('POST', 'definitions', (call) => upload(call)), parse },
     { ...adminRoute('POST', 'definitions/:', (call) => upload(call, vhostOf(call))), parse },
@@ -54,7 +55,7 @@ export async function importAtStart(context: ConnectionContext, users: LocalAcce
   for (const file of path === '' ? [] : await filesAt(path, context.log))
     await load(`CONNECTORS_AMQP_DEFINITIONS_FILE (${file})`, () => readFile(file));
   for (const [index, definitions] of inlineDefinitions.entries())
-    await load(`connectors.amqp.inlineDefinitions[${index}]`, () => Buffer.from(JSON.stringify(definitions)));
+    await load(`connectors.amqp.inlineDefinitions[${index}]`, () => encodeJson(definitions));
 }
 
 /** The JSON files of a folder by name, or the path itself. Hidden entries are skipped, because a Kubernetes volume has copies in them. */
@@ -69,6 +70,10 @@ async function filesAt(path: string, log: Log): Promise<readonly string[]> {
   else if (others.length > 0)
     log.warn(`Only the .json files in ${path} are loaded as RabbitMQ definitions, not ${others.join(', ')}`);
   return files.map((name) => join(path, name));
+}
+
+function encodeJson(definitions: object): Buffer {
+  return Buffer.from(stringifyExactJson(definitions));
 }
 
 function parseFile(api: Api, file: Buffer): Table {
@@ -161,7 +166,7 @@ function partsOf(api: Api, vhost: Vhost, named: boolean): Parts {
       durable,
       auto_delete: autoDelete,
       type,
-      arguments: tableToJson(table),
+      arguments: tableToExactJson(table),
     })),
     exchanges: exchanges.map(({ name, type, durable, autoDelete, internal, arguments: table }) => ({
       name,
@@ -170,7 +175,7 @@ function partsOf(api: Api, vhost: Vhost, named: boolean): Parts {
       durable,
       auto_delete: autoDelete,
       internal,
-      arguments: tableToJson(table),
+      arguments: tableToExactJson(table),
     })),
     bindings: bindings.map(({ source, destination, routingKey, arguments: table }) => ({
       source,
@@ -178,7 +183,7 @@ function partsOf(api: Api, vhost: Vhost, named: boolean): Parts {
       destination: destination.name,
       destination_type: destination.kind,
       routing_key: routingKey,
-      arguments: tableToJson(table),
+      arguments: tableToExactJson(table),
     })),
   };
 }

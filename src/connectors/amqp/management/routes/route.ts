@@ -16,6 +16,7 @@ export interface ApiCall {
 /** `status` defaults to 200, or to 204 if there is no body. */
 export interface ApiAnswer {
   readonly status?: number;
+  /** A Buffer holds JSON that is encoded already. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
 }
