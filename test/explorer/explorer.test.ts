@@ -1,0 +1,80 @@
+import { afterAll, describe, expect, it, vi } from 'vitest';
+import { natsMissing } from '../support/cluster/nats-server.js';
+import { scaled, seedOr } from '../support/harness/switches.js';
+import { nativeClient } from './clients/native.js';
+import { Explorer, formatFailure } from './explorer.js';
+import { KINDS } from './model/kinds/index.js';
+import { kindName } from './model/model.js';
+import { formatScript, type Message, type Script } from './script.js';
+
+vi.setConfig({ testTimeout: 600_000 });
+
+const seeds = (first: number, count: number): number[] => Array.from({ length: count }, (_, i) => first + i);
+
+function useExplorer(isCluster: boolean): Explorer {
+  const explorer = new Explorer({ isCluster });
+  afterAll(() => explorer.close());
+  return explorer;
+}
+
+function testSeeds(explorer: Explorer, first: number, count: number): void {
+  it.each(seeds(seedOr(first), scaled(count)))('keeps every message of seed %i', async (seed) => {
+    const failure = await explorer.run(explorer.generate(seed));
+    if (failure) expect.fail(formatFailure(failure));
+  });
+}
+
+describe('one node', () => testSeeds(useExplorer(false), 1, 70));
+
+describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 6));
+
+describe('the explorer', () => {
+  const explorer = useExplorer(false);
+  const script: Script = {
+    seed: 0,
+    isCluster: false,
+    hasBridge: false,
+    steps: [
+      { do: 'create', name: 'native-log_1' },
+      { do: 'create', name: 'native-queue_2' },
+      { do: 'send', to: 'native-log_1', via: 'admin', messages: [{ body: '#1' }] },
+      { do: 'send', to: 'native-queue_2', via: 'native', messages: [{ body: '#2', attributes: [['a', 'v']] }, { body: '#3' }, { body: '#4' }] },
+      { do: 'receive', from: 'native-queue_2', via: 'native', outcomes: ['ack'] },
+    ],
+  };
+  const honest = { ...nativeClient };
+
+  /** The broker gets other messages than the model does. */
+  function plant(change: (messages: readonly Message[]) => Message[]): void {
+    vi.spyOn(nativeClient, 'send').mockImplementation(async (world, send) => {
+      await honest.send!(world, { ...send, messages: change(send.messages) });
+      return send.messages.map(() => true);
+    });
+  }
+
+  it.each<[string, Parameters<typeof plant>[0]]>([
+    ['lost', (messages) => messages.slice(1)],
+    ['altered', (messages) => messages.map(({ body }) => ({ body }))],
+    ['reordered', (messages) => messages.toReversed()],
+    ['repeated', (messages) => [...messages, messages[0]!]],
+  ])('finds a message that is %s in a real broker', async (verdict, change) => {
+    plant(change);
+    // Wrong counts never come right, so waiting for them would only cost time.
+    const failure = await explorer.run(script, verdict === 'lost' || verdict === 'repeated' ? 1000 : undefined);
+    expect(failure?.verdict).toBe(verdict === 'repeated' ? 'surplus' : verdict);
+  });
+
+  it('shrinks a failure to a script that can be replayed', async () => {
+    plant((messages) => messages.map((one) => (one.body === '#2' ? { body: 'other' } : one)));
+    const shrunk = await explorer.shrink((await explorer.run(script))!, Infinity);
+    expect(shrunk.script.steps).toEqual([script.steps[1], { ...script.steps[3], messages: [{ body: '#2' }] }, script.steps[4]]);
+    expect((await explorer.run(JSON.parse(formatScript(shrunk.script))))?.verdict).toBe('altered');
+  });
+
+  it('generates every kind, and the same script for the same seed', () => {
+    const steps = seeds(0, 200).flatMap((seed) => explorer.generate(seed).steps);
+    const created = steps.flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));
+    expect(new Set(created)).toEqual(new Set(Object.keys(KINDS).filter((name) => 'generate' in KINDS[name]!)));
+    expect(explorer.generate(7)).toEqual(explorer.generate(7));
+  });
+});

@@ -1,0 +1,137 @@
+import fc from 'fast-check';
+import { Violation, type Verdict } from './compare.js';
+import { Scripts } from './generate/scripts.js';
+import { awaitInvariants, toViolation } from './invariants.js';
+import { KNOWN_FAULTS, type KnownFault } from './known-faults.js';
+import { predict } from './model/steps.js';
+import { perform } from './perform.js';
+import { formatScript, type Script } from './script.js';
+import { Broker } from './world/broker.js';
+import { deleteEverything } from './world/resources.js';
+import { World } from './world/world.js';
+
+const PATIENCE_MS = 30_000;
+/** A candidate that fails only for lack of time does no harm, because the shrunk script runs again with full patience. */
+const SHRINKING_PATIENCE_MS = 1_000;
+/** The model leaves five minutes of real time before a timer that it takes for pending fires. */
+const SCRIPT_MS_MAX = 280_000;
+const FAILOVERS_MAX = 2;
+const LOG_LINES_MAX = 5;
+
+export interface Options {
+  readonly isCluster?: boolean | undefined;
+  /** The folder of another built checkout. */
+  readonly build?: string | undefined;
+  readonly faults?: readonly KnownFault[];
+  readonly patienceMs?: number | undefined;
+}
+
+export interface Failure {
+  /** It ends with the step that failed. */
+  readonly script: Script;
+  readonly verdict: Verdict;
+  readonly message: string;
+  /** The broker's last warnings and errors. */
+  readonly log: readonly string[];
+}
+
+export function formatFailure({ script, verdict, message, log }: Failure): string {
+  return [`Seed ${script.seed}: ${verdict}: ${message}`, formatScript(script), ...log.map((line) => `log: ${line}`)].join('\n');
+}
+
+function withDeadline(work: Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Violation('stuck', 'The script did not end')), SCRIPT_MS_MAX);
+    void work.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+/** Runs scripts one after another. They share a broker, because a start costs more than most scripts. */
+export class Explorer {
+  readonly #options: Options;
+  readonly #faults: readonly KnownFault[];
+  #broker: Broker | undefined;
+  #runs = 0;
+
+  constructor(options: Options = {}) {
+    this.#options = options;
+    this.#faults = options.faults ?? KNOWN_FAULTS;
+  }
+
+  generate(seed: number): Script {
+    return fc.sample(this.#scripts(seed), { seed, numRuns: 1 })[0]!;
+  }
+
+  async run(script: Script, patienceMs = this.#options.patienceMs ?? PATIENCE_MS): Promise<Failure | undefined> {
+    for (let failovers = 0; ; failovers++) {
+      const broker = await this.#brokerFor(script);
+      const failure = await this.#runOn(new World(broker, { faults: this.#faults, patienceMs }), script);
+      if (failure === undefined) return undefined;
+      const isDisturbed = await broker.hasFailedOver();
+      if (isDisturbed || !(await broker.reset())) await this.close();
+      if (!isDisturbed || failovers === FAILOVERS_MAX) return failure;
+      console.warn(`Seed ${script.seed} runs again, because a leader changed by itself. It had failed with: ${failure.message}`);
+    }
+  }
+
+  /** The shortest script with the same verdict that can be found in this time. */
+  async shrink(failure: Failure, timeMs: number): Promise<Failure> {
+    const end = performance.now() + timeMs;
+    let shortest = failure;
+    const passes = fc.asyncProperty(this.#scripts(failure.script.seed), async (script) => {
+      if (script === failure.script) return false;
+      const found = performance.now() < end ? await this.run(script, SHRINKING_PATIENCE_MS) : undefined;
+      if (found?.verdict !== failure.verdict) return true;
+      shortest = found;
+      return false;
+    });
+    await fc.check(passes, { examples: [[failure.script]], numRuns: 1 });
+    await this.close();
+    return shortest === failure ? failure : ((await this.run(shortest.script)) ?? failure);
+  }
+
+  async close(): Promise<void> {
+    await this.#broker?.remove();
+    this.#broker = undefined;
+  }
+
+  #scripts(seed: number): Scripts {
+    return new Scripts(seed, this.#options.isCluster ?? false, this.#faults);
+  }
+
+  async #brokerFor({ isCluster, hasBridge }: Script): Promise<Broker> {
+    if (this.#broker?.setup.isCluster === isCluster && this.#broker.setup.hasBridge === hasBridge) return this.#broker;
+    await this.close();
+    const broker = (this.#broker = new Broker({ isCluster, hasBridge }, this.#options.build));
+    await broker.start();
+    return broker;
+  }
+
+  async #runOn(world: World, script: Script): Promise<Failure | undefined> {
+    // Each run has names of its own, so that nothing that the broker remembers of an earlier one can matter.
+    const suffix = `-run${++this.#runs}`;
+    const { steps } = JSON.parse(JSON.stringify(script).replace(/[a-z]_\d+/g, `$&${suffix}`)) as Script;
+    const oldLines = new Set(world.broker.complaints());
+    const play = async (): Promise<void> => {
+      world.connectProxies();
+      for (const step of steps) {
+        await perform(world, step, predict(world.model, step));
+        await awaitInvariants(world);
+      }
+      world.readLogs.clear();
+      await awaitInvariants(world);
+      await world.closeClients();
+      await deleteEverything(world);
+    };
+    try {
+      await withDeadline(play());
+      return undefined;
+    } catch (error) {
+      const { verdict, message } = toViolation(error);
+      const log = world.broker.complaints().filter((line) => !oldLines.has(line)).slice(-LOG_LINES_MAX);
+      return { script: { ...script, steps: script.steps.slice(0, world.model.step) }, verdict, message: message.replaceAll(suffix, ''), log };
+    } finally {
+      void world.close();
+    }
+  }
+}

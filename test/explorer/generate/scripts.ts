@@ -1,0 +1,86 @@
+import { Arbitrary, Stream, Value, type Random } from 'fast-check';
+import type { KnownFault } from '../known-faults.js';
+import type { Message, Script, Send, Step } from '../script.js';
+import { Builder } from './builder.js';
+import { Plan } from './plan.js';
+
+/** The bridge is a setting of the broker, so neighbouring seeds agree on it and can share one. */
+const SEEDS_PER_SETUP = 25;
+
+/** The list without one stretch of it: long stretches first, and the end first. */
+function* shorter<T>(items: readonly T[]): Generator<T[]> {
+  for (let size = items.length >> 1; size > 0; size >>= 1)
+    for (let end = items.length; end > 0; end -= size) yield items.filter((_, i) => i < end - size || i >= end);
+}
+
+function* withoutOneField<T extends object>(value: T, required: readonly string[]): Generator<T> {
+  for (const field of Object.keys(value)) if (!required.includes(field)) yield { ...value, [field]: undefined };
+}
+
+function* simplerMessages(message: Message): Generator<Message> {
+  yield* withoutOneField(message, ['body']);
+  for (const attributes of shorter(message.attributes ?? [])) yield { ...message, attributes };
+}
+
+function* simplerSends<T extends Send>(send: T): Generator<T> {
+  for (const messages of shorter(send.messages)) yield { ...send, messages };
+  yield* withoutOneField(send, ['do', 'to', 'via', 'messages']);
+  for (const [i, message] of send.messages.entries())
+    for (const simpler of simplerMessages(message)) yield { ...send, messages: send.messages.with(i, simpler) };
+}
+
+function* simplerSteps(step: Step): Generator<Step> {
+  if (step.do === 'send') yield* simplerSends(step);
+  if (step.do === 'create') yield* withoutOneField(step, ['do', 'name', 'from', 'to']);
+  if (step.do === 'receive') for (const outcomes of shorter(step.outcomes)) yield { ...step, outcomes };
+  if (step.do === 'restart' && step.declare) yield { do: 'create', ...step.declare };
+  if (step.do === 'kill' && step.after) {
+    yield { do: 'send', ...step.after };
+    for (const after of simplerSends(step.after)) yield { ...step, after };
+  }
+}
+
+function* candidates(steps: readonly Step[]): Generator<readonly Step[]> {
+  // A resource takes the steps that need it along, so this shortens a script fastest.
+  for (const step of steps) if (step.do === 'create') yield steps.filter((other) => other !== step);
+  yield* shorter(steps);
+  for (const [i, step] of steps.entries()) for (const simpler of simplerSteps(step)) yield steps.with(i, simpler);
+}
+
+/** Scripts for fast-check. They are built and shrunk along the model, so that every one of them has a single right result. */
+export class Scripts extends Arbitrary<Script> {
+  readonly #head: Omit<Script, 'steps'>;
+  readonly #faults: readonly KnownFault[];
+  readonly #tried = new Set<string>();
+
+  constructor(seed: number, isCluster: boolean, faults: readonly KnownFault[]) {
+    super();
+    this.#head = { seed, isCluster, hasBridge: Math.floor(seed / SEEDS_PER_SETUP) % 2 === 1 };
+    this.#faults = faults;
+  }
+
+  generate(random: Random): Value<Script> {
+    const plan = new Plan(this.#head, this.#faults);
+    new Builder(random, plan).build();
+    return new Value({ ...this.#head, steps: plan.steps }, undefined);
+  }
+
+  canShrinkWithoutContext(value: unknown): value is Script {
+    return typeof value === 'object' && value !== null && 'steps' in value;
+  }
+
+  shrink(script: Script): Stream<Value<Script>> {
+    return new Stream(this.#shrunk(script));
+  }
+
+  *#shrunk(script: Script): Generator<Value<Script>> {
+    for (const steps of candidates(script.steps)) {
+      const plan = new Plan(script, this.#faults);
+      for (const step of steps) plan.add(step);
+      const text = JSON.stringify(plan.steps);
+      if (this.#tried.has(text)) continue;
+      this.#tried.add(text);
+      yield new Value({ ...script, steps: plan.steps }, undefined);
+    }
+  }
+}

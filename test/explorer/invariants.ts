@@ -1,0 +1,95 @@
+/* What must become true after every step. The next step begins only then. */
+import { CLIENTS } from './clients/index.js';
+import { compare, Violation } from './compare.js';
+import { excuse } from './known-faults.js';
+import { backlogHolder, routeName } from './model/kinds/cross-protocol.js';
+import { kindName } from './model/model.js';
+import { seenBy } from './model/steps.js';
+import type { World } from './world/world.js';
+
+type Invariant = (world: World) => Promise<Violation | undefined>;
+
+/** The broker keeps state in these queues, such as wills and deduplication ids. */
+const STATE_QUEUES = /^mqtt\.~state$|^sns\..*\.fifo$/;
+
+interface QueueCounts {
+  readonly channel: string;
+  readonly ready: number;
+  readonly inFlight: number;
+  readonly delayed: number;
+}
+
+export async function countQueues({ broker }: World): Promise<Map<string, QueueCounts>> {
+  const { queues } = await broker.api<{ queues: QueueCounts[] }>('GET', '/queues');
+  return new Map(queues.map((queue) => [queue.channel, queue]));
+}
+
+/** Each queue holds as many messages as in the model, and the broker's own queues hold none. The step `receive` compares their content. */
+const queuesHoldTheirMessages: Invariant = async (world) => {
+  const { model } = world;
+  const counts = await countQueues(world);
+  for (const queue of model.all().filter(({ name }) => model.kind(name).role === 'queue')) {
+    const channel = model.channel(queue.name);
+    if (!counts.has(channel) && model.kind(queue.name).define) return new Violation('lost', `${queue.name} no longer exists`);
+    const { ready = 0, inFlight = 0, delayed = 0 } = counts.get(channel) ?? {};
+    counts.delete(channel);
+    const expected = model.ready(queue);
+    const text = `${queue.name} has ${ready} ready, ${inFlight} in flight and ${delayed} delayed, but must have ${expected.length} ready`;
+    if (ready + inFlight < expected.length) return new Violation('lost', text);
+    if (ready + inFlight > expected.length && !expected.some((copy) => copy.mayRepeat)) return new Violation('surplus', text);
+    const mayHold = model.movers(queue).length > 0 || kindName(queue.name) === 'mqtt-session';
+    if (inFlight > 0 && !mayHold) return new Violation('restless', text);
+  }
+  const busy = [...counts.values()].filter(({ channel, ready, inFlight }) => ready + inFlight > 0 && !STATE_QUEUES.test(channel));
+  const backlogs = model.all('route').filter(({ from }) => model.kind(from!).role === 'topic').flatMap((route) => model.ready(route));
+  if (busy.reduce((sum, { ready, inFlight }) => sum + ready + inFlight, 0) <= backlogs.length) return undefined;
+  return new Violation('restless', `Messages remain in ${JSON.stringify(busy, ['channel', 'ready', 'inFlight'])}`);
+};
+
+const routesHaveCaughtUp: Invariant = async ({ broker, model }) => {
+  for (const route of model.all('route')) {
+    if (model.copies(backlogHolder(route, model)).length > 0) continue;
+    const { stats } = await broker.api<{ stats: { backlog?: number } }>('GET', `/resources/route/${routeName(route, model)}`);
+    if (stats.backlog !== 0) return new Violation('restless', `${route.name} has a backlog of ${String(stats.backlog)}`);
+  }
+  return undefined;
+};
+
+const outboxesAreEmpty: Invariant = async ({ broker }) => {
+  const count = await broker.countOutbox();
+  return count === 0 ? undefined : new Violation('restless', `${count} messages wait for another partition`);
+};
+
+/** Reading changes no log, so a client reads each one whenever the model's copy has changed. */
+const logsHoldTheirMessages: Invariant = async (world) => {
+  const { model, readLogs, rules } = world;
+  for (const log of model.all().filter(({ name }) => model.kind(name).role === 'log')) {
+    const state = JSON.stringify([model.now, model.copies(log)]);
+    if (readLogs.get(log.name) === state) continue;
+    const via = model.kind(log.name).receivers![0]!;
+    const expected = excuse(rules.faults, model.copies(log).map((copy) => seenBy(via, copy)));
+    // Retention can remove the record that a reader is about to fetch, so an error is tried again too.
+    const violation = await CLIENTS[via].read!(world, log).then((received) => compare(log.name, expected, received), toViolation);
+    if (violation) return violation;
+    readLogs.set(log.name, state);
+  }
+  return undefined;
+};
+
+const INVARIANTS: readonly Invariant[] = [queuesHoldTheirMessages, routesHaveCaughtUp, outboxesAreEmpty, logsHoldTheirMessages];
+
+export function toViolation(error: unknown): Violation {
+  return error instanceof Violation ? error : new Violation('error', String(error));
+}
+
+/** The answers of a cluster are not of one moment, and could all miss a message that is moving. So they must hold twice in a row. */
+export function awaitInvariants(world: World): Promise<void> {
+  const checks = world.broker.setup.isCluster ? [...INVARIANTS, ...INVARIANTS] : INVARIANTS;
+  return world.untilNo(async () => {
+    for (const invariant of checks) {
+      const violation = await invariant(world).catch(toViolation);
+      if (violation) return violation;
+    }
+    return undefined;
+  });
+}

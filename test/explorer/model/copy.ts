@@ -1,0 +1,132 @@
+import { isUtf8 } from 'node:buffer';
+import { PROPERTIES, toBytes, type Attribute, type Filter, type Message, type Optional, type Property, type Protocol } from '../script.js';
+
+/** JSON that the broker has put around a body: SNS's notification, an event, or the detail that stands for text or bytes. */
+export type Envelope = 'notification' | 'event' | 'text' | 'bytes';
+
+/** What a receiver must get. A field that is undefined is not compared. */
+export interface Expected extends Message, Optional<{
+  /** The outermost comes first. */
+  envelopes: readonly Envelope[];
+  /** Messages of one lane must arrive in order. They have the same key and took the same path. */
+  lane: string;
+  /** Retention or compaction may have removed it. */
+  isOptional: boolean;
+  /** It was on an at-least-once path during a crash. */
+  mayRepeat: boolean;
+}> {}
+
+/** One message at one place in the model. Times are in minutes. */
+export interface Copy extends Expected, Optional<{
+  /** The number of the step in which it arrived. */
+  step: number;
+  storedAt: number;
+  dueAt: number;
+  expiresAt: number;
+  /** Undefined if a route or a shovel may have held it. */
+  deliveries: number;
+  /** The AMQP queues that have dead-lettered it since its last rejection. */
+  diedIn: readonly string[];
+  /** Service Bus's forwards since the last route. */
+  forwards: number;
+  /** It was sent or is read through an alias. */
+  isAliased: boolean;
+  /** Dead-lettering or a bridge has added attributes, which the model does not list. */
+  hasAddedAttributes: boolean;
+}> {
+  /** The protocols whose form it has had: the sender's first, and the current one last. */
+  readonly protocols: readonly Protocol[];
+  /** The number of routes that it has passed. */
+  readonly hops: number;
+}
+
+/** A step is not possible, or has a result that depends on a race or that no protocol defines. Scripts have no such steps. */
+export class Undetermined extends Error {}
+
+export function assume(condition: boolean, what: string): asserts condition {
+  if (!condition) throw new Undetermined(`The model assumes that ${what}`);
+}
+
+/** The properties for which a protocol has a field. */
+export const FIELDS: Readonly<Record<Protocol, readonly Property[]>> = {
+  aws: [],
+  pubsub: [],
+  native: [],
+  amqp: ['id', 'contentType', 'correlationId'],
+  servicebus: ['id', 'contentType', 'correlationId'],
+  mqtt: ['contentType', 'correlationId'],
+  kafka: ['time'],
+};
+
+/** In another protocol, attributes are text, and the last of a name counts. */
+export function convert(copy: Copy, protocol: Protocol): Copy {
+  const source = copy.protocols.at(-1)!;
+  if (source === protocol) return copy;
+  const lost = PROPERTIES.filter((one) => one !== 'time' && !(FIELDS[protocol].includes(one) && FIELDS[source].includes(one)));
+  return {
+    ...copy,
+    ...Object.fromEntries(lost.map((property) => [property, undefined])),
+    attributes: [...new Map(copy.attributes?.map(([name, value]) => [name, value]))],
+    protocols: [...copy.protocols, protocol],
+  };
+}
+
+/** What a client of this protocol must get. */
+export function viewAs(stored: Copy, protocol: Protocol): Copy {
+  const copy = convert(stored, protocol);
+  const isSenders = copy.protocols[0] === protocol;
+  const hidden = PROPERTIES.filter((property) => !FIELDS[protocol].includes(property));
+  const isKeyKept = (isSenders && protocol === 'kafka') || /^k\d$/.test(copy.key ?? '');
+  return {
+    ...copy,
+    ...Object.fromEntries(hidden.map((property) => [property, undefined])),
+    body: isSenders && copy.envelopes === undefined ? copy.body : (copy.body ?? ''),
+    key: isKeyKept ? copy.key : undefined,
+  };
+}
+
+/** Narrows the lane to the messages that share this part of the path. */
+export function through(copy: Copy, part: string | undefined): Copy {
+  return { ...copy, lane: copy.lane && `${copy.lane} ${JSON.stringify(part ?? null)}` };
+}
+
+export function unordered(copy: Copy): Copy {
+  return { ...copy, lane: undefined };
+}
+
+export function wrap(copy: Copy, ...envelopes: Envelope[]): Copy {
+  assume((copy.envelopes?.length ?? 0) < 5, 'envelopes add little to the size');
+  return { ...copy, attributes: [], envelopes: [...envelopes, ...(copy.envelopes ?? [])] };
+}
+
+export function findAttribute({ attributes }: Message, name: string): Attribute | undefined {
+  return attributes?.findLast(([one]) => one === name);
+}
+
+export function matches(filter: Filter | undefined, message: Message): boolean {
+  if (filter === undefined) return true;
+  if (filter === 'red') return findAttribute(message, 'colour')?.[1] === 'red';
+  const [, total, type] = findAttribute(message, 'total') ?? [];
+  return type !== undefined && (filter === 'large' ? Number(total) > 100 : Number(total) < 100);
+}
+
+export function isText(copy: Expected): boolean {
+  return copy.envelopes !== undefined || isUtf8(Buffer.from(copy.body ?? '', 'latin1'));
+}
+
+export function isEmpty(copy: Expected): boolean {
+  return copy.envelopes === undefined && !copy.body;
+}
+
+/** More than attributes, envelopes and framing add to any generated body. */
+export const OVERHEAD_BYTES_MAX = 16_384;
+export const MIB = 2 ** 20;
+
+/** `counts` says what the limit applies to: the body, also the attributes, or the whole encoded message. */
+export function exceeds(copy: Copy, limit: number, counts: 'body' | 'attributes' | 'all'): boolean {
+  const bytes = toBytes(copy.body).length;
+  const isBare = counts === 'attributes' && !copy.attributes?.length && copy.key === undefined && copy.hops === 0;
+  const isExact = copy.envelopes === undefined && (counts === 'body' || isBare);
+  assume(isExact || bytes > limit || bytes <= limit - OVERHEAD_BYTES_MAX, 'overhead does not decide about a limit');
+  return bytes > limit;
+}

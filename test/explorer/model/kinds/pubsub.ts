@@ -1,0 +1,66 @@
+import { assume, exceeds, isEmpty, matches, MIB, through, unordered } from '../copy.js';
+import type { Kind } from '../model.js';
+
+const DELIVERIES_MIN = 5;
+
+export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
+  'pubsub-topic': {
+    protocol: 'pubsub',
+    role: 'topic',
+    senders: ['pubsub'],
+    bytesMax: MIB,
+    declaredAt: 'connectors.pubSub.topics',
+    generate: () => ({}),
+    channel: ({ name }) => `gcp.${name}`,
+    define: ({ name }) => ({ name }),
+    refuses(_self, copy) {
+      const isBlank = isEmpty(copy) && !copy.attributes?.length;
+      assume(!isBlank || copy.hops === 0, "a route's own attributes do not decide");
+      return isBlank || exceeds(copy, MIB, 'attributes');
+    },
+  },
+
+  'pubsub-subscription': {
+    protocol: 'pubsub',
+    role: 'queue',
+    receivers: ['pubsub'],
+    declaredAt: 'connectors.pubSub.subscriptions',
+    generate(dice) {
+      const from = dice.some('pubsub-topic');
+      const deadLetter = dice.maybeSome('pubsub-topic');
+      return {
+        from,
+        deadLetter,
+        maxDeliveries: deadLetter === undefined ? undefined : DELIVERIES_MIN,
+        type: dice.maybe('exactly-once'),
+        filter: dice.maybe('red'),
+        isGrouped: deadLetter === undefined ? dice.pick([true, undefined]) : undefined,
+        ttlMinutes: dice.maybe(15),
+      };
+    },
+    channel: ({ name }) => `gcp.sub.${name}`,
+    define: (self) => ({
+      name: self.name,
+      topic: self.from,
+      ackDeadlineSeconds: 300,
+      filter: self.filter && 'attributes.colour = "red"',
+      enableMessageOrdering: self.isGrouped,
+      enableExactlyOnceDelivery: self.type === 'exactly-once',
+      messageRetentionDuration: self.ttlMinutes && `${self.ttlMinutes * 60}s`,
+      deadLetterPolicy: self.deadLetter && {
+        deadLetterTopic: `projects/explorer/topics/${self.deadLetter}`,
+        maxDeliveryAttempts: self.maxDeliveries,
+      },
+    }),
+    check(self) {
+      assume((self.deadLetter === undefined) === (self.maxDeliveries === undefined), 'a dead-letter policy is whole');
+      assume(self.deadLetter !== self.from, 'dead letters go to another topic');
+    },
+    offer(self, copy, model) {
+      if (matches(self.filter, copy)) model.store(self, self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy));
+    },
+    deadLetter(self, copy, model, death) {
+      if (death !== 'expired') model.publish(self.deadLetter!, { ...copy, hasAddedAttributes: true });
+    },
+  },
+};

@@ -1,0 +1,242 @@
+import type { ClientName, Protocol, Resource, Settings, Setup } from '../script.js';
+import { assume, unordered, type Copy } from './copy.js';
+
+/** Random choices, for a kind's `generate`. */
+export interface Dice {
+  pick<const T>(values: readonly T[]): T;
+  /** One of the values, or more often undefined. */
+  maybe<const T>(...values: readonly T[]): T | undefined;
+  /** The name of a resource of one of these kinds, which is created if need be. */
+  some(...kinds: readonly string[]): string;
+  maybeSome(...kinds: readonly string[]): string | undefined;
+  /** The same, among the kinds of the system's protocols. */
+  any(test: (kind: Kind) => boolean): string;
+}
+
+export type Death = 'rejected' | 'expired' | 'deliveries' | 'length';
+
+/** All that the explorer knows about one kind of resource. */
+export interface Kind {
+  readonly protocol: Protocol;
+  /** Queues and logs keep messages. An alias stands for the queue in `to`. */
+  readonly role: 'queue' | 'log' | 'topic' | 'link' | 'alias';
+  readonly senders?: readonly ClientName[];
+  readonly receivers?: readonly ClientName[];
+  readonly editable?: readonly (keyof Settings)[];
+  /** Its list in the configuration file. */
+  readonly declaredAt?: string;
+  /** The kind of a resource that comes and goes with this one. */
+  readonly child?: string;
+  /** The references whose deletion also deletes this resource, and those that may lead nowhere. Others prevent the deletion. */
+  readonly goesWith?: readonly Reference[];
+  readonly outlives?: readonly Reference[];
+  /** The size limit, beside which bodies are generated. */
+  readonly bytesMax?: number;
+  generate?(dice: Dice): Settings;
+  /** Its definition in the admin API and the configuration file. */
+  define?(self: Resource, model: Model): object;
+  channel?(self: Resource, model: Model): string;
+  /** Calls `assume` for what must hold after every step. */
+  check?(self: Resource, model: Model): void;
+  /** Whether a sender gets an error. */
+  refuses?(self: Resource, copy: Copy, model: Model): boolean;
+  /** Default: a queue or log stores the message, and a topic offers it to all that have it as `from`. */
+  accept?(self: Resource, copy: Copy, model: Model): void;
+  /** The subscription, rule or route gets a message of its `from`. */
+  offer?(self: Resource, copy: Copy, model: Model): void;
+  /** Default: the message is dropped. */
+  deadLetter?(self: Resource, copy: Copy, model: Model, death: Death): void;
+  /** Does what happens without a client. It is called until nothing moves any more. */
+  run?(self: Resource, model: Model): void;
+}
+
+export const REFERENCES = ['from', 'to', 'deadLetter'] as const;
+type Reference = (typeof REFERENCES)[number];
+
+/** A message that a route has got from its source, or has taken to its target. */
+export interface Passage {
+  readonly route: Resource;
+  readonly copy: Copy;
+}
+
+const MOVES_PER_STEP_MAX = 400;
+const DEDUPLICATION_MINUTES = 5;
+
+export function kindName(name: string): string {
+  return /([a-z-]+)_\d/.exec(name)?.[1] ?? name;
+}
+
+/** Where every message must be once the broker has come to rest. */
+export class Model {
+  readonly setup: Setup;
+  readonly resources = new Map<string, Resource>();
+  readonly deleted = new Map<string, Resource>();
+  /** The earliest time from which the broker may count a resource as idle. */
+  readonly usedAt = new Map<string, number>();
+  now = 0;
+  step = 0;
+  /** The ends of remote shovels cannot be reached. */
+  isTargetDown = false;
+  /** What happens during this step. */
+  during: 'crash' | 'jump' | undefined;
+  /** Of this step. */
+  passages: Passage[] = [];
+  moves = 0;
+  stores = 0;
+  readonly #kinds: Readonly<Record<string, Kind>>;
+  readonly #copies = new Map<string, Copy[]>();
+  readonly #seenIds = new Map<string, Map<string, Copy>>();
+
+  constructor(kinds: Readonly<Record<string, Kind>>, setup: Setup) {
+    this.#kinds = kinds;
+    this.setup = setup;
+  }
+
+  kind(name: string): Kind {
+    const kind = this.#kinds[kindName(name)];
+    assume(kind !== undefined, `${name} has a known kind`);
+    return kind;
+  }
+
+  has(name: string | undefined): name is string {
+    return this.resources.has(name ?? '');
+  }
+
+  get(name: string | undefined): Resource {
+    assume(this.has(name), `${String(name)} exists`);
+    return this.resources.get(name)!;
+  }
+
+  /** The queue behind an alias, or else the resource itself. */
+  real(name: string): Resource {
+    return this.get(this.kind(name).role === 'alias' ? this.get(name).to : name);
+  }
+
+  all(kind?: string): Resource[] {
+    return [...this.resources.values()].filter(({ name }) => kind === undefined || kindName(name) === kind);
+  }
+
+  channel(name: string): string {
+    return this.kind(name).channel?.(this.deleted.get(name) ?? this.get(name), this) ?? name;
+  }
+
+  childOf({ name }: Resource): string {
+    return name.replace(kindName(name), this.kind(name).child!);
+  }
+
+  /** The routes and shovels that consume a queue. */
+  movers({ name }: Resource): Resource[] {
+    return this.all().filter((one) => one.from === name && this.kind(one.name).role === 'link');
+  }
+
+  copies({ name }: Resource): Copy[] {
+    if (!this.#copies.has(name)) this.#copies.set(name, []);
+    return this.#copies.get(name)!;
+  }
+
+  ready(self: Resource): Copy[] {
+    return this.copies(self).filter(({ dueAt }) => !this.#isAhead(dueAt));
+  }
+
+  /** Removes and returns the ready messages, or those of them that pass the test. */
+  take(self: Resource, test: (copy: Copy) => boolean = () => true): Copy[] {
+    const taken = this.ready(self).filter(test);
+    this.#copies.set(self.name, this.copies(self).filter((copy) => !taken.includes(copy)));
+    return taken;
+  }
+
+  update(self: Resource, change: (copy: Copy, index: number) => Partial<Copy>): void {
+    this.#copies.set(self.name, this.copies(self).map((copy, index) => ({ ...copy, ...change(copy, index) })));
+  }
+
+  remove({ name }: Resource): void {
+    this.deleted.set(name, this.get(name));
+    for (const map of [this.resources, this.#copies, this.#seenIds]) map.delete(name);
+    for (const other of this.all()) {
+      const { goesWith, outlives } = this.kind(other.name);
+      for (const field of REFERENCES.filter((one) => other[one] === name && this.has(other.name))) {
+        if (goesWith?.includes(field)) this.remove(other);
+        else assume(outlives?.includes(field) === true, `${other.name} keeps its ${field}`);
+      }
+    }
+  }
+
+  refuses(name: string, copy: Copy): boolean {
+    return this.kind(name).refuses?.(this.get(name), copy, this) ?? false;
+  }
+
+  publish(name: string, copy: Copy): void {
+    assume(++this.moves < MOVES_PER_STEP_MAX, 'messages do not multiply or circle for ever');
+    const self = this.get(name);
+    const kind = this.kind(name);
+    if (kind.accept) kind.accept(self, copy, this);
+    else if (kind.role === 'topic') this.fanOut(self, copy);
+    else this.store(self, copy);
+  }
+
+  fanOut(self: Resource, copy: Copy): void {
+    for (const one of this.all()) if (one.from === self.name) this.kind(one.name).offer?.(one, copy, this);
+  }
+
+  store(self: Resource, copy: Copy): void {
+    const delay = copy.delayMinutes ?? self.delayMinutes;
+    const ttl = Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);
+    assume(delay === undefined || ttl === Infinity, 'a delayed message does not expire');
+    assume(this.during !== 'jump' || (delay === undefined && ttl === Infinity), 'no timer starts during a jump');
+    this.stores++;
+    this.copies(self).push({
+      ...(delay === undefined ? copy : unordered(copy)),
+      delayMinutes: undefined,
+      step: this.step,
+      storedAt: this.now,
+      deliveries: 0,
+      dueAt: delay === undefined ? undefined : this.now + delay,
+      expiresAt: this.now + ttl,
+    });
+    if (this.kind(self.name).role === 'log') this.fanOut(self, copy);
+  }
+
+  /** Runs a move that nobody confirms. Only its result shows that it has happened, so it must have one. */
+  visibly(move: () => void): void {
+    const before = this.stores;
+    move();
+    assume(this.stores > before, 'the message is stored somewhere');
+  }
+
+  deadLetter(self: Resource, copy: Copy, death: Death): void {
+    this.moves++;
+    this.kind(self.name).deadLetter?.(self, { ...unordered(copy), ttlMinutes: undefined }, this, death);
+  }
+
+  /** The message passes a step that a crash may repeat. */
+  atLeastOnce(copy: Copy): Copy {
+    return this.during === 'crash' ? { ...copy, mayRepeat: true } : copy;
+  }
+
+  /** Whether `later`, which arrived after `earlier` in the model, must also do so in the broker. */
+  isInOrder(earlier: Copy, later: Copy): boolean {
+    return earlier.step !== later.step || (earlier.lane !== undefined && earlier.lane === later.lane);
+  }
+
+  isDuplicate(self: Resource, copy: Copy, scope = ''): boolean {
+    if (copy.id === undefined) return false;
+    assume(this.during !== 'jump', 'no window starts during a jump');
+    const seen = this.#seenIds.get(self.name) ?? new Map<string, Copy>();
+    this.#seenIds.set(self.name, seen);
+    const first = seen.get(`${copy.id} ${scope}`);
+    const current = { ...copy, step: this.step, expiresAt: this.now + DEDUPLICATION_MINUTES };
+    if (first === undefined || !this.#isAhead(first.expiresAt)) {
+      seen.set(`${copy.id} ${scope}`, current);
+      return false;
+    }
+    assume(this.isInOrder(first, current), 'duplicates do not race');
+    return true;
+  }
+
+  #isAhead(time: number | undefined): boolean {
+    return time !== undefined && time > this.now;
+  }
+}
+
+/** The clock jumps by multiples of ten minutes, so these leave five minutes for the real time that a script takes. */
+export const DURATIONS = [5, 15] as const;

@@ -1,0 +1,84 @@
+/* What each step does to the broker. The model has already taken the step, and has predicted what the client sees. */
+import { CLIENTS } from './clients/index.js';
+import { commitOffsets } from './clients/kafka.js';
+import { compare, formatMessage, Violation, type Received } from './compare.js';
+import { countQueues } from './invariants.js';
+import { excuse } from './known-faults.js';
+import type { Prediction } from './model/steps.js';
+import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
+import { awaitShovels, createResource, declaration, deleteResource, editResource, purgeResource } from './world/resources.js';
+import type { World } from './world/world.js';
+
+function raise(violation: Violation | undefined): void {
+  if (violation) throw violation;
+}
+
+async function send(world: World, step: Send, { confirmed = [] }: Prediction): Promise<void> {
+  for (const [i, answer] of (await CLIENTS[step.via].send!(world, step)).entries()) {
+    const message = formatMessage(step.messages[i]!);
+    if (answer !== true && confirmed[i]) throw new Violation('refused', `${step.to} refused ${message}: ${answer}`);
+    if (answer === true && !confirmed[i]) throw new Violation('accepted', `${step.to} confirmed ${message}, which it must refuse`);
+  }
+}
+
+async function receive(world: World, step: Step<'receive'>, prediction: Prediction): Promise<void> {
+  const { model, broker, rules } = world;
+  const expected = excuse(rules.faults, prediction.received!);
+  const from = model.get(step.from);
+  const counts = expected.some((one) => one.mayRepeat) ? (await countQueues(world)).get(model.channel(model.real(from.name).name)) : undefined;
+  const count = counts ? counts.ready + counts.inFlight : expected.length;
+  const received: Received[] = [];
+  await CLIENTS[step.via].receive!(world, { from, outcomes: step.outcomes, count, received }).catch((error: unknown) => {
+    if (error instanceof Violation) raise(compare(from.name, expected, received));
+    throw error;
+  });
+  raise(compare(from.name, expected, received));
+  if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
+}
+
+async function startAgain(world: World, config?: object): Promise<void> {
+  await world.broker.start(config);
+  world.readLogs.clear();
+  world.connectProxies();
+  await awaitShovels(world);
+}
+
+const ACTIONS: { readonly [Name in StepName]: (world: World, step: Step<Name>, prediction: Prediction) => Promise<void> } = {
+  create: createResource,
+  edit: editResource,
+  delete: (world, { name }) => deleteResource(world, world.model.deleted.get(name)!),
+  purge: (world, { name }) => purgeResource(world, world.model.get(name)),
+  send,
+  receive,
+  select: async (world, { from, via }) => raise(compare(from, [], await CLIENTS[via].select!(world, world.model.get(from)))),
+  async offsets(world, step, prediction) {
+    const offset = await commitOffsets(world, step);
+    if (offset === prediction.offset) return;
+    throw new Violation(offset < prediction.offset! ? 'repeated' : 'lost', `The group resumes at offset ${offset} instead of ${prediction.offset!}`);
+  },
+  advance: ({ broker }, { minutes }) => broker.advance(minutes * MINUTE_MS),
+  async network(world, { event }) {
+    world.connectProxies();
+    if (event !== 'target-up') world.proxies[event === 'source-cut' ? 'source' : 'target'].cut();
+    await awaitShovels(world);
+  },
+  async restart(world, { declare }) {
+    await world.closeClients();
+    world.connectProxies(false);
+    await world.broker.stop('SIGTERM');
+    await startAgain(world, declare && declaration(world, declare));
+  },
+  async kill(world, { after }, prediction) {
+    await world.broker.syncSettlements();
+    if (after) await send(world, after, prediction);
+    world.connectProxies(false);
+    await world.broker.killLeader();
+    // Some clients wait for a minute before they give up on a clean close.
+    void world.closeClients();
+    await startAgain(world);
+  },
+};
+
+export function perform<Name extends StepName>(world: World, step: Step<Name>, prediction: Prediction): Promise<void> {
+  return ACTIONS[step.do](world, step, prediction);
+}

@@ -1,0 +1,135 @@
+/* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
+
+export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
+
+export type ClientName =
+  | 'sqs' | 'sns' | 'eventbridge' | 'webhook' | 'pubsub' | 'amqp' | 'amqp10' | 'stomp' | 'servicebus' | 'servicebus-jms'
+  | 'kafka' | 'mqtt' | 'mqtt-ws' | 'native' | 'admin';
+
+export type AttributeType = 'int' | 'long' | 'decimal' | 'dotnet-decimal' | 'boolean' | 'bytes';
+
+/** Without a type, the value is a string. Bytes are in base64. */
+export type Attribute = readonly [name: string, value: string, type?: AttributeType];
+
+/** Like `Partial`, but a field may also be set to undefined. */
+export type Optional<T> = { readonly [Field in keyof T]?: T[Field] | undefined };
+
+export const PROPERTIES = ['id', 'contentType', 'correlationId', 'time'] as const;
+export type Property = (typeof PROPERTIES)[number];
+
+export interface Message extends Optional<Record<Property, string> & { key: string; attributes: readonly Attribute[]; delayMinutes: number; ttlMinutes: number }> {
+  /** One character for each byte, as in `key`. `<5000 dots>` stands for that many dots, and null for an absent body. */
+  readonly body: string | null;
+}
+
+/** `red` is `colour = 'red'`, `large` is `total > 100`, and `small` is `total < 100`. */
+export type Filter = 'red' | 'large' | 'small';
+
+/** Each kind uses some of these. */
+export type Settings = Optional<{
+  /** The variety within the kind, such as `quorum`, `fanout` or `raw`. */
+  type: string;
+  from: string;
+  to: string;
+  deadLetter: string;
+  filter: Filter;
+  key: string;
+  maxDeliveries: number;
+  maxLength: number;
+  maxBytes: number;
+  partitions: number;
+  ttlMinutes: number;
+  delayMinutes: number;
+  idleMinutes: number;
+  rejectsWhenFull: boolean;
+  keepsExpired: boolean;
+  deduplicates: boolean;
+  /** It delivers by message group, ordering key or session. */
+  isGrouped: boolean;
+  /** A route reads `topic/#` instead of the MQTT topic alone. */
+  isWide: boolean;
+}>;
+
+export interface Resource extends Settings {
+  /** Its kind and a number, such as `sqs-queue_3`. */
+  readonly name: string;
+}
+
+/** `expire` lets the lease run out. `close` and `cut` end the client, cleanly or not, while it holds the message. */
+export type Outcome = 'ack' | 'release' | 'reject' | 'defer' | 'ack-commit' | 'ack-rollback' | 'expire' | 'close' | 'cut';
+
+/**
+ * `commit`, `rollback` and `abandon` use a transaction, and the last one leaves it open. `close` disconnects cleanly without waiting for
+ * confirmations. `will` leaves the last message as a will and cuts the connection.
+ */
+export type Ending = 'commit' | 'rollback' | 'abandon' | 'close' | 'will';
+
+export interface Send {
+  readonly to: string;
+  readonly via: ClientName;
+  readonly ending?: Ending | undefined;
+  readonly messages: readonly Message[];
+}
+
+export interface Steps {
+  create: Resource;
+  /** Replaces the resource's settings. */
+  edit: Resource;
+  delete: { readonly name: string };
+  purge: { readonly name: string };
+  send: Send;
+  /** Takes all ready messages. `outcomeOf` chooses each one's outcome. */
+  receive: { readonly from: string; readonly via: ClientName; readonly outcomes: readonly Outcome[] };
+  /** Receives with a selector that matches nothing. */
+  select: { readonly from: string; readonly via: ClientName };
+  /** Commits the offsets 1, 2, … for a Kafka group, each inside or beside one open transaction. */
+  offsets: { readonly of: string; readonly commits: readonly ('inside' | 'beside')[]; readonly ending: 'commit' | 'rollback' };
+  advance: { readonly minutes: number };
+  /** Changes the network between the broker and the ends of remote shovels. */
+  network: { readonly event: 'target-down' | 'target-up' | 'source-cut' };
+  /** Stops cleanly, and starts with a configuration file that declares this new or changed resource. */
+  restart: { readonly declare?: Resource | undefined };
+  /** SIGKILL, as soon as the send is confirmed. */
+  kill: { readonly after?: Send | undefined };
+}
+
+export type StepName = keyof Steps;
+export type Step<Name extends StepName = StepName> = { [One in Name]: { readonly do: One } & Steps[One] }[Name];
+
+export interface Setup {
+  readonly isCluster: boolean;
+  /** MQTT's topics are joined with `amq.topic`. */
+  readonly hasBridge: boolean;
+}
+
+export interface Script extends Setup {
+  readonly seed: number;
+  readonly steps: readonly Step[];
+}
+
+export const MINUTE_MS = 60_000;
+/** The time that passes when a receiver lets a lease run out. */
+export const EXPIRE_MINUTES = 10;
+
+export function isTransaction(ending: Ending | undefined): boolean {
+  return ending === 'commit' || ending === 'rollback' || ending === 'abandon';
+}
+
+/** It depends only on the number in the body, so a client and the model agree whatever the order of delivery is. */
+export function outcomeOf(outcomes: readonly Outcome[], { body }: Message): Outcome {
+  return outcomes[Number(/#(\d+)/.exec(body ?? '')?.[1] ?? 0) % outcomes.length]!;
+}
+
+export function toBytes(text: string | null): Buffer {
+  return Buffer.from((text ?? '').replace(/<(\d+) dots>/, (_, count) => '.'.repeat(Number(count))), 'latin1');
+}
+
+export function fromBytes(bytes: Uint8Array | string): string {
+  return Buffer.from(bytes).toString('latin1').replace(/\.{100}\.*/, (dots) => `<${dots.length} dots>`);
+}
+
+/** JSON with one step on each line. */
+export function formatScript({ steps, ...head }: Script): string {
+  const lines = steps.map((step) => `  ${JSON.stringify(step)}`).join(',\n');
+  return `${JSON.stringify(head).slice(0, -1)},"steps":[\n${lines}\n]}`;
+}

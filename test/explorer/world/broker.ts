@@ -1,0 +1,186 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+import { MIB } from '../model/copy.js';
+import type { Setup } from '../script.js';
+
+const NODES = 2;
+const PARTITIONS = 4;
+const RESET_MS_MAX = 30_000;
+const START_MS_MAX = 180_000;
+
+const SETTINGS = {
+  ...EVERY_LISTENER,
+  CONNECTORS_AWS_WEBHOOK_ALLOW: 'loopback',
+  CONNECTORS_AWS_WEBHOOK_WARNING: 'false',
+  CONNECTORS_AMQP_SHOVEL_ALLOW: 'loopback',
+  CONNECTORS_AWS_REGION: 'us-east-1',
+  CONNECTORS_AWS_PURGE_WAIT_SECONDS: '0',
+  CONNECTORS_AMQP_MAX_MESSAGE_SIZE: String(MIB),
+  CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES: String(MIB),
+  CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES: String(MIB),
+};
+
+interface ClusterState {
+  readonly node: string;
+  readonly partitions: readonly { readonly owner?: string; readonly epoch?: number; readonly letters?: number }[];
+  readonly channel: { readonly partition: number };
+}
+
+export class HttpError extends Error {
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+async function request<T>(method: string, url: string, body?: object, headers: object = {}): Promise<T> {
+  const response = await fetch(url, {
+    method,
+    headers: { ...headers, ...(body && { 'content-type': 'application/json' }) },
+    ...(body && { body: JSON.stringify(body) }),
+  });
+  const text = await response.text();
+  if (!response.ok) throw new HttpError(response.status, `${method} ${new URL(url).pathname}: ${response.status} ${text}`);
+  return JSON.parse(text || '{}') as T;
+}
+
+/** The broker's process with a store on disk, or the processes of a cluster. */
+export class Broker {
+  readonly setup: Setup;
+  readonly #main: string | undefined;
+  readonly #folder = temporaryFolder();
+  #nats: NatsServers | undefined;
+  /** The controller's leader comes first. */
+  #nodes: BrokerProcess[] = [];
+  #aheadMs = 0;
+  #hasDeclarations = false;
+  #leaders = '';
+
+  /** `build` is the folder of another built checkout. */
+  constructor(setup: Setup, build: string | undefined) {
+    this.setup = setup;
+    this.#main = build && join(build, 'dist/app/main.js');
+  }
+
+  now(): number {
+    return Date.now() + this.#aheadMs;
+  }
+
+  /** In a cluster, clients use the node that has to forward the most. */
+  port(listener: string): number {
+    return this.#nodes.at(-1)!.port(listener);
+  }
+
+  api<T>(method: string, path: string, body?: object, node = this.#nodes[0]!): Promise<T> {
+    return request(method, `http://127.0.0.1:${node.port('api')}/api/v1${path}`, body);
+  }
+
+  /** RabbitMQ's management API. */
+  manage<T>(method: string, path: string, body?: object): Promise<T> {
+    const url = `http://127.0.0.1:${this.port('amqp-management')}/api${path}`;
+    return request(method, url, body, { authorization: `Basic ${btoa('guest:guest')}` });
+  }
+
+  /** The warnings and errors that the running nodes have logged. */
+  complaints(): string[] {
+    return this.#nodes.flatMap((node) => [
+      ...node.lines.filter(({ level }) => level !== 'info').map((line) => JSON.stringify(line)),
+      ...node.errorOutput().split('\n').filter(Boolean),
+    ]);
+  }
+
+  async advance(ms: number): Promise<void> {
+    await this.api('POST', '/test/clock', { advanceMs: ms });
+    this.#aheadMs += ms;
+  }
+
+  /** Removes what a failed script has left. Returns whether the broker can be used again. */
+  async reset(): Promise<boolean> {
+    if (this.setup.isCluster || this.#hasDeclarations || this.#nodes.length === 0) return false;
+    const isReset = this.api('POST', '/test/reset', {}).then(() => true, () => false);
+    return Promise.race([isReset, sleep(RESET_MS_MAX, false, { ref: false })]);
+  }
+
+  /** Starts the nodes that do not run. */
+  async start(config: object = {}): Promise<void> {
+    const { isCluster, hasBridge } = this.setup;
+    const file = join(this.#folder.path, 'polymq.json');
+    writeFileSync(file, JSON.stringify(config));
+    this.#hasDeclarations = Object.keys(config).length > 0;
+    if (isCluster) this.#nats ??= await startNats();
+    const store = this.#nats
+      ? { STORE_ENGINE: 'nats', NATS_URL: this.#nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: String(PARTITIONS), NATS_LEASE_MS: '6000' }
+      : { TEST_API_ENABLE: 'true' };
+    while (this.#nodes.length < (isCluster ? NODES : 1)) {
+      const node = await spawnBroker({
+        folder: join(this.#folder.path, 'store'),
+        args: ['--all', '--config', file],
+        environment: { ...SETTINGS, ...store, ...(hasBridge && { CONNECTORS_MQTT_EXCHANGE: 'amq.topic' }) },
+        // A restart forgets the jumps of the test clock. Time must not run backwards, so the new process is that far ahead.
+        nodeFlags: ['--import', `data:text/javascript,const{now}=Date;Date.now=()=>now()+${this.#aheadMs}`],
+        readyTimeoutMs: START_MS_MAX,
+        ...(this.#main !== undefined && { main: this.#main }),
+      });
+      this.#nodes.push(node);
+    }
+    if (isCluster) await this.#awaitBalance();
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
+    await Promise.all(this.#nodes.splice(0).map((node) => node.kill(signal)));
+  }
+
+  async killLeader(): Promise<void> {
+    await this.#nodes.shift()!.kill();
+  }
+
+  async remove(): Promise<void> {
+    await this.stop('SIGKILL');
+    await this.#nats?.stop();
+    this.#folder.remove();
+  }
+
+  /** Most protocols confirm a settlement before it is stored. A later confirmed write in each partition shows that it is. */
+  async syncSettlements(): Promise<void> {
+    const synced = new Set<number>();
+    for (let i = 0; synced.size < (this.setup.isCluster ? PARTITIONS : 1); i++) {
+      await this.api('POST', `/queues/sync${i}/messages`, { messages: [{ body: 'sync' }] });
+      synced.add(this.setup.isCluster ? (await this.api<ClusterState>('GET', `/cluster?channel=sync${i}`)).channel.partition : 0);
+      await this.api('DELETE', `/queues/sync${i}?force=true`);
+    }
+  }
+
+  /** The messages on their way from one partition to another. */
+  async countOutbox(): Promise<number> {
+    if (!this.setup.isCluster) return 0;
+    const { partitions } = await this.api<ClusterState>('GET', '/cluster');
+    return partitions.reduce((sum, { letters = 0 }) => sum + letters, 0);
+  }
+
+  /** Whether a partition has changed its leader although no step asked for it, as it does when a starved node loses its lease. */
+  async hasFailedOver(): Promise<boolean> {
+    if (this.#nodes.length < NODES) return false;
+    const state = await this.api<ClusterState>('GET', '/cluster').catch(() => undefined);
+    return state !== undefined && JSON.stringify(state.partitions, ['owner', 'epoch']) !== this.#leaders;
+  }
+
+  async #awaitBalance(): Promise<void> {
+    for (const end = performance.now() + START_MS_MAX; performance.now() < end; await sleep(200)) {
+      const states = await Promise.all(this.#nodes.map((node) => this.api<ClusterState>('GET', '/cluster', undefined, node))).catch(() => []);
+      const views = new Set(states.map(({ partitions }) => JSON.stringify(partitions, ['owner', 'epoch'])));
+      const isEven = states.every(({ node, partitions }) => partitions.filter(({ owner }) => owner === node).length === PARTITIONS / NODES);
+      if (views.size !== 1 || !isEven) continue;
+      this.#leaders = [...views][0]!;
+      const leader = states.findIndex(({ node, partitions }) => partitions[0]!.owner === node);
+      this.#nodes.unshift(...this.#nodes.splice(leader, 1));
+      return;
+    }
+    throw new Error('The nodes did not share the partitions evenly');
+  }
+}

@@ -1,0 +1,101 @@
+/* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
+import { createApiDestination } from '../clients/aws.js';
+import { routeName } from '../model/kinds/cross-protocol.js';
+import { kindName } from '../model/model.js';
+import type { Resource } from '../script.js';
+import { HttpError } from './broker.js';
+import type { World } from './world.js';
+
+/** The kinds that have another name in the admin API. */
+const API_KINDS: Readonly<Record<string, string>> = { 'amqp-stream': 'amqp-queue', 'amqp-alias': 'amqp-queue', 'sqs-alias': 'sqs-queue', 'mqtt-binding': 'amqp-binding' };
+
+interface Listed {
+  readonly kind: string;
+  readonly id: string;
+  readonly definition: Readonly<Record<string, unknown>>;
+}
+
+const apiKind = (name: string): string => API_KINDS[kindName(name)] ?? kindName(name);
+const pathOf = ({ kind, id }: Listed): string => `/resources/${kind}/${encodeURIComponent(id)}`;
+
+function define({ model }: World, self: Resource): Record<string, unknown> | undefined {
+  return model.kind(self.name).define?.(self, model) as Record<string, unknown> | undefined;
+}
+
+async function findPath(world: World, self: Resource): Promise<string> {
+  if (kindName(self.name) === 'route') return `/resources/route/${routeName(self, world.model)}`;
+  const own = define(world, self)!;
+  const fields = 'name' in own ? ['name'] : ['topic', 'queue', 'source', 'destination', 'routingKey'];
+  const { resources } = await world.broker.api<{ resources: Listed[] }>('GET', `/resources?kind=${apiKind(self.name)}&max=1000`);
+  const found = resources.find(({ id, definition }) => id === self.name || fields.every((field) => (definition[field] ?? '') === (own[field] ?? '')));
+  if (found === undefined) throw new Error(`The broker does not list ${self.name}`);
+  return pathOf(found);
+}
+
+/** Waits until each shovel has connected, or has noticed that it cannot. */
+export async function awaitShovels(world: World): Promise<void> {
+  for (const { name, type } of world.model.all('amqp-shovel'))
+    await world.until(`the state of ${name}`, async () => {
+      const states = await world.broker.manage<{ name: string; state: string; reason?: string }[]>('GET', '/shovels');
+      const isRunning = states.some((one) => one.name === name && one.state === 'running' && !one.reason);
+      return isRunning !== (type === 'remote' && world.model.isTargetDown);
+    });
+}
+
+async function createShovel(world: World, self: Resource): Promise<void> {
+  const uri = async (end: 'source' | 'target') => `amqp://${self.type === 'remote' ? await world.proxies[end].address() : ''}`;
+  const value = { ...define(world, self), 'src-uri': await uri('source'), 'dest-uri': await uri('target') };
+  await world.broker.manage('PUT', `/parameters/shovel/%2F/${self.name}`, { value });
+  await awaitShovels(world);
+}
+
+export async function createResource(world: World, self: Resource): Promise<void> {
+  const { broker, model } = world;
+  const kind = kindName(self.name);
+  const definition = define(world, self);
+  if (kind === 'amqp-policy') return editResource(world, self);
+  if (kind === 'amqp-shovel') return createShovel(world, self);
+  if (kind === 'eventbridge-destination') return createApiDestination(world, self);
+  if (model.kind(self.name).role === 'alias')
+    await broker.api('POST', '/aliases', { alias: model.channel(self.name), channel: model.channel(self.to!) });
+  if (definition) await broker.api('POST', `/resources/${apiKind(self.name)}`, definition);
+}
+
+export async function editResource(world: World, self: Resource): Promise<void> {
+  const definition = define(world, self);
+  if (kindName(self.name) === 'amqp-policy') await world.broker.manage('PUT', `/policies/%2F/${self.name}`, definition);
+  else await world.broker.api('PATCH', await findPath(world, self), definition);
+}
+
+export async function purgeResource(world: World, self: Resource): Promise<void> {
+  await world.broker.api('POST', `${await findPath(world, self)}/purge`, {});
+}
+
+export async function deleteResource(world: World, self: Resource): Promise<void> {
+  const { broker, model } = world;
+  const kind = model.kind(self.name);
+  if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
+  else if (kindName(self.name) === 'amqp-shovel') await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);
+  else if (kind.define) await broker.api('DELETE', await findPath(world, self));
+  if (kind.role === 'alias') await broker.api('DELETE', `/aliases/${model.channel(self.name)}`);
+}
+
+/** Leaves the broker empty for the next script. */
+export async function deleteEverything(world: World): Promise<void> {
+  const { broker, model } = world;
+  const newestFirst = model.all().reverse();
+  const links = newestFirst.filter(({ name }) => model.kind(name).role === 'link');
+  for (const self of new Set([...links, ...newestFirst])) {
+    await deleteResource(world, self);
+  }
+  for (const { name } of model.all('implicit-queue'))
+    await broker.api('DELETE', `/queues/${model.channel(name)}?force=true`).catch((error: unknown) => {
+      if (!(error instanceof HttpError && error.status === 404)) throw error;
+    });
+}
+
+/** The content of a configuration file that declares the resource. */
+export function declaration(world: World, self: Resource): object {
+  const path = world.model.kind(self.name).declaredAt!.split('.');
+  return path.reduceRight<object>((inner, key) => ({ [key]: inner }), [define(world, self)]);
+}
