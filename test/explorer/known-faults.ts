@@ -66,6 +66,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     name: 'route-drops-tombstone',
+    avoids: onRoute(({ route, copy }) => copy.body === null && route.key !== undefined),
     excuses: (copy) => copy.body === null && copy.protocols.length > 1 && { body: '' },
   },
   {

@@ -39,7 +39,7 @@ function publish(channel: Channel, to: string, message: Message): void {
 
 function decode({ content, fields, properties }: AmqpMessage): Received {
   const { messageId: id, contentType, correlationId, headers } = properties;
-  const key = kindName(fields.exchange) === 'amqp-exchange' && { key: fields.routingKey };
+  const key = kindName(fields.exchange) === 'amqp-exchange' && { key: headers?.['polymq-key'] ?? fields.routingKey };
   return { body: fromBytes(content), id, contentType, correlationId, attributes: fromTable(headers), ...key };
 }
 

@@ -107,5 +107,5 @@ export async function createApiDestination(world: World, { name, type }: Resourc
 
 export const webhookClient: Client = {
   read: async ({ webhooks }, { name }) =>
-    webhooks.requests.filter(({ path }) => path === `/${name}`).map(({ body }) => ({ body: fromBytes(body).replace(',"added":"yes"', '') })),
+    (webhooks.bodies.get(name) ?? []).map((body) => ({ body: fromBytes(body).replace(',"added":"yes"', '') })),
 };

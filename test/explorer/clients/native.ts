@@ -29,7 +29,8 @@ export const nativeClient: Client = {
       const client = world.shared(open);
       const content = { Channel: world.model.channel(to), Body: toBytes(message.body), Tags: toTable(message, toText) };
       if (world.model.kind(to).role === 'log') return checked(client.sendEvent({ ...content, Store: true }));
-      const Policy = { DelaySeconds: (message.delayMinutes ?? 0) * 60, ExpirationSeconds: (message.ttlMinutes ?? 0) * 60 };
+      const { maxDeliveries = 0, deadLetter = '' } = world.model.get(to);
+      const Policy = { MaxReceiveCount: maxDeliveries, MaxReceiveQueue: deadLetter, DelaySeconds: (message.delayMinutes ?? 0) * 60, ExpirationSeconds: (message.ttlMinutes ?? 0) * 60 };
       return checked(client.send({ ...content, Policy }));
     }),
 

@@ -63,6 +63,7 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
   assume(copies.length > 0, 'there is a message');
   if (ABILITIES[via].protocol === 'aws')
     assume(copies.every((one) => (target.isGrouped ? one.key !== undefined && !one.delayMinutes : !one.id)), 'FIFO fields fit');
+  assume(via !== 'admin' || !target.maxDeliveries, 'the sender can set a delivery limit');
   // In AMQP 1.0 the limit applies to the whole encoded message.
   if (via === 'amqp10') assume(copies.every((one) => exceeds(one, MIB, 'all') === exceeds(one, MIB, 'body')), 'the body decides');
   if (isTransaction(ending)) {
@@ -112,6 +113,7 @@ function receive(model: Model, { from, via, outcomes }: Step<'receive'>): Predic
   }
   assume(model.copies(queue).length <= (withPolicy(queue, model).maxLength ?? Infinity), 'returned messages fit');
   if (outcomes.includes('expire')) advance(model, EXPIRE_MINUTES);
+  assume(model.has(from), 'the queue is not deleted as idle meanwhile');
   const { protocol } = ABILITIES[via];
   return { received: taken.map((copy) => (copy.protocols.at(-1) === protocol ? seenBy : seenThroughAlias)(via, copy)) };
 }

@@ -7,7 +7,7 @@ import { HttpError } from './broker.js';
 import type { World } from './world.js';
 
 /** The kinds that have another name in the admin API. */
-const API_KINDS: Readonly<Record<string, string>> = { 'amqp-stream': 'amqp-queue', 'amqp-alias': 'amqp-queue', 'sqs-alias': 'sqs-queue', 'mqtt-binding': 'amqp-binding' };
+const API_KINDS: Readonly<Record<string, string>> = { 'amqp-stream': 'amqp-queue', 'amqp-alias': 'amqp-queue', 'sqs-alias': 'sqs-queue', 'pubsub-alias': 'pubsub-subscription', 'pubsub-push': 'pubsub-subscription', 'mqtt-binding': 'amqp-binding' };
 
 interface Listed {
   readonly kind: string;
@@ -56,6 +56,7 @@ export async function createResource(world: World, self: Resource): Promise<void
   if (kind === 'amqp-policy') return editResource(world, self);
   if (kind === 'amqp-shovel') return createShovel(world, self);
   if (kind === 'eventbridge-destination') return createApiDestination(world, self);
+  if (kind === 'pubsub-push') definition!['pushConfig'] = { pushEndpoint: `http://${await world.webhooks.address()}/${self.name}`, noWrapper: {} };
   if (model.kind(self.name).role === 'alias')
     await broker.api('POST', '/aliases', { alias: model.channel(self.name), channel: model.channel(self.to!) });
   if (definition) await broker.api('POST', `/resources/${apiKind(self.name)}`, definition);
@@ -74,6 +75,7 @@ export async function purgeResource(world: World, self: Resource): Promise<void>
 export async function deleteResource(world: World, self: Resource): Promise<void> {
   const { broker, model } = world;
   const kind = model.kind(self.name);
+  world.webhooks.bodies.delete(self.name);
   if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
   else if (kindName(self.name) === 'amqp-shovel') await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);
   else if (kind.define) await broker.api('DELETE', await findPath(world, self));

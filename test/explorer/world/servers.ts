@@ -27,13 +27,15 @@ abstract class LocalServer {
 }
 
 export class Webhooks extends LocalServer {
-  readonly requests: { readonly path: string | undefined; readonly body: Buffer }[] = [];
+  /** By the request's path, without its slash. */
+  readonly bodies = new Map<string, readonly Buffer[]>();
 
   protected readonly server = createHttpServer({ keepAliveTimeout: 0 }, (request, response) => {
     const chunks: Buffer[] = [];
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
-      this.requests.push({ path: request.url, body: Buffer.concat(chunks) });
+      const name = request.url!.slice(1);
+      this.bodies.set(name, [...(this.bodies.get(name) ?? []), Buffer.concat(chunks)]);
       response.end();
     });
   });

@@ -34,6 +34,13 @@ function destinations(self: Resource, copy: Copy, model: Model, seen = new Set<s
   return next.flatMap((one) => destinations(one, copy, model, seen));
 }
 
+function leadsTo(start: string, goal: string, model: Model): boolean {
+  const reached = new Set<string | undefined>([start]);
+  for (const name of reached)
+    if (model.has(name)) for (const { to } of [model.get(name), ...model.movers(model.get(name))]) reached.add(to);
+  return reached.has(goal);
+}
+
 function isFull(queue: Resource, model: Model): boolean {
   return model.copies(queue).length >= (withPolicy(queue, model).maxLength ?? Infinity);
 }
@@ -148,9 +155,8 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     check: (self, model) => assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice'),
     refuses: amqpRefuses,
     accept(self, copy, model) {
-      const reached = destinations(self, copy, model);
-      if (reached.length === 0 && copy.delayMinutes && self.type === 'x-delayed-message') model.store(self, copy);
-      for (const one of reached) {
+      if (copy.delayMinutes && self.type === 'x-delayed-message') return model.store(self, copy);
+      for (const one of destinations(self, copy, model)) {
         const kind = model.kind(one.name);
         if (kind.offer) kind.offer(one, copy, model);
         else model.publish(one.name, copy);
@@ -215,7 +221,8 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     }),
     check(self, model) {
       const source = model.get(self.from);
-      assume(self.from !== self.to && source.type !== 'x-consistent-hash', 'the source fits');
+      assume(!leadsTo(self.to!, self.from!, model), 'no shovel waits because it is part of a circle');
+      assume(source.type !== 'x-consistent-hash', 'the source fits');
       assume(!model.get(self.to).idleMinutes, 'the target stays');
       assume(!isExchange(source.name) || self.type === undefined, 'a remote shovel reads a queue');
     },

@@ -131,7 +131,9 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     },
     offer(self, copy, model) {
       if (!matches(self.filter, copy)) return;
-      const sent = self.type === 'raw' ? copy : wrap(copy, 'notification');
+      // A standard queue does not get the groups of a FIFO topic.
+      const key = isFifo(model, self.from!) && !isFifo(model, self.to!) ? undefined : copy.key;
+      const sent = { ...(self.type === 'raw' ? copy : wrap(copy, 'notification')), key };
       deliver(self, sent, model, sent);
     },
   },

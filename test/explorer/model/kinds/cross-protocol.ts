@@ -1,5 +1,5 @@
 import type { Resource } from '../../script.js';
-import { assume, convert, matches, through, type Copy } from '../copy.js';
+import { assume, convert, matches, through, unordered, type Copy } from '../copy.js';
 import { kindName, type Kind, type Model } from '../model.js';
 import { amqpRefuses } from './amqp.js';
 import { sqsRefuses } from './aws.js';
@@ -116,6 +116,15 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
     channel: ({ name }) => `sqs.${name}`,
     define: ({ name }) => ({ name }),
     refuses: sqsRefuses,
+  },
+  'pubsub-alias': {
+    ...ALIAS,
+    protocol: 'pubsub',
+    receivers: ['pubsub'],
+    generate: (dice) => ({ ...ALIAS.generate(dice), from: dice.some('pubsub-topic') }),
+    channel: ({ name }) => `gcp.sub.${name}`,
+    define: ({ name, from }) => ({ name, topic: from, ackDeadlineSeconds: 300 }),
+    offer: (self, copy, model) => ALIAS.accept(self, unordered(copy), model),
   },
   'amqp-alias': {
     ...ALIAS,

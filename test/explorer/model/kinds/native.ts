@@ -17,7 +17,23 @@ const CHANNEL = {
 } satisfies Partial<Kind>;
 
 export const NATIVE_KINDS: Readonly<Record<string, Kind>> = {
-  'native-queue': { ...CHANNEL, role: 'queue', receivers: ['native'], declaredAt: 'connectors.native.queues' },
+  // A native sender puts `maxDeliveries` and `deadLetter` into each message.
+  'native-queue': {
+    ...CHANNEL,
+    role: 'queue',
+    receivers: ['native'],
+    declaredAt: 'connectors.native.queues',
+    generate: (dice) => (dice.maybe(true) ? { maxDeliveries: dice.pick([1, 2]), deadLetter: dice.some('native-queue') } : {}),
+    check(self, model) {
+      const hasOtherSources = model.all().some(({ to, deadLetter }) => to === self.name || deadLetter === self.name);
+      assume(!self.maxDeliveries || !hasOtherSources, 'every message has the limit');
+    },
+    deadLetter(self, copy, model, death) {
+      if (death === 'expired' || self.deadLetter === undefined) return;
+      assume(copy.expiresAt === Infinity, 'a dead letter does not expire');
+      model.publish(self.deadLetter, copy);
+    },
+  },
   'native-log': { ...CHANNEL, role: 'log', receivers: ['native'], declaredAt: 'connectors.native.logs' },
 
   // The first send creates it. Its name may begin like those of a protocol that is newer than the native API.

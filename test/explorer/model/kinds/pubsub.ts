@@ -1,7 +1,10 @@
-import { assume, exceeds, isEmpty, matches, MIB, through, unordered } from '../copy.js';
+import type { Resource } from '../../script.js';
+import { assume, exceeds, isEmpty, matches, MIB, through, unordered, type Copy } from '../copy.js';
 import type { Kind } from '../model.js';
 
 const DELIVERIES_MIN = 5;
+
+const inKeyOrder = (self: Resource, copy: Copy): Copy => (self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy));
 
 export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
   'pubsub-topic': {
@@ -17,6 +20,19 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       const isBlank = isEmpty(copy) && !copy.attributes?.length;
       assume(!isBlank || copy.hops === 0, "a route's own attributes do not decide");
       return isBlank || exceeds(copy, MIB, 'attributes');
+    },
+  },
+
+  // The requests that the explorer's HTTP server has got are its log.
+  'pubsub-push': {
+    protocol: 'pubsub',
+    role: 'log',
+    receivers: ['webhook'],
+    generate: (dice) => ({ from: dice.some('pubsub-topic'), isGrouped: dice.maybe(true) }),
+    define: ({ name, from, isGrouped }) => ({ name, topic: from, ackDeadlineSeconds: 300, enableMessageOrdering: isGrouped }),
+    offer(self, copy, model) {
+      assume(model.during !== 'crash', 'no lease of a push outlasts a crash');
+      model.store(self, { ...inKeyOrder(self, copy), attributes: [] });
     },
   },
 
@@ -57,7 +73,7 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       assume(self.deadLetter !== self.from, 'dead letters go to another topic');
     },
     offer(self, copy, model) {
-      if (matches(self.filter, copy)) model.store(self, self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy));
+      if (matches(self.filter, copy)) model.store(self, inKeyOrder(self, copy));
     },
     deadLetter(self, copy, model, death) {
       if (death !== 'expired') model.publish(self.deadLetter!, { ...copy, hasAddedAttributes: true });
