@@ -3,7 +3,15 @@ import { compare, type Received } from './compare.js';
 import type { Expected } from './model/copy.js';
 
 const first: Expected = { body: '#1', key: 'k1', id: 'a', attributes: [['total', '7', 'int']], lane: 'k1' };
-const second: Expected = { body: null, key: 'k1', attributes: [['twice', '1'], ['twice', '2']], lane: 'k1' };
+const second: Expected = {
+  body: null,
+  key: 'k1',
+  attributes: [
+    ['twice', '1'],
+    ['twice', '2'],
+  ],
+  lane: 'k1',
+};
 const other: Expected = { body: '#3', key: 'k2', lane: 'k2' };
 
 const judge = (expected: Expected[], received: Received[]) => compare('queue', expected, received)?.verdict;
@@ -28,7 +36,10 @@ describe("the explorer's comparison", () => {
   });
 
   it('accepts a repeat or a gap only where it has a cause', () => {
-    const expected = [{ ...first, mayRepeat: true }, { ...other, isOptional: true }];
+    const expected = [
+      { ...first, mayRepeat: true },
+      { ...other, isOptional: true },
+    ];
     expect(judge(expected, [first, first])).toBeUndefined();
     expect(judge(expected, [other])).toBe('lost');
     expect(judge(expected, [first, other, other])).toBe('repeated');
@@ -39,7 +50,9 @@ describe("the explorer's comparison", () => {
   });
 
   it('sees a rounded number inside envelopes', () => {
-    const expected: Expected[] = [{ body: '{"id":1234567890123456789}', envelopes: ['notification', 'event'] }];
+    const expected: Expected[] = [
+      { body: '{"id":1234567890123456789}', envelopes: ['notification', 'event'] },
+    ];
     const wrapped = (id: string) => [{ body: JSON.stringify({ Message: `{"detail":{"id":${id}}}` }) }];
     expect(judge(expected, wrapped('1234567890123456789'))).toBeUndefined();
     expect(judge(expected, wrapped('1234567890123456800'))).toBe('altered');

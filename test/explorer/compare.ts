@@ -2,7 +2,18 @@
 import type { Envelope, Expected } from './model/copy.js';
 import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.js';
 
-export type Verdict = 'lost' | 'altered' | 'reordered' | 'repeated' | 'unexpected' | 'surplus' | 'refused' | 'accepted' | 'restless' | 'stuck' | 'error';
+export type Verdict =
+  | 'lost'
+  | 'altered'
+  | 'reordered'
+  | 'repeated'
+  | 'unexpected'
+  | 'surplus'
+  | 'refused'
+  | 'accepted'
+  | 'restless'
+  | 'stuck'
+  | 'error';
 
 export class Violation extends Error {
   readonly verdict: Verdict;
@@ -18,12 +29,17 @@ export type Received = Message;
 
 /** Parses JSON with each number as a marked string, so that no digit changes. */
 function parseExactly(json: string): Record<string, unknown> {
-  return JSON.parse(json.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) => (token.startsWith('"') ? token : `"number:${token}"`)));
+  return JSON.parse(
+    json.replace(/"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g, (token) =>
+      token.startsWith('"') ? token : `"number:${token}"`,
+    ),
+  );
 }
 
 function unwrap(body: string, envelope: Envelope): string {
   const fields = parseExactly(Buffer.from(body, 'latin1').toString());
-  if (envelope === 'event') return fromBytes(JSON.stringify(fields['detail']).replace(/"number:([^"]+)"/g, '$1'));
+  if (envelope === 'event')
+    return fromBytes(JSON.stringify(fields['detail']).replace(/"number:([^"]+)"/g, '$1'));
   if (envelope === 'bytes') return fromBytes(Buffer.from(fields['bodyBase64'] as string, 'base64'));
   return fromBytes(fields[envelope === 'text' ? 'body' : 'Message'] as string);
 }
@@ -48,18 +64,24 @@ function differences(expected: Expected, received: Received): string[] {
     ...(hasBody(expected, received) ? [] : ['body']),
     ...(expected.key !== undefined && 'key' in received && expected.key !== received.key ? ['key'] : []),
     ...PROPERTIES.filter((one) => expected[one] !== undefined && expected[one] !== received[one]),
-    ...names.filter((name) => valuesNamed(expected.attributes, name) !== valuesNamed(received.attributes, name)).map((name) => `attribute ${name}`),
+    ...names
+      .filter((name) => valuesNamed(expected.attributes, name) !== valuesNamed(received.attributes, name))
+      .map((name) => `attribute ${name}`),
   ];
 }
 
-const fits = (expected: Expected, received: Received): boolean => differences(expected, received).length === 0;
+const fits = (expected: Expected, received: Received): boolean =>
+  differences(expected, received).length === 0;
 
 export function formatMessage(message: Expected): string {
   return JSON.stringify(message, ['body', 'envelopes', 'key', ...PROPERTIES, 'attributes']);
 }
 
 /** Pairs as many messages as possible. Equal bodies can come by several paths, so the first that fits may be the wrong one. */
-function pairUp(expected: readonly Expected[], received: readonly Received[]): { missing: Expected[]; extra: Received[] } {
+function pairUp(
+  expected: readonly Expected[],
+  received: readonly Received[],
+): { missing: Expected[]; extra: Received[] } {
   const partners = new Map<number, Expected>();
   const place = (one: Expected, tried: Set<number>): boolean =>
     received.some((candidate, i) => {
@@ -85,18 +107,32 @@ function findOvertaking(expected: readonly Expected[], received: readonly Receiv
   });
 }
 
-export function compare(place: string, expected: readonly Expected[], received: readonly Received[]): Violation | undefined {
-  const { missing: [lost], extra } = pairUp(expected, received);
+export function compare(
+  place: string,
+  expected: readonly Expected[],
+  received: readonly Received[],
+): Violation | undefined {
+  const {
+    missing: [lost],
+    extra,
+  } = pairUp(expected, received);
   const surplus = extra.filter((one) => !expected.some((other) => other.mayRepeat && fits(other, one)));
   const strangers = surplus.filter((one) => !expected.some((other) => fits(other, one)));
   if (lost !== undefined) {
     const nearest = strangers.find((one) => hasBody(lost, one)) ?? strangers[0];
     if (nearest === undefined) return new Violation('lost', `${place} lacks ${formatMessage(lost)}`);
     const fields = differences(lost, nearest).join(', ');
-    return new Violation('altered', `${place} has another ${fields}\n  expected ${formatMessage(lost)}\n  received ${formatMessage(nearest)}`);
+    return new Violation(
+      'altered',
+      `${place} has another ${fields}\n  expected ${formatMessage(lost)}\n  received ${formatMessage(nearest)}`,
+    );
   }
   if (strangers[0]) return new Violation('unexpected', `${place} gave ${formatMessage(strangers[0])}`);
-  if (surplus[0]) return new Violation('repeated', `${place} gave ${formatMessage(surplus[0])} once too often`);
+  if (surplus[0])
+    return new Violation('repeated', `${place} gave ${formatMessage(surplus[0])} once too often`);
   const early = findOvertaking(expected, received);
-  return early && new Violation('reordered', `${place} gave ${formatMessage(early)} before an earlier message of its key`);
+  return (
+    early &&
+    new Violation('reordered', `${place} gave ${formatMessage(early)} before an earlier message of its key`)
+  );
 }

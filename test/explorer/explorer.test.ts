@@ -38,7 +38,12 @@ describe('the explorer', () => {
       { do: 'create', name: 'native-log_1' },
       { do: 'create', name: 'native-queue_2' },
       { do: 'send', to: 'native-log_1', via: 'admin', messages: [{ body: '#1' }] },
-      { do: 'send', to: 'native-queue_2', via: 'native', messages: [{ body: '#2', attributes: [['a', 'v']] }, { body: '#3' }, { body: '#4' }] },
+      {
+        do: 'send',
+        to: 'native-queue_2',
+        via: 'native',
+        messages: [{ body: '#2', attributes: [['a', 'v']] }, { body: '#3' }, { body: '#4' }],
+      },
       { do: 'receive', from: 'native-queue_2', via: 'native', outcomes: ['ack'] },
     ],
   };
@@ -60,21 +65,30 @@ describe('the explorer', () => {
   ])('finds a message that is %s in a real broker', async (verdict, change) => {
     plant(change);
     // Wrong counts never come right, so waiting for them would only cost time.
-    const failure = await explorer.run(script, verdict === 'lost' || verdict === 'repeated' ? 1000 : undefined);
+    const failure = await explorer.run(
+      script,
+      verdict === 'lost' || verdict === 'repeated' ? 1000 : undefined,
+    );
     expect(failure?.verdict).toBe(verdict === 'repeated' ? 'surplus' : verdict);
   });
 
   it('shrinks a failure to a script that can be replayed', async () => {
     plant((messages) => messages.map((one) => (one.body === '#2' ? { body: 'other' } : one)));
     const shrunk = await explorer.shrink((await explorer.run(script))!, Infinity);
-    expect(shrunk.script.steps).toEqual([script.steps[1], { ...script.steps[3], messages: [{ body: '#2' }] }, script.steps[4]]);
+    expect(shrunk.script.steps).toEqual([
+      script.steps[1],
+      { ...script.steps[3], messages: [{ body: '#2' }] },
+      script.steps[4],
+    ]);
     expect((await explorer.run(JSON.parse(formatScript(shrunk.script))))?.verdict).toBe('altered');
   });
 
   it('generates every kind, and the same script for the same seed', () => {
     const steps = seeds(0, 200).flatMap((seed) => explorer.generate(seed).steps);
     const created = steps.flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));
-    expect(new Set(created)).toEqual(new Set(Object.keys(KINDS).filter((name) => 'generate' in KINDS[name]!)));
+    expect(new Set(created)).toEqual(
+      new Set(Object.keys(KINDS).filter((name) => 'generate' in KINDS[name]!)),
+    );
     expect(explorer.generate(7)).toEqual(explorer.generate(7));
   });
 });

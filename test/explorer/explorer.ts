@@ -36,7 +36,11 @@ export interface Failure {
 }
 
 export function formatFailure({ script, verdict, message, log }: Failure): string {
-  return [`Seed ${script.seed}: ${verdict}: ${message}`, formatScript(script), ...log.map((line) => `log: ${line}`)].join('\n');
+  return [
+    `Seed ${script.seed}: ${verdict}: ${message}`,
+    formatScript(script),
+    ...log.map((line) => `log: ${line}`),
+  ].join('\n');
 }
 
 function withDeadline(work: Promise<void>): Promise<void> {
@@ -62,7 +66,10 @@ export class Explorer {
     return fc.sample(this.#scripts(seed), { seed, numRuns: 1 })[0]!;
   }
 
-  async run(script: Script, patienceMs = this.#options.patienceMs ?? PATIENCE_MS): Promise<Failure | undefined> {
+  async run(
+    script: Script,
+    patienceMs = this.#options.patienceMs ?? PATIENCE_MS,
+  ): Promise<Failure | undefined> {
     for (let failovers = 0; ; failovers++) {
       const broker = await this.#brokerFor(script);
       const failure = await this.#runOn(new World(broker, { faults: this.#faults, patienceMs }), script);
@@ -70,7 +77,9 @@ export class Explorer {
       const isDisturbed = await broker.hasFailedOver();
       if (isDisturbed || !(await broker.reset())) await this.close();
       if (!isDisturbed || failovers === FAILOVERS_MAX) return failure;
-      console.warn(`Seed ${script.seed} runs again, because a leader changed by itself. It had failed with: ${failure.message}`);
+      console.warn(
+        `Seed ${script.seed} runs again, because a leader changed by itself. It had failed with: ${failure.message}`,
+      );
     }
   }
 
@@ -100,7 +109,8 @@ export class Explorer {
   }
 
   async #brokerFor({ isCluster, hasBridge }: Script): Promise<Broker> {
-    if (this.#broker?.setup.isCluster === isCluster && this.#broker.setup.hasBridge === hasBridge) return this.#broker;
+    if (this.#broker?.setup.isCluster === isCluster && this.#broker.setup.hasBridge === hasBridge)
+      return this.#broker;
     await this.close();
     const broker = (this.#broker = new Broker({ isCluster, hasBridge }, this.#options.build));
     await broker.start();
@@ -128,8 +138,16 @@ export class Explorer {
       return undefined;
     } catch (error) {
       const { verdict, message } = toViolation(error);
-      const log = world.broker.complaints().filter((line) => !oldLines.has(line)).slice(-LOG_LINES_MAX);
-      return { script: { ...script, steps: script.steps.slice(0, world.model.step) }, verdict, message: message.replaceAll(suffix, ''), log };
+      const log = world.broker
+        .complaints()
+        .filter((line) => !oldLines.has(line))
+        .slice(-LOG_LINES_MAX);
+      return {
+        script: { ...script, steps: script.steps.slice(0, world.model.step) },
+        verdict,
+        message: message.replaceAll(suffix, ''),
+        log,
+      };
     } finally {
       void world.close();
     }

@@ -30,27 +30,42 @@ const queuesHoldTheirMessages: Invariant = async (world) => {
   const counts = await countQueues(world);
   for (const queue of model.all().filter(({ name }) => model.kind(name).role === 'queue')) {
     const channel = model.channel(queue.name);
-    if (!counts.has(channel) && model.kind(queue.name).define) return new Violation('lost', `${queue.name} no longer exists`);
+    if (!counts.has(channel) && model.kind(queue.name).define)
+      return new Violation('lost', `${queue.name} no longer exists`);
     const { ready = 0, inFlight = 0, delayed = 0 } = counts.get(channel) ?? {};
     counts.delete(channel);
     const expected = model.ready(queue);
     const text = `${queue.name} has ${ready} ready, ${inFlight} in flight and ${delayed} delayed, but must have ${expected.length} ready`;
     if (ready + inFlight < expected.length) return new Violation('lost', text);
-    if (ready + inFlight > expected.length && !expected.some((copy) => copy.mayRepeat)) return new Violation('surplus', text);
+    if (ready + inFlight > expected.length && !expected.some((copy) => copy.mayRepeat))
+      return new Violation('surplus', text);
     const mayHold = model.movers(queue).length > 0 || kindName(queue.name) === 'mqtt-session';
     if (inFlight > 0 && !mayHold) return new Violation('restless', text);
   }
-  const busy = [...counts.values()].filter(({ channel, ready, inFlight }) => ready + inFlight > 0 && !STATE_QUEUES.test(channel));
-  const backlogs = model.all('route').filter(({ from }) => model.kind(from!).role === 'topic').flatMap((route) => model.ready(route));
-  if (busy.reduce((sum, { ready, inFlight }) => sum + ready + inFlight, 0) <= backlogs.length) return undefined;
-  return new Violation('restless', `Messages remain in ${JSON.stringify(busy, ['channel', 'ready', 'inFlight'])}`);
+  const busy = [...counts.values()].filter(
+    ({ channel, ready, inFlight }) => ready + inFlight > 0 && !STATE_QUEUES.test(channel),
+  );
+  const backlogs = model
+    .all('route')
+    .filter(({ from }) => model.kind(from!).role === 'topic')
+    .flatMap((route) => model.ready(route));
+  if (busy.reduce((sum, { ready, inFlight }) => sum + ready + inFlight, 0) <= backlogs.length)
+    return undefined;
+  return new Violation(
+    'restless',
+    `Messages remain in ${JSON.stringify(busy, ['channel', 'ready', 'inFlight'])}`,
+  );
 };
 
 const routesHaveCaughtUp: Invariant = async ({ broker, model }) => {
   for (const route of model.all('route')) {
     if (model.copies(backlogHolder(route, model)).length > 0) continue;
-    const { stats } = await broker.api<{ stats: { backlog?: number } }>('GET', `/resources/route/${routeName(route, model)}`);
-    if (stats.backlog !== 0) return new Violation('restless', `${route.name} has a backlog of ${String(stats.backlog)}`);
+    const { stats } = await broker.api<{ stats: { backlog?: number } }>(
+      'GET',
+      `/resources/route/${routeName(route, model)}`,
+    );
+    if (stats.backlog !== 0)
+      return new Violation('restless', `${route.name} has a backlog of ${String(stats.backlog)}`);
   }
   return undefined;
 };
@@ -67,16 +82,27 @@ const logsHoldTheirMessages: Invariant = async (world) => {
     const state = JSON.stringify([model.now, model.copies(log)]);
     if (readLogs.get(log.name) === state) continue;
     const via = model.kind(log.name).receivers![0]!;
-    const expected = excuse(rules.faults, model.copies(log).map((copy) => seenBy(via, copy)));
+    const expected = excuse(
+      rules.faults,
+      model.copies(log).map((copy) => seenBy(via, copy)),
+    );
     // Retention can remove the record that a reader is about to fetch, so an error is tried again too.
-    const violation = await CLIENTS[via].read!(world, log).then((received) => compare(log.name, expected, received), toViolation);
+    const violation = await CLIENTS[via].read!(world, log).then(
+      (received) => compare(log.name, expected, received),
+      toViolation,
+    );
     if (violation) return violation;
     readLogs.set(log.name, state);
   }
   return undefined;
 };
 
-const INVARIANTS: readonly Invariant[] = [queuesHoldTheirMessages, routesHaveCaughtUp, outboxesAreEmpty, logsHoldTheirMessages];
+const INVARIANTS: readonly Invariant[] = [
+  queuesHoldTheirMessages,
+  routesHaveCaughtUp,
+  outboxesAreEmpty,
+  logsHoldTheirMessages,
+];
 
 export function toViolation(error: unknown): Violation {
   return error instanceof Violation ? error : new Violation('error', String(error));

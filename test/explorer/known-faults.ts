@@ -13,35 +13,51 @@ export interface KnownFault {
   excuses?(copy: Copy): Partial<Expected> | false;
 }
 
-const onRoute = (test: (passage: Passage, model: Model) => boolean) => (model: Model) => model.passages.some((one) => test(one, model));
+const onRoute = (test: (passage: Passage, model: Model) => boolean) => (model: Model) =>
+  model.passages.some((one) => test(one, model));
 const countAttributes = (copy: Copy): number => new Set(copy.attributes?.map(([name]) => name)).size;
 const isAws = (model: Model, name: string | undefined): boolean => model.kind(name!).protocol === 'aws';
 
 export const KNOWN_FAULTS: readonly KnownFault[] = [
   {
     name: 'route-from-sns-loses-11-attributes',
-    avoids: onRoute(({ route, copy }) => kindName(route.from!) === 'sns-topic' && countAttributes(copy) > SQS_ATTRIBUTES_MAX),
+    avoids: onRoute(
+      ({ route, copy }) =>
+        kindName(route.from!) === 'sns-topic' && countAttributes(copy) > SQS_ATTRIBUTES_MAX,
+    ),
   },
   {
     name: 'route-bookkeeping-counts-as-attributes',
-    avoids: onRoute(({ route, copy }, model) => isAws(model, route.to) && [0, 1].includes(SQS_ATTRIBUTES_MAX - countAttributes(copy))),
+    avoids: onRoute(
+      ({ route, copy }, model) =>
+        isAws(model, route.to) && [0, 1].includes(SQS_ATTRIBUTES_MAX - countAttributes(copy)),
+    ),
   },
   {
     name: 'route-refuses-odd-keys',
-    avoids: onRoute(({ copy }) => copy.protocols[0] === 'kafka' && copy.key !== undefined && !/^[ -~]+$/.test(copy.key)),
+    avoids: onRoute(
+      ({ copy }) => copy.protocols[0] === 'kafka' && copy.key !== undefined && !/^[ -~]+$/.test(copy.key),
+    ),
   },
   {
     name: 'route-queue-obeys-policies',
-    avoids: (model) => model.all('amqp-policy').length > 0 && model.all('route').some(({ from }) => kindName(from!) === 'amqp-exchange'),
+    avoids: (model) =>
+      model.all('amqp-policy').length > 0 &&
+      model.all('route').some(({ from }) => kindName(from!) === 'amqp-exchange'),
   },
   {
     name: 'route-loop-through-envelope-never-ends',
-    avoids: onRoute(({ copy }, model) => copy.hops >= HOPS_MAX && (copy.envelopes !== undefined || model.all('eventbridge-rule').length > 0)),
+    avoids: onRoute(
+      ({ copy }, model) =>
+        copy.hops >= HOPS_MAX && (copy.envelopes !== undefined || model.all('eventbridge-rule').length > 0),
+    ),
   },
   {
     name: 'route-declared-again-loses-backlog-or-stops-start',
     avoids: (_model, step) =>
-      step.do === 'restart' && kindName(step.declare?.name ?? '') === 'route' && (step.declare?.type === 'unnamed' || kindName(step.declare!.from!) === 'mqtt-topic'),
+      step.do === 'restart' &&
+      kindName(step.declare?.name ?? '') === 'route' &&
+      (step.declare?.type === 'unnamed' || kindName(step.declare!.from!) === 'mqtt-topic'),
   },
   {
     name: 'route-repeats-after-crash',
@@ -49,20 +65,33 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     name: 'route-replaces-id',
-    avoids: onRoute(({ copy }, model) => copy.id !== undefined && model.all().some((one) => one.deduplicates ?? (one.isGrouped && isAws(model, one.name)))),
+    avoids: onRoute(
+      ({ copy }, model) =>
+        copy.id !== undefined &&
+        model.all().some((one) => one.deduplicates ?? (one.isGrouped && isAws(model, one.name))),
+    ),
     excuses: (copy) => copy.hops > 0 && { id: undefined },
   },
   {
     name: 'route-drops-properties',
-    excuses: (copy) => copy.hops > 0 && copy.protocols.length > 1 && { contentType: undefined, correlationId: undefined },
+    excuses: (copy) =>
+      copy.hops > 0 && copy.protocols.length > 1 && { contentType: undefined, correlationId: undefined },
   },
   {
     name: 'route-drops-kafka-time-and-partition',
-    excuses: (copy) => copy.hops > 0 && copy.protocols[0] === 'kafka' && { time: undefined, lane: copy.key === undefined ? undefined : copy.lane },
+    excuses: (copy) =>
+      copy.hops > 0 &&
+      copy.protocols[0] === 'kafka' && {
+        time: undefined,
+        lane: copy.key === undefined ? undefined : copy.lane,
+      },
   },
   {
     name: 'route-merges-repeated-mqtt-properties',
-    avoids: onRoute(({ route, copy }, model) => model.kind(route.to!).protocol === 'mqtt' && countAttributes(copy) < (copy.attributes?.length ?? 0)),
+    avoids: onRoute(
+      ({ route, copy }, model) =>
+        model.kind(route.to!).protocol === 'mqtt' && countAttributes(copy) < (copy.attributes?.length ?? 0),
+    ),
   },
   {
     name: 'route-drops-tombstone',
@@ -76,5 +105,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
 ];
 
 export function excuse(faults: readonly KnownFault[], copies: readonly Copy[]): Expected[] {
-  return copies.map((copy) => faults.reduce((excused, fault) => ({ ...excused, ...fault.excuses?.(copy) }), copy));
+  return copies.map((copy) =>
+    faults.reduce((excused, fault) => ({ ...excused, ...fault.excuses?.(copy) }), copy),
+  );
 }

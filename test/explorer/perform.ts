@@ -6,7 +6,14 @@ import { countQueues } from './invariants.js';
 import { excuse } from './known-faults.js';
 import type { Prediction } from './model/steps.js';
 import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
-import { awaitShovels, createResource, declaration, deleteResource, editResource, purgeResource } from './world/resources.js';
+import {
+  awaitShovels,
+  createResource,
+  declaration,
+  deleteResource,
+  editResource,
+  purgeResource,
+} from './world/resources.js';
 import type { World } from './world/world.js';
 
 function raise(violation: Violation | undefined): void {
@@ -16,8 +23,10 @@ function raise(violation: Violation | undefined): void {
 async function send(world: World, step: Send, { confirmed = [] }: Prediction): Promise<void> {
   for (const [i, answer] of (await CLIENTS[step.via].send!(world, step)).entries()) {
     const message = formatMessage(step.messages[i]!);
-    if (answer !== true && confirmed[i]) throw new Violation('refused', `${step.to} refused ${message}: ${answer}`);
-    if (answer === true && !confirmed[i]) throw new Violation('accepted', `${step.to} confirmed ${message}, which it must refuse`);
+    if (answer !== true && confirmed[i])
+      throw new Violation('refused', `${step.to} refused ${message}: ${answer}`);
+    if (answer === true && !confirmed[i])
+      throw new Violation('accepted', `${step.to} confirmed ${message}, which it must refuse`);
   }
 }
 
@@ -25,13 +34,17 @@ async function receive(world: World, step: Step<'receive'>, prediction: Predicti
   const { model, broker, rules } = world;
   const expected = excuse(rules.faults, prediction.received!);
   const from = model.get(step.from);
-  const counts = expected.some((one) => one.mayRepeat) ? (await countQueues(world)).get(model.channel(model.real(from.name).name)) : undefined;
+  const counts = expected.some((one) => one.mayRepeat)
+    ? (await countQueues(world)).get(model.channel(model.real(from.name).name))
+    : undefined;
   const count = counts ? counts.ready + counts.inFlight : expected.length;
   const received: Received[] = [];
-  await CLIENTS[step.via].receive!(world, { from, outcomes: step.outcomes, count, received }).catch((error: unknown) => {
-    if (error instanceof Violation) raise(compare(from.name, expected, received));
-    throw error;
-  });
+  await CLIENTS[step.via].receive!(world, { from, outcomes: step.outcomes, count, received }).catch(
+    (error: unknown) => {
+      if (error instanceof Violation) raise(compare(from.name, expected, received));
+      throw error;
+    },
+  );
   raise(compare(from.name, expected, received));
   if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
 }
@@ -43,18 +56,24 @@ async function startAgain(world: World, config?: object): Promise<void> {
   await awaitShovels(world);
 }
 
-const ACTIONS: { readonly [Name in StepName]: (world: World, step: Step<Name>, prediction: Prediction) => Promise<void> } = {
+const ACTIONS: {
+  readonly [Name in StepName]: (world: World, step: Step<Name>, prediction: Prediction) => Promise<void>;
+} = {
   create: createResource,
   edit: editResource,
   delete: (world, { name }) => deleteResource(world, world.model.deleted.get(name)!),
   purge: (world, { name }) => purgeResource(world, world.model.get(name)),
   send,
   receive,
-  select: async (world, { from, via }) => raise(compare(from, [], await CLIENTS[via].select!(world, world.model.get(from)))),
+  select: async (world, { from, via }) =>
+    raise(compare(from, [], await CLIENTS[via].select!(world, world.model.get(from)))),
   async offsets(world, step, prediction) {
     const offset = await commitOffsets(world, step);
     if (offset === prediction.offset) return;
-    throw new Violation(offset < prediction.offset! ? 'repeated' : 'lost', `The group resumes at offset ${offset} instead of ${prediction.offset!}`);
+    throw new Violation(
+      offset < prediction.offset! ? 'repeated' : 'lost',
+      `The group resumes at offset ${offset} instead of ${prediction.offset!}`,
+    );
   },
   advance: ({ broker }, { minutes }) => broker.advance(minutes * MINUTE_MS),
   async network(world, { event }) {
@@ -79,6 +98,10 @@ const ACTIONS: { readonly [Name in StepName]: (world: World, step: Step<Name>, p
   },
 };
 
-export function perform<Name extends StepName>(world: World, step: Step<Name>, prediction: Prediction): Promise<void> {
+export function perform<Name extends StepName>(
+  world: World,
+  step: Step<Name>,
+  prediction: Prediction,
+): Promise<void> {
   return ACTIONS[step.do](world, step, prediction);
 }

@@ -22,26 +22,40 @@ interface Flags {
 }
 
 function parseNumber(text: string): number {
-  if (!/^\d{1,9}(\.\d+)?$/.test(text)) throw new InvalidArgumentError('It must be a number from 0 to 999999999.');
+  if (!/^\d{1,9}(\.\d+)?$/.test(text))
+    throw new InvalidArgumentError('It must be a number from 0 to 999999999.');
   return Number(text);
 }
 
 function parseBuild(folder: string): string {
-  if (!existsSync(join(folder, 'dist/app/main.js'))) throw new InvalidArgumentError('It has no dist/app/main.js.');
+  if (!existsSync(join(folder, 'dist/app/main.js')))
+    throw new InvalidArgumentError('It has no dist/app/main.js.');
   return resolve(folder);
 }
 
 const command = new Command('npm run explore --');
 const flags = command
   .option('--seed <number>', 'the first seed (default: a random one)', parseNumber)
-  .option('--minutes <number>', 'try the following seeds for this long (default: 1, or only the given seed)', parseNumber)
+  .option(
+    '--minutes <number>',
+    'try the following seeds for this long (default: 1, or only the given seed)',
+    parseNumber,
+  )
   .option('--cluster', 'use a cluster on NATS, without the test clock')
   .option('--build <folder>', 'test the build of another checkout', parseBuild)
   .option('--replay <file>', 'run a saved script')
   .option('--no-exceptions', 'also look for all known faults')
-  .addOption(command.createOption('--find <faults...>', 'also look for these known faults').choices(KNOWN_FAULTS.map(({ name }) => name)))
+  .addOption(
+    command
+      .createOption('--find <faults...>', 'also look for these known faults')
+      .choices(KNOWN_FAULTS.map(({ name }) => name)),
+  )
   .option('--keep-going', 'go on after a failure')
-  .option('--shrink-seconds <number>', 'the time for shrinking a failure (default: 180, or 0 with --replay)', parseNumber)
+  .option(
+    '--shrink-seconds <number>',
+    'the time for shrinking a failure (default: 180, or 0 with --replay)',
+    parseNumber,
+  )
   .option('--patience-seconds <number>', 'how long to wait for a message (default: 30)', parseNumber)
   .parse()
   .opts<Flags>();
@@ -64,7 +78,8 @@ function* scripts(): Generator<Script> {
 
 async function report(found: Failure): Promise<void> {
   const seconds = flags.shrinkSeconds ?? (flags.replay === undefined ? 180 : 0);
-  if (seconds > 0) console.log(`Shrinking seed ${found.script.seed} (${found.verdict}) for up to ${seconds} s`);
+  if (seconds > 0)
+    console.log(`Shrinking seed ${found.script.seed} (${found.verdict}) for up to ${seconds} s`);
   const failure = seconds > 0 ? await explorer.shrink(found, seconds * 1000) : found;
   const folder = join(tmpdir(), 'polymq-explorer');
   const file = join(folder, `${failure.script.seed}.json`);
@@ -73,7 +88,8 @@ async function report(found: Failure): Promise<void> {
   console.log(`${formatFailure(failure)}\nTo run it again, add: --replay ${file}\n`);
 }
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void explorer.close().finally(() => process.exit(130)));
+for (const signal of ['SIGINT', 'SIGTERM'])
+  process.once(signal, () => void explorer.close().finally(() => process.exit(130)));
 
 const counts = { passed: 0, failed: 0, steps: 0 };
 try {

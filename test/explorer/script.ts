@@ -3,8 +3,21 @@
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
 
 export type ClientName =
-  | 'sqs' | 'sns' | 'eventbridge' | 'webhook' | 'pubsub' | 'amqp' | 'amqp10' | 'stomp' | 'servicebus' | 'servicebus-jms'
-  | 'kafka' | 'mqtt' | 'mqtt-ws' | 'native' | 'admin';
+  | 'sqs'
+  | 'sns'
+  | 'eventbridge'
+  | 'webhook'
+  | 'pubsub'
+  | 'amqp'
+  | 'amqp10'
+  | 'stomp'
+  | 'servicebus'
+  | 'servicebus-jms'
+  | 'kafka'
+  | 'mqtt'
+  | 'mqtt-ws'
+  | 'native'
+  | 'admin';
 
 export type AttributeType = 'int' | 'long' | 'decimal' | 'dotnet-decimal' | 'boolean' | 'bytes';
 
@@ -17,7 +30,14 @@ export type Optional<T> = { readonly [Field in keyof T]?: T[Field] | undefined }
 export const PROPERTIES = ['id', 'contentType', 'correlationId', 'time'] as const;
 export type Property = (typeof PROPERTIES)[number];
 
-export interface Message extends Optional<Record<Property, string> & { key: string; attributes: readonly Attribute[]; delayMinutes: number; ttlMinutes: number }> {
+export interface Message extends Optional<
+  Record<Property, string> & {
+    key: string;
+    attributes: readonly Attribute[];
+    delayMinutes: number;
+    ttlMinutes: number;
+  }
+> {
   /** One character for each byte, as in `key`. `<5000 dots>` stands for that many dots, and null for an absent body. */
   readonly body: string | null;
 }
@@ -56,7 +76,8 @@ export interface Resource extends Settings {
 }
 
 /** `expire` lets the lease run out. `close` and `cut` end the client, cleanly or not, while it holds the message. */
-export type Outcome = 'ack' | 'release' | 'reject' | 'defer' | 'ack-commit' | 'ack-rollback' | 'expire' | 'close' | 'cut';
+export type Outcome =
+  'ack' | 'release' | 'reject' | 'defer' | 'ack-commit' | 'ack-rollback' | 'expire' | 'close' | 'cut';
 
 /**
  * `commit`, `rollback` and `abandon` use a transaction, and the last one leaves it open. `close` disconnects cleanly without waiting for
@@ -83,7 +104,11 @@ export interface Steps {
   /** Receives with a selector that matches nothing. */
   select: { readonly from: string; readonly via: ClientName };
   /** Commits the offsets 1, 2, … for a Kafka group, each inside or beside one open transaction. */
-  offsets: { readonly of: string; readonly commits: readonly ('inside' | 'beside')[]; readonly ending: 'commit' | 'rollback' };
+  offsets: {
+    readonly of: string;
+    readonly commits: readonly ('inside' | 'beside')[];
+    readonly ending: 'commit' | 'rollback';
+  };
   advance: { readonly minutes: number };
   /** Changes the network between the broker and the ends of remote shovels. */
   network: { readonly event: 'target-down' | 'target-up' | 'source-cut' };
@@ -94,7 +119,9 @@ export interface Steps {
 }
 
 export type StepName = keyof Steps;
-export type Step<Name extends StepName = StepName> = { [One in Name]: { readonly do: One } & Steps[One] }[Name];
+export type Step<Name extends StepName = StepName> = {
+  [One in Name]: { readonly do: One } & Steps[One];
+}[Name];
 
 export interface Setup {
   readonly isCluster: boolean;
@@ -121,11 +148,16 @@ export function outcomeOf(outcomes: readonly Outcome[], { body }: Message): Outc
 }
 
 export function toBytes(text: string | null): Buffer {
-  return Buffer.from((text ?? '').replace(/<(\d+) dots>/, (_, count) => '.'.repeat(Number(count))), 'latin1');
+  return Buffer.from(
+    (text ?? '').replace(/<(\d+) dots>/, (_, count) => '.'.repeat(Number(count))),
+    'latin1',
+  );
 }
 
 export function fromBytes(bytes: Uint8Array | string): string {
-  return Buffer.from(bytes).toString('latin1').replace(/\.{100}\.*/, (dots) => `<${dots.length} dots>`);
+  return Buffer.from(bytes)
+    .toString('latin1')
+    .replace(/\.{100}\.*/, (dots) => `<${dots.length} dots>`);
 }
 
 /** JSON with one step on each line. */

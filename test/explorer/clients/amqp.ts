@@ -22,7 +22,11 @@ async function open(world: World) {
 /** amqplib can encode the methods of transactions, but has no functions for them. */
 async function transact(channel: Channel, method: keyof typeof TX_METHODS): Promise<void> {
   const id = (TX_CLASS << 16) + TX_METHODS[method];
-  await (channel as unknown as { rpc(id: number, fields: object, answer: number): Promise<unknown> }).rpc(id, {}, id + 1);
+  await (channel as unknown as { rpc(id: number, fields: object, answer: number): Promise<unknown> }).rpc(
+    id,
+    {},
+    id + 1,
+  );
 }
 
 export function amqpAddress(to: string, { key = '' }: Message): [exchange: string, key: string] {
@@ -33,13 +37,22 @@ export function amqpAddress(to: string, { key = '' }: Message): [exchange: strin
 function publish(channel: Channel, to: string, message: Message): void {
   const { id: messageId, contentType, correlationId } = message;
   const headers = defined({ ...toTable(message, toValue), 'x-delay': toMs(message.delayMinutes) });
-  const options = defined({ persistent: true, messageId, contentType, correlationId, headers, expiration: toMs(message.ttlMinutes) });
+  const options = defined({
+    persistent: true,
+    messageId,
+    contentType,
+    correlationId,
+    headers,
+    expiration: toMs(message.ttlMinutes),
+  });
   channel.publish(...amqpAddress(to, message), toBytes(message.body), options);
 }
 
 function decode({ content, fields, properties }: AmqpMessage): Received {
   const { messageId: id, contentType, correlationId, headers } = properties;
-  const key = kindName(fields.exchange) === 'amqp-exchange' && { key: headers?.['polymq-key'] ?? fields.routingKey };
+  const key = kindName(fields.exchange) === 'amqp-exchange' && {
+    key: headers?.['polymq-key'] ?? fields.routingKey,
+  };
   return { body: fromBytes(content), id, contentType, correlationId, attributes: fromTable(headers), ...key };
 }
 
@@ -92,7 +105,9 @@ export const amqpClient: Client = {
     const received: Received[] = [];
     const { messageCount } = await channel.on('error', () => {}).checkQueue(name);
     await channel.prefetch(10_000);
-    await channel.consume(name, (message) => message && received.push(decode(message)), { arguments: { 'x-stream-offset': 'first' } });
+    await channel.consume(name, (message) => message && received.push(decode(message)), {
+      arguments: { 'x-stream-offset': 'first' },
+    });
     await world.until(`the messages of ${name}`, () => received.length >= messageCount);
     await channel.close();
     return received;

@@ -11,7 +11,13 @@ import { oneByOne, toTable, type Client } from './client.js';
 function open(world: World) {
   const endpoint = `http://127.0.0.1:${world.broker.port('aws')}`;
   const credentials = { accessKeyId: 'explorer', secretAccessKey: 'secret' };
-  const options = { endpoint, credentials, region: 'us-east-1', defaultsMode: 'standard', maxAttempts: 1 } as const;
+  const options = {
+    endpoint,
+    credentials,
+    region: 'us-east-1',
+    defaultsMode: 'standard',
+    maxAttempts: 1,
+  } as const;
   const clients = { sqs: new SQS(options), sns: new SNS(options), events: new EventBridge(options) };
   for (const client of Object.values(clients)) world.onClose(() => client.destroy());
   return { ...clients, queueUrl: (queue: Resource) => `${endpoint}/000000000000/${awsName(queue)}` };
@@ -22,14 +28,20 @@ function encodeFields(target: Resource, message: Message) {
     MessageGroupId: message.key,
     MessageDeduplicationId: target.isGrouped ? (message.id ?? randomUUID()) : undefined,
     MessageAttributes: toTable(message, ([, value, type]) =>
-      type === 'bytes' ? { DataType: 'Binary', BinaryValue: Buffer.from(value, 'base64') } : { DataType: type ? 'Number' : 'String', StringValue: value },
+      type === 'bytes'
+        ? { DataType: 'Binary', BinaryValue: Buffer.from(value, 'base64') }
+        : { DataType: type ? 'Number' : 'String', StringValue: value },
     ),
   };
 }
 
-function decodeAttribute([name, { DataType, StringValue = '', BinaryValue }]: [string, MessageAttributeValue]): Attribute {
+function decodeAttribute([name, { DataType, StringValue = '', BinaryValue }]: [
+  string,
+  MessageAttributeValue,
+]): Attribute {
   if (BinaryValue) return [name, Buffer.from(BinaryValue).toString('base64'), 'bytes'];
-  if (DataType === 'Number') return [name, StringValue, Number.isSafeInteger(Number(StringValue)) ? 'int' : 'long'];
+  if (DataType === 'Number')
+    return [name, StringValue, Number.isSafeInteger(Number(StringValue)) ? 'int' : 'long'];
   return [name, StringValue];
 }
 
@@ -60,7 +72,13 @@ export const sqsClient: Client = {
     const QueueUrl = queueUrl(from);
     const released: (string | undefined)[] = [];
     await world.until('messages', async () => {
-      const { Messages = [] } = await sqs.receiveMessage({ QueueUrl, MaxNumberOfMessages: 10, VisibilityTimeout: 300, MessageAttributeNames: ['All'], MessageSystemAttributeNames: ['All'] });
+      const { Messages = [] } = await sqs.receiveMessage({
+        QueueUrl,
+        MaxNumberOfMessages: 10,
+        VisibilityTimeout: 300,
+        MessageAttributeNames: ['All'],
+        MessageSystemAttributeNames: ['All'],
+      });
       for (const message of Messages) {
         received.push(decode(message));
         const outcome = outcomeOf(outcomes, received.at(-1)!);
@@ -69,7 +87,8 @@ export const sqsClient: Client = {
       }
       return received.length >= count;
     });
-    for (const ReceiptHandle of released) await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 });
+    for (const ReceiptHandle of released)
+      await sqs.changeMessageVisibility({ QueueUrl, ReceiptHandle, VisibilityTimeout: 0 });
   },
 };
 
@@ -77,7 +96,13 @@ export const snsClient: Client = {
   send(world, { to, messages }) {
     const topic = world.model.get(to);
     return oneByOne(messages, (message) =>
-      world.shared(open).sns.publish({ TopicArn: arn('sns', awsName(topic)), Message: toBytes(message.body).toString(), ...encodeFields(topic, message) }),
+      world
+        .shared(open)
+        .sns.publish({
+          TopicArn: arn('sns', awsName(topic)),
+          Message: toBytes(message.body).toString(),
+          ...encodeFields(topic, message),
+        }),
     );
   },
 };
@@ -85,7 +110,12 @@ export const snsClient: Client = {
 export const eventBridgeClient: Client = {
   send: (world, { to, messages }) =>
     oneByOne(messages, async ({ body }) => {
-      const entry = { EventBusName: to, Source: 'explorer', DetailType: 'test', Detail: toBytes(body).toString() };
+      const entry = {
+        EventBusName: to,
+        Source: 'explorer',
+        DetailType: 'test',
+        Detail: toBytes(body).toString(),
+      };
       const { FailedEntryCount, Entries } = await world.shared(open).events.putEvents({ Entries: [entry] });
       if (FailedEntryCount !== 0) throw new Error(JSON.stringify(Entries));
     }),
@@ -107,5 +137,7 @@ export async function createApiDestination(world: World, { name, type }: Resourc
 
 export const webhookClient: Client = {
   read: async ({ webhooks }, { name }) =>
-    (webhooks.bodies.get(name) ?? []).map((body) => ({ body: fromBytes(body).replace(',"added":"yes"', '') })),
+    (webhooks.bodies.get(name) ?? []).map((body) => ({
+      body: fromBytes(body).replace(',"added":"yes"', ''),
+    })),
 };

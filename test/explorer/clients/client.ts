@@ -1,7 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import { connect, type Socket } from 'node:net';
 import type { Received } from '../compare.js';
-import { MINUTE_MS, type Attribute, type Message, type Outcome, type Resource, type Send } from '../script.js';
+import {
+  MINUTE_MS,
+  type Attribute,
+  type Message,
+  type Outcome,
+  type Resource,
+  type Send,
+} from '../script.js';
 import type { World } from '../world/world.js';
 
 /** True for a confirmed message, and otherwise the reason. */
@@ -30,7 +37,10 @@ export function answer(call: Promise<unknown>): Promise<Answer> {
   return call.then(() => true, String);
 }
 
-export async function oneByOne(messages: readonly Message[], send: (message: Message) => Promise<unknown>): Promise<Answer[]> {
+export async function oneByOne(
+  messages: readonly Message[],
+  send: (message: Message) => Promise<unknown>,
+): Promise<Answer[]> {
   const answers: Answer[] = [];
   for (const message of messages) answers.push(await answer(send(message)));
   return answers;
@@ -57,7 +67,10 @@ export function toMs(minutes: number | undefined): number | undefined {
   return minutes && minutes * MINUTE_MS;
 }
 
-export function toTable<T>({ attributes = [] }: Message, encode: (attribute: Attribute) => T): Record<string, T> {
+export function toTable<T>(
+  { attributes = [] }: Message,
+  encode: (attribute: Attribute) => T,
+): Record<string, T> {
   return Object.fromEntries(attributes.map((attribute) => [attribute[0], encode(attribute)]));
 }
 
@@ -79,9 +92,13 @@ export function fromValue(name: string, value: unknown): Attribute {
   if (typeof value === 'boolean') return [name, String(value), 'boolean'];
   if (Buffer.isBuffer(value) && !isUtf8(value)) return [name, value.toString('base64'), 'bytes'];
   // Through an alias, an SQS attribute arrives as a tag with its type.
-  return name.startsWith('sqs_attr_') ? [name.replace('sqs_attr_', ''), String(value).replace(/^\w+\|/, '')] : [name, String(value)];
+  return name.startsWith('sqs_attr_')
+    ? [name.replace('sqs_attr_', ''), String(value).replace(/^\w+\|/, '')]
+    : [name, String(value)];
 }
 
 export function fromTable(table: object | null | undefined, decode = fromValue): Attribute[] {
-  return Object.entries(table ?? {}).flatMap(([name, values]) => [values].flat().map((value) => decode(name, value)));
+  return Object.entries(table ?? {}).flatMap(([name, values]) =>
+    [values].flat().map((value) => decode(name, value)),
+  );
 }

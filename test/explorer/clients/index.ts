@@ -11,7 +11,19 @@ import { serviceBusClient } from './service-bus.js';
 import { stompClient } from './stomp.js';
 
 export const CLIENTS: Readonly<Record<ClientName, Client>> = {
-  sqs: sqsClient, sns: snsClient, eventbridge: eventBridgeClient, webhook: webhookClient, pubsub: pubSubClient, amqp: amqpClient,
-  amqp10: amqp10Client, stomp: stompClient, servicebus: serviceBusClient, 'servicebus-jms': serviceBusJmsClient, kafka: kafkaClient,
-  mqtt: mqttClient('mqtt'), 'mqtt-ws': mqttClient('mqtt-ws'), native: nativeClient, admin: adminClient,
+  sqs: sqsClient,
+  sns: snsClient,
+  eventbridge: eventBridgeClient,
+  webhook: webhookClient,
+  pubsub: pubSubClient,
+  amqp: amqpClient,
+  amqp10: amqp10Client,
+  stomp: stompClient,
+  servicebus: serviceBusClient,
+  'servicebus-jms': serviceBusJmsClient,
+  kafka: kafkaClient,
+  mqtt: mqttClient('mqtt'),
+  'mqtt-ws': mqttClient('mqtt-ws'),
+  native: nativeClient,
+  admin: adminClient,
 };

@@ -17,13 +17,19 @@ type Listener = 'mqtt' | 'mqtt-ws';
 async function open(world: World, listener: Listener, connect: Partial<IConnectPacket> = {}) {
   const socket = openSocket(world, listener);
   const url = `ws://127.0.0.1:${world.broker.port(listener)}`;
-  const ws = listener === 'mqtt-ws' ? new WebSocket(url, 'mqtt', { createConnection: () => socket }) : undefined;
+  const ws =
+    listener === 'mqtt-ws' ? new WebSocket(url, 'mqtt', { createConnection: () => socket }) : undefined;
   const packets: Packet[] = [];
   const reader = parser(VERSION).on('packet', (packet) => packets.push(packet));
-  if (ws) await once(ws.on('error', () => {}).on('message', (bytes: Buffer) => reader.parse(bytes)), 'open');
+  if (ws)
+    await once(
+      ws.on('error', () => {}).on('message', (bytes: Buffer) => reader.parse(bytes)),
+      'open',
+    );
   else socket.on('data', (bytes) => reader.parse(bytes));
 
-  const write = (packet: Packet): unknown => (ws ? ws.send(generate(packet, VERSION)) : socket.write(generate(packet, VERSION)));
+  const write = (packet: Packet): unknown =>
+    ws ? ws.send(generate(packet, VERSION)) : socket.write(generate(packet, VERSION));
   const next = async (command: Packet['cmd']): Promise<Packet> => {
     const find = (): number => packets.findIndex(({ cmd }) => cmd === command);
     await world.until(command, () => find() >= 0 || socket.closed);
@@ -54,18 +60,30 @@ function encode(to: string, message: Message, messageId = 1) {
     correlationData: message.correlationId === undefined ? undefined : Buffer.from(message.correlationId),
     messageExpiryInterval: message.ttlMinutes && message.ttlMinutes * 60,
   });
-  return { cmd: 'publish', topic: mqttTopic(to), payload: toBytes(message.body), qos: 1, dup: false, retain: false, messageId, properties } as const;
+  return {
+    cmd: 'publish',
+    topic: mqttTopic(to),
+    payload: toBytes(message.body),
+    qos: 1,
+    dup: false,
+    retain: false,
+    messageId,
+    properties,
+  } as const;
 }
 
 export const mqttClient = (listener: Listener): Client => ({
   async send(world, { to, messages, ending }) {
     if (ending === 'close') {
-      const { close } = await open(world, listener, { will: encode(to, { body: 'the will of a client that closed cleanly' }) });
+      const { close } = await open(world, listener, {
+        will: encode(to, { body: 'the will of a client that closed cleanly' }),
+      });
       await close(...messages.map((message, i) => encode(to, message, i + 1)));
       return messages.map(() => true);
     }
     return oneByOne(messages, async (message) => {
-      if (ending === 'will' && message === messages.at(-1)) return (await open(world, listener, { will: encode(to, message) })).cut();
+      if (ending === 'will' && message === messages.at(-1))
+        return (await open(world, listener, { will: encode(to, message) })).cut();
       const { write, next, cut } = await open(world, listener);
       // Every second message has QoS 2.
       const qos = messages.indexOf(message) % 2 === 0 ? 1 : 2;
@@ -80,13 +98,27 @@ export const mqttClient = (listener: Listener): Client => ({
 
   async receive(world, { from, outcomes, count, received }) {
     const isSession = kindName(from.name) === 'mqtt-session';
-    const session = { clientId: from.name, clean: false, properties: { sessionExpiryInterval: NEVER_EXPIRES } };
+    const session = {
+      clientId: from.name,
+      clean: false,
+      properties: { sessionExpiryInterval: NEVER_EXPIRES },
+    };
     const { write, next, close, cut } = await open(world, listener, isSession ? session : {});
-    if (!isSession) write({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: `$share/${from.name}/${mqttFilter(from)}`, qos: 1 }] });
+    if (!isSession)
+      write({
+        cmd: 'subscribe',
+        messageId: 1,
+        subscriptions: [{ topic: `$share/${from.name}/${mqttFilter(from)}`, qos: 1 }],
+      });
     while (received.length < count) {
       const { payload, properties = {}, qos, messageId = 0 } = (await next('publish')) as IPublishPacket;
       const { contentType, correlationData, userProperties } = properties;
-      received.push({ body: fromBytes(payload), contentType, correlationId: correlationData?.toString(), attributes: fromTable(userProperties) });
+      received.push({
+        body: fromBytes(payload),
+        contentType,
+        correlationId: correlationData?.toString(),
+        attributes: fromTable(userProperties),
+      });
       if (outcomes.includes('cut')) continue;
       write({ cmd: qos === 2 ? 'pubrec' : 'puback', messageId });
       if (qos !== 2) continue;

@@ -27,10 +27,19 @@ export const nativeClient: Client = {
   send: (world, { to, messages }) =>
     oneByOne(messages, (message) => {
       const client = world.shared(open);
-      const content = { Channel: world.model.channel(to), Body: toBytes(message.body), Tags: toTable(message, toText) };
+      const content = {
+        Channel: world.model.channel(to),
+        Body: toBytes(message.body),
+        Tags: toTable(message, toText),
+      };
       if (world.model.kind(to).role === 'log') return checked(client.sendEvent({ ...content, Store: true }));
       const { maxDeliveries = 0, deadLetter = '' } = world.model.get(to);
-      const Policy = { MaxReceiveCount: maxDeliveries, MaxReceiveQueue: deadLetter, DelaySeconds: (message.delayMinutes ?? 0) * 60, ExpirationSeconds: (message.ttlMinutes ?? 0) * 60 };
+      const Policy = {
+        MaxReceiveCount: maxDeliveries,
+        MaxReceiveQueue: deadLetter,
+        DelaySeconds: (message.delayMinutes ?? 0) * 60,
+        ExpirationSeconds: (message.ttlMinutes ?? 0) * 60,
+      };
       return checked(client.send({ ...content, Policy }));
     }),
 
@@ -39,7 +48,9 @@ export const nativeClient: Client = {
     world.onClose(() => stream.cancel());
     const held: [transaction: string, sequence: string][] = [];
     await world.until('messages', async () => {
-      const { Messages, TransactionId } = await checked(stream.get(world.model.channel(from.name), { MaxItems: count, WaitTimeout: 1 }));
+      const { Messages, TransactionId } = await checked(
+        stream.get(world.model.channel(from.name), { MaxItems: count, WaitTimeout: 1 }),
+      );
       for (const message of Messages) {
         held.push([TransactionId, message.Attributes.Sequence]);
         received.push(decode(message));
@@ -55,12 +66,17 @@ export const nativeClient: Client = {
   },
 
   async read(world, { name }) {
-    const { logs } = await world.broker.api<{ logs: { channel: string; events: number }[] }>('GET', `/logs?prefix=${name}`);
+    const { logs } = await world.broker.api<{ logs: { channel: string; events: number }[] }>(
+      'GET',
+      `/logs?prefix=${name}`,
+    );
     const count = logs.find(({ channel }) => channel === name)?.events ?? 0;
     // A subscription that reached the broker late would create a log that the next step has deleted.
     if (count === 0) return [];
     const subscription = world.shared(open).subscribe({ Channel: name, ClientID: randomUUID() });
-    await world.until(`the events of ${name}`, () => subscription.events.length >= count).finally(() => subscription.cancel());
+    await world
+      .until(`the events of ${name}`, () => subscription.events.length >= count)
+      .finally(() => subscription.cancel());
     return subscription.events.map(decode);
   },
 };
@@ -68,8 +84,15 @@ export const nativeClient: Client = {
 export const adminClient: Client = {
   send: ({ broker, model }, { to, messages }) =>
     oneByOne(messages, (message) => {
-      const path = model.kind(to).role === 'log' ? `/logs/${model.channel(to)}/events` : `/queues/${model.channel(to)}/messages`;
-      const encoded = { body: toBytes(message.body).toString('base64'), bodyEncoding: 'base64', tags: toTable(message, toText) };
+      const path =
+        model.kind(to).role === 'log'
+          ? `/logs/${model.channel(to)}/events`
+          : `/queues/${model.channel(to)}/messages`;
+      const encoded = {
+        body: toBytes(message.body).toString('base64'),
+        bodyEncoding: 'base64',
+        tags: toTable(message, toText),
+      };
       return broker.api('POST', path, { messages: [encoded] });
     }),
 
@@ -78,8 +101,14 @@ export const adminClient: Client = {
     const all: Event[] = [];
     for (;;) {
       const from = (all.at(-1)?.sequence ?? 0) + 1;
-      const { events } = await broker.api<{ events: Event[] }>('GET', `/logs/${model.channel(name)}/events?from=${from}&max=100`);
-      if (events.length === 0) return all.map(({ body, bodyEncoding }) => ({ body: fromBytes(Buffer.from(body, bodyEncoding === 'base64' ? 'base64' : 'utf8')) }));
+      const { events } = await broker.api<{ events: Event[] }>(
+        'GET',
+        `/logs/${model.channel(name)}/events?from=${from}&max=100`,
+      );
+      if (events.length === 0)
+        return all.map(({ body, bodyEncoding }) => ({
+          body: fromBytes(Buffer.from(body, bodyEncoding === 'base64' ? 'base64' : 'utf8')),
+        }));
       all.push(...events);
     }
   },

@@ -38,18 +38,26 @@ export const serviceBusClient: Client = {
         contentType: message.contentType,
         correlationId: message.correlationId,
         timeToLive: toMs(message.ttlMinutes),
-        scheduledEnqueueTimeUtc: message.delayMinutes ? new Date(world.broker.now() + toMs(message.delayMinutes)!) : undefined,
+        scheduledEnqueueTimeUtc: message.delayMinutes
+          ? new Date(world.broker.now() + toMs(message.delayMinutes)!)
+          : undefined,
         applicationProperties: toTable(message, toValue) as Record<string, string | number | boolean>,
       });
       await sender.sendMessages(encoded).finally(() => sender.close());
     }),
 
   async receive(world, { from, outcomes, count, received }) {
-    const options = { skipParsingBodyAsJson: true, skipConvertingDate: true, maxAutoLockRenewalDurationInMs: 0 };
+    const options = {
+      skipParsingBodyAsJson: true,
+      skipConvertingDate: true,
+      maxAutoLockRenewalDurationInMs: 0,
+    };
     const receiver = world.shared(open).createReceiver(entityPath(world, from.name), options);
     const held: ServiceBusReceivedMessage[] = [];
     while (held.length < count) {
-      const batch = await receiver.receiveMessages(count - held.length, { maxWaitTimeInMs: world.rules.patienceMs });
+      const batch = await receiver.receiveMessages(count - held.length, {
+        maxWaitTimeInMs: world.rules.patienceMs,
+      });
       if (batch.length === 0) return;
       held.push(...batch);
       received.push(...batch.map(decode));
@@ -62,7 +70,8 @@ export const serviceBusClient: Client = {
       if (outcome !== 'defer') continue;
       await receiver.deferMessage(message);
       const [deferred] = await receiver.receiveDeferredMessages(message.sequenceNumber!);
-      received[i] = decode(deferred!);
+      // Here the SDK turns binary properties into plain objects.
+      received[i] = { ...decode(deferred!), attributes: received[i]!.attributes };
       await receiver.completeMessage(deferred!);
     }
     await receiver.close();

@@ -2,14 +2,27 @@ import { RawStomp, type RawFrame } from '../../support/clients/raw-stomp.js';
 import { fromBytes, toBytes, type Message } from '../script.js';
 import type { World } from '../world/world.js';
 import { amqpAddress } from './amqp.js';
-import { defined, fromTable, fromValue, oneByOne, openSocket, together, toMs, toTable, toText, type Client } from './client.js';
+import {
+  defined,
+  fromTable,
+  fromValue,
+  oneByOne,
+  openSocket,
+  together,
+  toMs,
+  toTable,
+  toText,
+  type Client,
+} from './client.js';
 
 type Headers = Readonly<Record<string, string | number | undefined>>;
 
 async function open(world: World) {
   const client = new RawStomp(openSocket(world, 'stomp'));
   const write = (command: string, headers: Headers, body: Buffer = Buffer.alloc(0)): void => {
-    const lines = Object.entries(defined(headers)).map(([name, value]) => `${name.replace(':', '\\c')}:${value}\n`);
+    const lines = Object.entries(defined(headers)).map(
+      ([name, value]) => `${name.replace(':', '\\c')}:${value}\n`,
+    );
     client.socket.write(Buffer.concat([Buffer.from(`${command}\n${lines.join('')}\n`), body, Buffer.of(0)]));
   };
   const messages: RawFrame[] = [];
@@ -17,10 +30,16 @@ async function open(world: World) {
     write(command, { ...headers, receipt: command === 'CONNECT' ? undefined : 'r' }, body);
     let frame = await client.next();
     for (; frame.command === 'MESSAGE'; frame = await client.next()) messages.push(frame);
-    if (frame.command !== 'RECEIPT' && frame.command !== 'CONNECTED') throw new Error(`${frame.command} ${frame.body.toString()}`);
+    if (frame.command !== 'RECEIPT' && frame.command !== 'CONNECTED')
+      throw new Error(`${frame.command} ${frame.body.toString()}`);
   };
   await call('CONNECT', { 'accept-version': '1.2' });
-  return { write, call, takeMessages: () => [...messages.splice(0), ...client.frames.splice(0)], cut: () => client.socket.destroy() };
+  return {
+    write,
+    call,
+    takeMessages: () => [...messages.splice(0), ...client.frames.splice(0)],
+    cut: () => client.socket.destroy(),
+  };
 }
 
 function encode(to: string, message: Message, transaction?: string): [Headers, Buffer] {
@@ -28,7 +47,8 @@ function encode(to: string, message: Message, transaction?: string): [Headers, B
   const body = toBytes(message.body);
   const headers = {
     ...toTable(message, toText),
-    destination: exchange === '' ? `/amq/queue/${key}` : `/exchange/${exchange}${key && `/${key.replace('/', '%2F')}`}`,
+    destination:
+      exchange === '' ? `/amq/queue/${key}` : `/exchange/${exchange}${key && `/${key.replace('/', '%2F')}`}`,
     transaction,
     persistent: 'true',
     expiration: toMs(message.ttlMinutes),
@@ -43,7 +63,8 @@ function encode(to: string, message: Message, transaction?: string): [Headers, B
 export const stompClient: Client = {
   async send(world, send) {
     const { to, messages, ending } = send;
-    if (ending === undefined) return oneByOne(messages, async (message) => (await open(world)).call('SEND', ...encode(to, message)));
+    if (ending === undefined)
+      return oneByOne(messages, async (message) => (await open(world)).call('SEND', ...encode(to, message)));
     const { call, write, cut } = await open(world);
     await call('BEGIN', { transaction: 't' });
     return together(send, async () => {
@@ -59,7 +80,12 @@ export const stompClient: Client = {
     await call('SUBSCRIBE', { id: 's', ack: 'client-individual', destination: `/amq/queue/${from.name}` });
     await world.until('messages', () => {
       for (const { headers, body } of takeMessages()) {
-        const { ack, 'amqp-message-id': id, 'content-type': contentType, 'correlation-id': correlationId } = headers;
+        const {
+          ack,
+          'amqp-message-id': id,
+          'content-type': contentType,
+          'correlation-id': correlationId,
+        } = headers;
         const attributes = fromTable(headers, (name, value) => fromValue(name.replace('\\c', ':'), value));
         received.push({ body: fromBytes(body), id, contentType, correlationId, attributes });
         ids.push(ack);

@@ -7,13 +7,40 @@ import type { Protocol, Resource, Send, Step, StepName } from '../script.js';
 import { generateMessage } from './messages.js';
 import type { Plan } from './plan.js';
 
-const PROTOCOLS: readonly Protocol[] = ['aws', 'aws', 'amqp', 'amqp', 'servicebus', 'servicebus', 'pubsub', 'kafka', 'kafka', 'mqtt', 'native'];
+const PROTOCOLS: readonly Protocol[] = [
+  'aws',
+  'aws',
+  'amqp',
+  'amqp',
+  'servicebus',
+  'servicebus',
+  'pubsub',
+  'kafka',
+  'kafka',
+  'mqtt',
+  'native',
+];
 const RESOURCES_MAX = 14;
 const NESTING_MAX = 3;
 
 /** How often each step is tried. A restart costs as much as a hundred sends. */
-const WEIGHTS: Readonly<Record<StepName, number>> = { send: 80, receive: 40, create: 20, edit: 12, delete: 12, advance: 10, network: 20, purge: 2, select: 4, offsets: 3, restart: 1, kill: 1 };
-const STEP_NAMES = Object.entries(WEIGHTS).flatMap(([name, weight]) => Array<StepName>(weight).fill(name as StepName));
+const WEIGHTS: Readonly<Record<StepName, number>> = {
+  send: 80,
+  receive: 40,
+  create: 20,
+  edit: 12,
+  delete: 12,
+  advance: 10,
+  network: 20,
+  purge: 2,
+  select: 4,
+  offsets: 3,
+  restart: 1,
+  kill: 1,
+};
+const STEP_NAMES = Object.entries(WEIGHTS).flatMap(([name, weight]) =>
+  Array<StepName>(weight).fill(name as StepName),
+);
 
 /** Adds random steps to a plan. A system has few protocols, so that its resources meet. */
 export class Builder implements Dice {
@@ -28,7 +55,9 @@ export class Builder implements Dice {
     this.#random = random;
     this.#plan = plan;
     const protocols = this.#several([1, 2, 2, 3], () => this.pick(PROTOCOLS));
-    const own = Object.keys(KINDS).filter((name) => KINDS[name]!.generate && protocols.includes(KINDS[name]!.protocol));
+    const own = Object.keys(KINDS).filter(
+      (name) => KINDS[name]!.generate && protocols.includes(KINDS[name]!.protocol),
+    );
     this.#kinds = [...own, ...this.#several([0, 1, Math.ceil(own.length / 2)], () => 'route')];
   }
 
@@ -67,7 +96,10 @@ export class Builder implements Dice {
   readonly #generators: { readonly [Name in StepName]: () => Step<Name> } = {
     create: () => {
       const deleted = [...this.#plan.model.deleted.values()].filter(({ name }) => this.#kind(name).generate);
-      return { do: 'create', ...(this.maybe(undefined, ...deleted) ?? this.#newResource(this.pick(this.#kinds))) };
+      return {
+        do: 'create',
+        ...(this.maybe(undefined, ...deleted) ?? this.#newResource(this.pick(this.#kinds))),
+      };
     },
     edit: () => ({ do: 'edit', ...this.#edited(this.#existing((kind) => kind.editable)) }),
     delete: () => ({ do: 'delete', name: this.#existing((kind) => kind.generate).name }),
@@ -77,11 +109,20 @@ export class Builder implements Dice {
       const from = this.#filledQueue();
       const via = this.pick(this.#kind(from).receivers!);
       const choices = this.pick(ABILITIES[via].outcomes!);
-      return { do: 'receive', from, via, outcomes: [...new Set(this.#several([1, 2, 3], () => this.pick(choices)))] };
+      return {
+        do: 'receive',
+        from,
+        via,
+        outcomes: [...new Set(this.#several([1, 2, 3], () => this.pick(choices)))],
+      };
     },
     select: () => {
       const from = this.#filledQueue();
-      return { do: 'select', from, via: this.pick(this.#kind(from).receivers!.filter((via) => ABILITIES[via].hasSelectors)) };
+      return {
+        do: 'select',
+        from,
+        via: this.pick(this.#kind(from).receivers!.filter((via) => ABILITIES[via].hasSelectors)),
+      };
     },
     offsets: () => ({
       do: 'offsets',
@@ -92,8 +133,14 @@ export class Builder implements Dice {
     advance: () => ({ do: 'advance', minutes: this.pick([10, 10, 20]) }),
     network: () => {
       const { model } = this.#plan;
-      assume(model.all().some(({ type }) => type === 'remote'), 'there is a remote shovel');
-      return { do: 'network', event: model.isTargetDown ? this.pick(['source-cut', 'source-cut', 'target-up']) : 'target-down' };
+      assume(
+        model.all().some(({ type }) => type === 'remote'),
+        'there is a remote shovel',
+      );
+      return {
+        do: 'network',
+        event: model.isTargetDown ? this.pick(['source-cut', 'source-cut', 'target-up']) : 'target-down',
+      };
     },
     restart: () => {
       const kind = this.pick(this.#kinds.filter((name) => KINDS[name]!.declaredAt));
@@ -119,13 +166,19 @@ export class Builder implements Dice {
     const readAll = (): void => {
       for (const { name } of plan.model.all().filter((one) => this.#kind(one.name).role === 'queue')) {
         const receivers = this.#kind(name).receivers!;
-        [this.pick(receivers), ...receivers].some((via) => plan.model.ready(plan.model.get(name)).length > 0 && plan.add({ do: 'receive', from: name, via, outcomes: ['ack'] }));
+        [this.pick(receivers), ...receivers].some(
+          (via) =>
+            plan.model.ready(plan.model.get(name)).length > 0 &&
+            plan.add({ do: 'receive', from: name, via, outcomes: ['ack'] }),
+        );
       }
     };
     plan.add({ do: 'network', event: 'target-up' });
-    for (const { to } of plan.model.all('route')) if (!plan.model.has(to)) plan.add({ do: 'create', ...plan.model.deleted.get(to!)! });
+    for (const { to } of plan.model.all('route'))
+      if (!plan.model.has(to)) plan.add({ do: 'create', ...plan.model.deleted.get(to!)! });
     readAll();
-    if (plan.model.all().some((one) => plan.model.copies(one).some(({ dueAt }) => dueAt !== undefined))) plan.add({ do: 'advance', minutes: 20 });
+    if (plan.model.all().some((one) => plan.model.copies(one).some(({ dueAt }) => dueAt !== undefined)))
+      plan.add({ do: 'advance', minutes: 20 });
     readAll();
   }
 
@@ -150,11 +203,14 @@ export class Builder implements Dice {
   #send(): Send {
     const { model } = this.#plan;
     const candidates = this.#several([2], () => this.#existing((kind) => kind.senders));
-    const target = candidates.find(({ name }) => model.all().some(({ from }) => from === name)) ?? candidates[0]!;
+    const target =
+      candidates.find(({ name }) => model.all().some(({ from }) => from === name)) ?? candidates[0]!;
     const kind = this.#kind(target.name);
     const via = this.pick(kind.senders!);
     const { endings } = ABILITIES[via];
-    const messages = this.#several([1, 2, 3, 5], () => generateMessage(this, { via, target, kind, number: ++this.#messages }));
+    const messages = this.#several([1, 2, 3, 5], () =>
+      generateMessage(this, { via, target, kind, number: ++this.#messages }),
+    );
     return { to: target.name, via, ending: endings && this.maybe(...endings), messages };
   }
 

@@ -10,11 +10,13 @@ const SEEDS_PER_SETUP = 25;
 /** The list without one stretch of it: long stretches first, and the end first. */
 function* shorter<T>(items: readonly T[]): Generator<T[]> {
   for (let size = items.length >> 1; size > 0; size >>= 1)
-    for (let end = items.length; end > 0; end -= size) yield items.filter((_, i) => i < end - size || i >= end);
+    for (let end = items.length; end > 0; end -= size)
+      yield items.filter((_, i) => i < end - size || i >= end);
 }
 
 function* withoutOneField<T extends object>(value: T, required: readonly string[]): Generator<T> {
-  for (const field of Object.keys(value)) if (!required.includes(field)) yield { ...value, [field]: undefined };
+  for (const field of Object.keys(value))
+    if (!required.includes(field)) yield { ...value, [field]: undefined };
 }
 
 function* simplerMessages(message: Message): Generator<Message> {
@@ -26,7 +28,8 @@ function* simplerSends<T extends Send>(send: T): Generator<T> {
   for (const messages of shorter(send.messages)) yield { ...send, messages };
   yield* withoutOneField(send, ['do', 'to', 'via', 'messages']);
   for (const [i, message] of send.messages.entries())
-    for (const simpler of simplerMessages(message)) yield { ...send, messages: send.messages.with(i, simpler) };
+    for (const simpler of simplerMessages(message))
+      yield { ...send, messages: send.messages.with(i, simpler) };
 }
 
 function* simplerSteps(step: Step): Generator<Step> {
@@ -44,7 +47,8 @@ function* candidates(steps: readonly Step[]): Generator<readonly Step[]> {
   // A resource takes the steps that need it along, so this shortens a script fastest.
   for (const step of steps) if (step.do === 'create') yield steps.filter((other) => other !== step);
   yield* shorter(steps);
-  for (const [i, step] of steps.entries()) for (const simpler of simplerSteps(step)) yield steps.with(i, simpler);
+  for (const [i, step] of steps.entries())
+    for (const simpler of simplerSteps(step)) yield steps.with(i, simpler);
 }
 
 /** Scripts for fast-check. They are built and shrunk along the model, so that every one of them has a single right result. */

@@ -14,10 +14,21 @@ export interface Abilities {
 
 const TRANSACTIONS = ['commit', 'commit', 'rollback', 'abandon'] as const;
 const TIMERS = ['delayMinutes', 'ttlMinutes'] as const;
-const MQTT: Abilities = { protocol: 'mqtt', repeatsAttributes: true, timers: ['ttlMinutes'], endings: ['close', 'will'], outcomes: [['ack'], ['cut']] };
+const MQTT: Abilities = {
+  protocol: 'mqtt',
+  repeatsAttributes: true,
+  timers: ['ttlMinutes'],
+  endings: ['close', 'will'],
+  outcomes: [['ack'], ['cut']],
+};
 
 export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
-  sqs: { protocol: 'aws', types: ['int', 'long', 'bytes'], timers: ['delayMinutes'], outcomes: [['ack', 'release'], ['expire']] },
+  sqs: {
+    protocol: 'aws',
+    types: ['int', 'long', 'bytes'],
+    timers: ['delayMinutes'],
+    outcomes: [['ack', 'release'], ['expire']],
+  },
   sns: { protocol: 'aws', types: ['int', 'long', 'bytes'] },
   eventbridge: { protocol: 'aws' },
   webhook: { protocol: 'aws' },
@@ -27,11 +38,32 @@ export const ABILITIES: Readonly<Record<ClientName, Abilities>> = {
     types: ['int', 'boolean', 'bytes'],
     timers: TIMERS,
     endings: TRANSACTIONS,
-    outcomes: [['ack', 'release', 'reject', 'close'], ['ack', 'reject', 'cut'], ['ack-commit'], ['ack-rollback']],
+    outcomes: [
+      ['ack', 'release', 'reject', 'close'],
+      ['ack', 'reject', 'cut'],
+      ['ack-commit'],
+      ['ack-rollback'],
+    ],
   },
-  amqp10: { protocol: 'amqp', types: ['int', 'boolean'], timers: ['ttlMinutes'], outcomes: [['ack', 'release', 'reject'], ['close'], ['cut']], hasSelectors: true },
-  stomp: { protocol: 'amqp', timers: ['ttlMinutes'], endings: TRANSACTIONS, outcomes: [['ack'], ['ack-commit'], ['close'], ['cut']] },
-  servicebus: { protocol: 'servicebus', types: ['int', 'boolean'], timers: TIMERS, outcomes: [['ack', 'release', 'reject', 'defer'], ['expire']] },
+  amqp10: {
+    protocol: 'amqp',
+    types: ['int', 'boolean'],
+    timers: ['ttlMinutes'],
+    outcomes: [['ack', 'release', 'reject'], ['close'], ['cut']],
+    hasSelectors: true,
+  },
+  stomp: {
+    protocol: 'amqp',
+    timers: ['ttlMinutes'],
+    endings: TRANSACTIONS,
+    outcomes: [['ack'], ['ack-commit'], ['close'], ['cut']],
+  },
+  servicebus: {
+    protocol: 'servicebus',
+    types: ['int', 'boolean'],
+    timers: TIMERS,
+    outcomes: [['ack', 'release', 'reject', 'defer'], ['expire']],
+  },
   'servicebus-jms': {
     protocol: 'servicebus',
     types: ['int', 'long', 'decimal', 'dotnet-decimal', 'boolean', 'bytes'],

@@ -1,39 +1,54 @@
 import { isUtf8 } from 'node:buffer';
-import { PROPERTIES, toBytes, type Attribute, type Filter, type Message, type Optional, type Property, type Protocol } from '../script.js';
+import {
+  PROPERTIES,
+  toBytes,
+  type Attribute,
+  type Filter,
+  type Message,
+  type Optional,
+  type Property,
+  type Protocol,
+} from '../script.js';
 
 /** JSON that the broker has put around a body: SNS's notification, an event, or the detail that stands for text or bytes. */
 export type Envelope = 'notification' | 'event' | 'text' | 'bytes';
 
 /** What a receiver must get. A field that is undefined is not compared. */
-export interface Expected extends Message, Optional<{
-  /** The outermost comes first. */
-  envelopes: readonly Envelope[];
-  /** Messages of one lane must arrive in order. They have the same key and took the same path. */
-  lane: string;
-  /** Retention or compaction may have removed it. */
-  isOptional: boolean;
-  /** It was on an at-least-once path during a crash. */
-  mayRepeat: boolean;
-}> {}
+export interface Expected
+  extends
+    Message,
+    Optional<{
+      /** The outermost comes first. */
+      envelopes: readonly Envelope[];
+      /** Messages of one lane must arrive in order. They have the same key and took the same path. */
+      lane: string;
+      /** Retention or compaction may have removed it. */
+      isOptional: boolean;
+      /** It was on an at-least-once path during a crash. */
+      mayRepeat: boolean;
+    }> {}
 
 /** One message at one place in the model. Times are in minutes. */
-export interface Copy extends Expected, Optional<{
-  /** The number of the step in which it arrived. */
-  step: number;
-  storedAt: number;
-  dueAt: number;
-  expiresAt: number;
-  /** Undefined if a route or a shovel may have held it. */
-  deliveries: number;
-  /** The AMQP queues that have dead-lettered it since its last rejection. */
-  diedIn: readonly string[];
-  /** Service Bus's forwards since the last route. */
-  forwards: number;
-  /** It was sent or is read through an alias. */
-  isAliased: boolean;
-  /** Dead-lettering or a bridge has added attributes, which the model does not list. */
-  hasAddedAttributes: boolean;
-}> {
+export interface Copy
+  extends
+    Expected,
+    Optional<{
+      /** The number of the step in which it arrived. */
+      step: number;
+      storedAt: number;
+      dueAt: number;
+      expiresAt: number;
+      /** Undefined if a route or a shovel may have held it. */
+      deliveries: number;
+      /** The AMQP queues that have dead-lettered it since its last rejection. */
+      diedIn: readonly string[];
+      /** Service Bus's forwards since the last route. */
+      forwards: number;
+      /** It was sent or is read through an alias. */
+      isAliased: boolean;
+      /** Dead-lettering or a bridge has added attributes, which the model does not list. */
+      hasAddedAttributes: boolean;
+    }> {
   /** The protocols whose form it has had: the sender's first, and the current one last. */
   readonly protocols: readonly Protocol[];
   /** The number of routes that it has passed. */
@@ -62,7 +77,9 @@ export const FIELDS: Readonly<Record<Protocol, readonly Property[]>> = {
 export function convert(copy: Copy, protocol: Protocol): Copy {
   const source = copy.protocols.at(-1)!;
   if (source === protocol) return copy;
-  const lost = PROPERTIES.filter((one) => one !== 'time' && !(FIELDS[protocol].includes(one) && FIELDS[source].includes(one)));
+  const lost = PROPERTIES.filter(
+    (one) => one !== 'time' && !(FIELDS[protocol].includes(one) && FIELDS[source].includes(one)),
+  );
   return {
     ...copy,
     ...Object.fromEntries(lost.map((property) => [property, undefined])),
@@ -125,8 +142,12 @@ export const MIB = 2 ** 20;
 /** `counts` says what the limit applies to: the body, also the attributes, or the whole encoded message. */
 export function exceeds(copy: Copy, limit: number, counts: 'body' | 'attributes' | 'all'): boolean {
   const bytes = toBytes(copy.body).length;
-  const isBare = counts === 'attributes' && !copy.attributes?.length && copy.key === undefined && copy.hops === 0;
+  const isBare =
+    counts === 'attributes' && !copy.attributes?.length && copy.key === undefined && copy.hops === 0;
   const isExact = copy.envelopes === undefined && (counts === 'body' || isBare);
-  assume(isExact || bytes > limit || bytes <= limit - OVERHEAD_BYTES_MAX, 'overhead does not decide about a limit');
+  assume(
+    isExact || bytes > limit || bytes <= limit - OVERHEAD_BYTES_MAX,
+    'overhead does not decide about a limit',
+  );
   return bytes > limit;
 }

@@ -141,12 +141,18 @@ export class Model {
   /** Removes and returns the ready messages, or those of them that pass the test. */
   take(self: Resource, test: (copy: Copy) => boolean = () => true): Copy[] {
     const taken = this.ready(self).filter(test);
-    this.#copies.set(self.name, this.copies(self).filter((copy) => !taken.includes(copy)));
+    this.#copies.set(
+      self.name,
+      this.copies(self).filter((copy) => !taken.includes(copy)),
+    );
     return taken;
   }
 
   update(self: Resource, change: (copy: Copy, index: number) => Partial<Copy>): void {
-    this.#copies.set(self.name, this.copies(self).map((copy, index) => ({ ...copy, ...change(copy, index) })));
+    this.#copies.set(
+      self.name,
+      this.copies(self).map((copy, index) => ({ ...copy, ...change(copy, index) })),
+    );
   }
 
   remove({ name }: Resource): void {
@@ -182,7 +188,10 @@ export class Model {
     const delay = copy.delayMinutes ?? self.delayMinutes;
     const ttl = Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);
     assume(delay === undefined || ttl === Infinity, 'a delayed message does not expire');
-    assume(this.during !== 'jump' || (delay === undefined && ttl === Infinity), 'no timer starts during a jump');
+    assume(
+      this.during !== 'jump' || (delay === undefined && ttl === Infinity),
+      'no timer starts during a jump',
+    );
     this.stores++;
     this.copies(self).push({
       ...(delay === undefined ? copy : unordered(copy)),

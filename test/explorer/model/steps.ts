@@ -1,5 +1,15 @@
 /* What each step does to the model. */
-import { EXPIRE_MINUTES, isTransaction, outcomeOf, type ClientName, type Outcome, type Resource, type Send, type Step, type StepName } from '../script.js';
+import {
+  EXPIRE_MINUTES,
+  isTransaction,
+  outcomeOf,
+  type ClientName,
+  type Outcome,
+  type Resource,
+  type Send,
+  type Step,
+  type StepName,
+} from '../script.js';
 import { ABILITIES } from './abilities.js';
 import { assume, exceeds, MIB, unordered, viewAs, type Copy } from './copy.js';
 import { withPolicy } from './kinds/amqp.js';
@@ -21,7 +31,12 @@ export function seenBy(via: ClientName, stored: Copy): Copy {
   const { protocol } = ABILITIES[via];
   const copy = viewAs(stored, protocol);
   if (via === 'stomp')
-    return { ...copy, attributes: copy.attributes?.filter(([, , type]) => type !== 'bytes').map(([name, value]) => [name, value]) };
+    return {
+      ...copy,
+      attributes: copy.attributes
+        ?.filter(([, , type]) => type !== 'bytes')
+        .map(([name, value]) => [name, value]),
+    };
   return copy;
 }
 
@@ -29,7 +44,10 @@ export function seenBy(via: ClientName, stored: Copy): Copy {
 function seenThroughAlias(via: ClientName, stored: Copy): Copy {
   const { body, attributes = [], envelopes, lane, protocols, hops, mayRepeat } = seenBy(via, stored);
   const fits = attributes.length <= ALIAS_ATTRIBUTES_MAX && !stored.hasAddedAttributes && hops === 0;
-  const shown = via === 'sqs' ? attributes.filter(([name, value]) => fits && value !== '' && !name.includes(':')) : attributes;
+  const shown =
+    via === 'sqs'
+      ? attributes.filter(([name, value]) => fits && value !== '' && !name.includes(':'))
+      : attributes;
   return { body, attributes: shown, envelopes, lane, protocols, hops, mayRepeat, isAliased: true };
 }
 
@@ -38,10 +56,15 @@ function put(model: Model, self: Resource): void {
   const old = model.resources.get(self.name);
   for (const field of REFERENCES) {
     const name = self[field];
-    const mayLack = kindName(self.name) === 'route' && outlives?.includes(field) && model.deleted.has(name ?? '');
+    const mayLack =
+      kindName(self.name) === 'route' && outlives?.includes(field) && model.deleted.has(name ?? '');
     assume(name === undefined || model.has(name) || mayLack === true, `its ${field} exists`);
   }
-  if (old?.maxDeliveries !== self.maxDeliveries) assume(model.copies(self).every((one) => one.deliveries === 0), 'no message is beyond a new limit');
+  if (old?.maxDeliveries !== self.maxDeliveries)
+    assume(
+      model.copies(self).every((one) => one.deliveries === 0),
+      'no message is beyond a new limit',
+    );
   assume(self.type !== 'remote' || !model.isTargetDown, 'a new shovel can connect');
   model.resources.set(self.name, self);
   model.deleted.delete(self.name);
@@ -54,20 +77,38 @@ function assumeEditable(model: Model, self: Resource): void {
   const old = model.get(self.name);
   const editable: readonly string[] = model.kind(self.name).editable ?? [];
   const fields = Object.keys({ ...old, ...self }) as (keyof Resource)[];
-  assume(fields.every((field) => old[field] === self[field] || editable.includes(field)), 'fixed settings stay');
+  assume(
+    fields.every((field) => old[field] === self[field] || editable.includes(field)),
+    'fixed settings stay',
+  );
 }
 
 function send(model: Model, { to, via, ending, messages }: Send): Prediction {
   const target = model.get(to);
-  const copies = messages.map((message): Copy => ({ ...message, protocols: [ABILITIES[via].protocol], hops: 0, lane: to }));
+  const copies = messages.map((message): Copy => ({
+    ...message,
+    protocols: [ABILITIES[via].protocol],
+    hops: 0,
+    lane: to,
+  }));
   assume(copies.length > 0, 'there is a message');
   if (ABILITIES[via].protocol === 'aws')
-    assume(copies.every((one) => (target.isGrouped ? one.key !== undefined && !one.delayMinutes : !one.id)), 'FIFO fields fit');
+    assume(
+      copies.every((one) => (target.isGrouped ? one.key !== undefined && !one.delayMinutes : !one.id)),
+      'FIFO fields fit',
+    );
   assume(via !== 'admin' || !target.maxDeliveries, 'the sender can set a delivery limit');
   // In AMQP 1.0 the limit applies to the whole encoded message.
-  if (via === 'amqp10') assume(copies.every((one) => exceeds(one, MIB, 'all') === exceeds(one, MIB, 'body')), 'the body decides');
+  if (via === 'amqp10')
+    assume(
+      copies.every((one) => exceeds(one, MIB, 'all') === exceeds(one, MIB, 'body')),
+      'the body decides',
+    );
   if (isTransaction(ending)) {
-    assume(!target.maxBytes && target.type !== 'compact' && !target.rejectsWhenFull, 'only messages count towards a limit');
+    assume(
+      !target.maxBytes && target.type !== 'compact' && !target.rejectsWhenFull,
+      'only messages count towards a limit',
+    );
     const isStored = !copies.some((copy) => model.refuses(to, copy)) && ending === 'commit';
     if (isStored) for (const copy of copies) model.publish(to, copy);
     return { confirmed: copies.map(() => isStored) };
@@ -89,33 +130,61 @@ function settle(model: Model, queue: Resource, copy: Copy, outcome: Outcome): vo
   if (outcome === 'reject') return model.deadLetter(queue, copy, 'rejected');
   assume(copy.deliveries !== undefined || !queue.maxDeliveries, 'the number of deliveries is known');
   const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + 1;
-  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity)) return model.deadLetter(queue, copy, 'deliveries');
-  const keepsPlace = queue.isGrouped ?? ['servicebus-queue', 'servicebus-subscription', 'mqtt-session'].includes(kindName(queue.name));
-  assume(model.kind(queue.name).protocol !== 'mqtt' || copy.expiresAt === Infinity, 'no MQTT message expires after its delivery has begun');
+  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity))
+    return model.deadLetter(queue, copy, 'deliveries');
+  const keepsPlace =
+    queue.isGrouped ??
+    ['servicebus-queue', 'servicebus-subscription', 'mqtt-session'].includes(kindName(queue.name));
+  assume(
+    model.kind(queue.name).protocol !== 'mqtt' || copy.expiresAt === Infinity,
+    'no MQTT message expires after its delivery has begun',
+  );
   model.copies(queue).push({ ...(keepsPlace ? copy : unordered(copy)), deliveries });
 }
 
 function receive(model: Model, { from, via, outcomes }: Step<'receive'>): Prediction {
   const queue = model.real(from);
   const taken = model.take(queue);
-  const isAcked = outcomes.every((one) => one === 'ack');
-  assume(taken.length > 0 && outcomes.length > 0 && model.movers(queue).length === 0, 'the client alone gets some messages');
-  assume(!queue.isGrouped || isAcked || (outcomes.length === 1 && taken.length <= GROUP_BATCH_MAX), 'groups are settled whole');
+  const isAcked = outcomes.join() === 'ack';
+  assume(
+    taken.length > 0 && outcomes.length > 0 && model.movers(queue).length === 0,
+    'the client alone gets some messages',
+  );
+  assume(
+    !queue.isGrouped || isAcked || (outcomes.length === 1 && taken.length <= GROUP_BATCH_MAX),
+    'groups are settled whole',
+  );
   assume(!queue.isGrouped || via !== 'servicebus', 'sessions are read with the other client');
-  assume(!outcomes.includes('reject') || (from === queue.name && !from.includes('dead-letters')), 'the queue has dead letters');
+  assume(
+    !outcomes.includes('reject') || (from === queue.name && !from.includes('dead-letters')),
+    'the queue has dead letters',
+  );
   if (outcomes.includes('expire')) {
-    assume(taken.every((copy) => copy.expiresAt === Infinity), 'no message expires under a lease');
+    assume(
+      taken.every((copy) => copy.expiresAt === Infinity),
+      'no message expires under a lease',
+    );
     model.during = 'jump';
   }
   for (const copy of taken) {
-    assume(outcomes.length === 1 || !copy.envelopes?.includes('bytes'), 'the client can read the number in the body');
+    assume(
+      outcomes.length === 1 || !copy.envelopes?.includes('bytes'),
+      'the client can read the number in the body',
+    );
     settle(model, queue, copy, outcomeOf(outcomes, copy));
   }
-  assume(model.copies(queue).length <= (withPolicy(queue, model).maxLength ?? Infinity), 'returned messages fit');
+  assume(
+    model.copies(queue).length <= (withPolicy(queue, model).maxLength ?? Infinity),
+    'returned messages fit',
+  );
   if (outcomes.includes('expire')) advance(model, EXPIRE_MINUTES);
   assume(model.has(from), 'the queue is not deleted as idle meanwhile');
   const { protocol } = ABILITIES[via];
-  return { received: taken.map((copy) => (copy.protocols.at(-1) === protocol ? seenBy : seenThroughAlias)(via, copy)) };
+  return {
+    received: taken.map((copy) =>
+      (copy.protocols.at(-1) === protocol ? seenBy : seenThroughAlias)(via, copy),
+    ),
+  };
 }
 
 function advance(model: Model, minutes: number): void {
@@ -131,15 +200,27 @@ function advance(model: Model, minutes: number): void {
   comeToRest(model);
   for (const [self, delayed] of before) {
     // Azure never deletes an entity that forwards.
-    if (!self.idleMinutes || self.to !== undefined || model.usedAt.get(self.name)! + self.idleMinutes > model.now) continue;
-    assume(minutes > self.idleMinutes && delayed === 0 && model.moves === 0 && !self.deadLetter, 'nothing uses an idle resource');
-    assume(!model.all('route').some(({ to }) => to === self.name) && model.copies(self).every(({ step }) => step !== model.step), 'nothing arrives');
+    if (
+      !self.idleMinutes ||
+      self.to !== undefined ||
+      model.usedAt.get(self.name)! + self.idleMinutes > model.now
+    )
+      continue;
+    assume(
+      minutes > self.idleMinutes && delayed === 0 && model.moves === 0 && !self.deadLetter,
+      'nothing uses an idle resource',
+    );
+    assume(
+      !model.all('route').some(({ to }) => to === self.name) &&
+        model.copies(self).every(({ step }) => step !== model.step),
+      'nothing arrives',
+    );
     model.remove(self);
   }
 }
 
 function comeToRest(model: Model): void {
-  for (let before = -1; before !== model.moves + model.stores; ) {
+  for (let before = -1; before !== model.moves + model.stores;) {
     before = model.moves + model.stores;
     for (const self of model.all()) model.kind(self.name).run?.(self, model);
   }
@@ -152,13 +233,19 @@ function resourceIn({ do: _, ...resource }: Step<'create' | 'edit'>): Resource {
 const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) => Prediction } = {
   create(model, step) {
     const old = model.deleted.get(step.name);
-    assume(!model.has(step.name) && (old === undefined || old.isGrouped === step.isGrouped), 'the name is free');
+    assume(
+      !model.has(step.name) && (old === undefined || old.isGrouped === step.isGrouped),
+      'the name is free',
+    );
     put(model, resourceIn(step));
     return {};
   },
   edit(model, step) {
     assumeEditable(model, resourceIn(step));
-    assume(model.get(step.name).isWide === step.isWide && step.type !== 'unnamed', 'only the file changes what names a route');
+    assume(
+      model.get(step.name).isWide === step.isWide && step.type !== 'unnamed',
+      'only the file changes what names a route',
+    );
     put(model, resourceIn(step));
     return {};
   },
@@ -170,7 +257,10 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   },
   purge(model, { name }) {
     const queue = model.get(name);
-    assume(model.take(queue).length > 0 && model.copies(queue).length + model.movers(queue).length === 0, 'all messages are ready');
+    assume(
+      model.take(queue).length > 0 && model.copies(queue).length + model.movers(queue).length === 0,
+      'all messages are ready',
+    );
     return {};
   },
   send,
@@ -190,7 +280,10 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
     return {};
   },
   network(model, { event }) {
-    assume(model.isTargetDown === (event !== 'target-down'), 'the source is cut only while the target is down');
+    assume(
+      model.isTargetDown === (event !== 'target-down'),
+      'the source is cut only while the target is down',
+    );
     model.isTargetDown = event !== 'target-up';
     return {};
   },
@@ -222,7 +315,10 @@ export function predict<Name extends StepName>(model: Model, step: Step<Name>): 
     kind.check?.(self, model);
     assume(kind.role !== 'queue' || model.movers(self).length < 2, 'routes and shovels do not compete');
     const waits = kind.role === 'queue' ? model.movers(self).length > 0 : kind.role !== 'log';
-    assume(model.copies(self).every((copy) => !copy.mayRepeat || (!waits && copy.dueAt === undefined)), 'repeats can be read at once');
+    assume(
+      model.copies(self).every((copy) => !copy.mayRepeat || (!waits && copy.dueAt === undefined)),
+      'repeats can be read at once',
+    );
   }
   return prediction;
 }

@@ -27,7 +27,11 @@ const SETTINGS = {
 
 interface ClusterState {
   readonly node: string;
-  readonly partitions: readonly { readonly owner?: string; readonly epoch?: number; readonly letters?: number }[];
+  readonly partitions: readonly {
+    readonly owner?: string;
+    readonly epoch?: number;
+    readonly letters?: number;
+  }[];
   readonly channel: { readonly partition: number };
 }
 
@@ -47,7 +51,8 @@ async function request<T>(method: string, url: string, body?: object, headers: o
     ...(body && { body: JSON.stringify(body) }),
   });
   const text = await response.text();
-  if (!response.ok) throw new HttpError(response.status, `${method} ${new URL(url).pathname}: ${response.status} ${text}`);
+  if (!response.ok)
+    throw new HttpError(response.status, `${method} ${new URL(url).pathname}: ${response.status} ${text}`);
   return JSON.parse(text || '{}') as T;
 }
 
@@ -104,7 +109,10 @@ export class Broker {
   /** Removes what a failed script has left. Returns whether the broker can be used again. */
   async reset(): Promise<boolean> {
     if (this.setup.isCluster || this.#hasDeclarations || this.#nodes.length === 0) return false;
-    const isReset = this.api('POST', '/test/reset', {}).then(() => true, () => false);
+    const isReset = this.api('POST', '/test/reset', {}).then(
+      () => true,
+      () => false,
+    );
     return Promise.race([isReset, sleep(RESET_MS_MAX, false, { ref: false })]);
   }
 
@@ -116,7 +124,13 @@ export class Broker {
     this.#hasDeclarations = Object.keys(config).length > 0;
     if (isCluster) this.#nats ??= await startNats();
     const store = this.#nats
-      ? { STORE_ENGINE: 'nats', NATS_URL: this.#nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: String(PARTITIONS), NATS_LEASE_MS: '6000' }
+      ? {
+          STORE_ENGINE: 'nats',
+          NATS_URL: this.#nats.url,
+          NATS_REPLICAS: '1',
+          NATS_PARTITIONS: String(PARTITIONS),
+          NATS_LEASE_MS: '6000',
+        }
       : { TEST_API_ENABLE: 'true' };
     while (this.#nodes.length < (isCluster ? NODES : 1)) {
       const node = await spawnBroker({
@@ -152,7 +166,11 @@ export class Broker {
     const synced = new Set<number>();
     for (let i = 0; synced.size < (this.setup.isCluster ? PARTITIONS : 1); i++) {
       await this.api('POST', `/queues/sync${i}/messages`, { messages: [{ body: 'sync' }] });
-      synced.add(this.setup.isCluster ? (await this.api<ClusterState>('GET', `/cluster?channel=sync${i}`)).channel.partition : 0);
+      synced.add(
+        this.setup.isCluster
+          ? (await this.api<ClusterState>('GET', `/cluster?channel=sync${i}`)).channel.partition
+          : 0,
+      );
       await this.api('DELETE', `/queues/sync${i}?force=true`);
     }
   }
@@ -173,9 +191,14 @@ export class Broker {
 
   async #awaitBalance(): Promise<void> {
     for (const end = performance.now() + START_MS_MAX; performance.now() < end; await sleep(200)) {
-      const states = await Promise.all(this.#nodes.map((node) => this.api<ClusterState>('GET', '/cluster', undefined, node))).catch(() => []);
+      const states = await Promise.all(
+        this.#nodes.map((node) => this.api<ClusterState>('GET', '/cluster', undefined, node)),
+      ).catch(() => []);
       const views = new Set(states.map(({ partitions }) => JSON.stringify(partitions, ['owner', 'epoch'])));
-      const isEven = states.every(({ node, partitions }) => partitions.filter(({ owner }) => owner === node).length === PARTITIONS / NODES);
+      const isEven = states.every(
+        ({ node, partitions }) =>
+          partitions.filter(({ owner }) => owner === node).length === PARTITIONS / NODES,
+      );
       if (views.size !== 1 || !isEven) continue;
       this.#leaders = [...views][0]!;
       const leader = states.findIndex(({ node, partitions }) => partitions[0]!.owner === node);

@@ -7,7 +7,14 @@ import { HttpError } from './broker.js';
 import type { World } from './world.js';
 
 /** The kinds that have another name in the admin API. */
-const API_KINDS: Readonly<Record<string, string>> = { 'amqp-stream': 'amqp-queue', 'amqp-alias': 'amqp-queue', 'sqs-alias': 'sqs-queue', 'pubsub-alias': 'pubsub-subscription', 'pubsub-push': 'pubsub-subscription', 'mqtt-binding': 'amqp-binding' };
+const API_KINDS: Readonly<Record<string, string>> = {
+  'amqp-stream': 'amqp-queue',
+  'amqp-alias': 'amqp-queue',
+  'sqs-alias': 'sqs-queue',
+  'pubsub-alias': 'pubsub-subscription',
+  'pubsub-push': 'pubsub-subscription',
+  'mqtt-binding': 'amqp-binding',
+};
 
 interface Listed {
   readonly kind: string;
@@ -26,8 +33,14 @@ async function findPath(world: World, self: Resource): Promise<string> {
   if (kindName(self.name) === 'route') return `/resources/route/${routeName(self, world.model)}`;
   const own = define(world, self)!;
   const fields = 'name' in own ? ['name'] : ['topic', 'queue', 'source', 'destination', 'routingKey'];
-  const { resources } = await world.broker.api<{ resources: Listed[] }>('GET', `/resources?kind=${apiKind(self.name)}&max=1000`);
-  const found = resources.find(({ id, definition }) => id === self.name || fields.every((field) => (definition[field] ?? '') === (own[field] ?? '')));
+  const { resources } = await world.broker.api<{ resources: Listed[] }>(
+    'GET',
+    `/resources?kind=${apiKind(self.name)}&max=1000`,
+  );
+  const found = resources.find(
+    ({ id, definition }) =>
+      id === self.name || fields.every((field) => (definition[field] ?? '') === (own[field] ?? '')),
+  );
   if (found === undefined) throw new Error(`The broker does not list ${self.name}`);
   return pathOf(found);
 }
@@ -36,14 +49,18 @@ async function findPath(world: World, self: Resource): Promise<string> {
 export async function awaitShovels(world: World): Promise<void> {
   for (const { name, type } of world.model.all('amqp-shovel'))
     await world.until(`the state of ${name}`, async () => {
-      const states = await world.broker.manage<{ name: string; state: string; reason?: string }[]>('GET', '/shovels');
+      const states = await world.broker.manage<{ name: string; state: string; reason?: string }[]>(
+        'GET',
+        '/shovels',
+      );
       const isRunning = states.some((one) => one.name === name && one.state === 'running' && !one.reason);
       return isRunning !== (type === 'remote' && world.model.isTargetDown);
     });
 }
 
 async function createShovel(world: World, self: Resource): Promise<void> {
-  const uri = async (end: 'source' | 'target') => `amqp://${self.type === 'remote' ? await world.proxies[end].address() : ''}`;
+  const uri = async (end: 'source' | 'target') =>
+    `amqp://${self.type === 'remote' ? await world.proxies[end].address() : ''}`;
   const value = { ...define(world, self), 'src-uri': await uri('source'), 'dest-uri': await uri('target') };
   await world.broker.manage('PUT', `/parameters/shovel/%2F/${self.name}`, { value });
   await awaitShovels(world);
@@ -56,15 +73,23 @@ export async function createResource(world: World, self: Resource): Promise<void
   if (kind === 'amqp-policy') return editResource(world, self);
   if (kind === 'amqp-shovel') return createShovel(world, self);
   if (kind === 'eventbridge-destination') return createApiDestination(world, self);
-  if (kind === 'pubsub-push') definition!['pushConfig'] = { pushEndpoint: `http://${await world.webhooks.address()}/${self.name}`, noWrapper: {} };
+  if (kind === 'pubsub-push')
+    definition!['pushConfig'] = {
+      pushEndpoint: `http://${await world.webhooks.address()}/${self.name}`,
+      noWrapper: {},
+    };
   if (model.kind(self.name).role === 'alias')
-    await broker.api('POST', '/aliases', { alias: model.channel(self.name), channel: model.channel(self.to!) });
+    await broker.api('POST', '/aliases', {
+      alias: model.channel(self.name),
+      channel: model.channel(self.to!),
+    });
   if (definition) await broker.api('POST', `/resources/${apiKind(self.name)}`, definition);
 }
 
 export async function editResource(world: World, self: Resource): Promise<void> {
   const definition = define(world, self);
-  if (kindName(self.name) === 'amqp-policy') await world.broker.manage('PUT', `/policies/%2F/${self.name}`, definition);
+  if (kindName(self.name) === 'amqp-policy')
+    await world.broker.manage('PUT', `/policies/%2F/${self.name}`, definition);
   else await world.broker.api('PATCH', await findPath(world, self), definition);
 }
 
@@ -77,7 +102,8 @@ export async function deleteResource(world: World, self: Resource): Promise<void
   const kind = model.kind(self.name);
   world.webhooks.bodies.delete(self.name);
   if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
-  else if (kindName(self.name) === 'amqp-shovel') await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);
+  else if (kindName(self.name) === 'amqp-shovel')
+    await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);
   else if (kind.define) await broker.api('DELETE', await findPath(world, self));
   if (kind.role === 'alias') await broker.api('DELETE', `/aliases/${model.channel(self.name)}`);
 }

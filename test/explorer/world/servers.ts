@@ -10,7 +10,9 @@ abstract class LocalServer {
   /** Starts the server if need be. */
   async address(): Promise<string> {
     if (!this.server.listening) {
-      this.server.on('connection', (socket) => this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket))));
+      this.server.on('connection', (socket) =>
+        this.#sockets.add(socket.on('close', () => this.#sockets.delete(socket))),
+      );
       await once(this.server.listen(0, '127.0.0.1'), 'listening');
     }
     return `127.0.0.1:${(this.server.address() as AddressInfo).port}`;

@@ -63,7 +63,7 @@ export class World {
 
   /** Waits until `find` finds no violation. Only the pauses count as waiting, so a slow machine gets more time. */
   async untilNo(find: () => Promise<Violation | undefined>): Promise<void> {
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       const violation = await find();
       if (violation === undefined) return;
       if (waitedMs > this.rules.patienceMs || this.#isClosed) throw violation;
@@ -74,6 +74,8 @@ export class World {
   }
 
   until(what: string, test: () => boolean | Promise<boolean>): Promise<void> {
-    return this.untilNo(async () => ((await test()) ? undefined : new Violation('stuck', `Waited in vain for ${what}`)));
+    return this.untilNo(async () =>
+      (await test()) ? undefined : new Violation('stuck', `Waited in vain for ${what}`),
+    );
   }
 }

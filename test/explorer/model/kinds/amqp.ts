@@ -12,7 +12,11 @@ export function withPolicy(queue: Resource, model: Model): Resource {
   const [policy] = model.all('amqp-policy');
   if (policy === undefined || kindName(queue.name) !== 'amqp-queue') return queue;
   const least = (a?: number, b?: number) => (a === undefined || b === undefined ? (a ?? b) : Math.min(a, b));
-  return { ...queue, maxLength: least(queue.maxLength, policy.maxLength), ttlMinutes: least(queue.ttlMinutes, policy.ttlMinutes) };
+  return {
+    ...queue,
+    maxLength: least(queue.maxLength, policy.maxLength),
+    ttlMinutes: least(queue.ttlMinutes, policy.ttlMinutes),
+  };
 }
 
 function isBound(exchange: Resource, binding: Resource, copy: Copy): boolean {
@@ -37,7 +41,8 @@ function destinations(self: Resource, copy: Copy, model: Model, seen = new Set<s
 function leadsTo(start: string, goal: string, model: Model): boolean {
   const reached = new Set<string | undefined>([start]);
   for (const name of reached)
-    if (model.has(name)) for (const { to } of [model.get(name), ...model.movers(model.get(name))]) reached.add(to);
+    if (model.has(name))
+      for (const { to } of [model.get(name), ...model.movers(model.get(name))]) reached.add(to);
   return reached.has(goal);
 }
 
@@ -55,8 +60,14 @@ function enqueue(queue: Resource, copy: Copy, model: Model): void {
   if (!wasFull) return;
   const [head, ...rest] = model.copies(self) as [Copy, ...Copy[]];
   assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
-  assume(model.during !== 'jump' && model.movers(self).length === 0, 'nothing leaves a queue while it overflows');
-  assume(head.deliveries === 0 && rest.every((one) => one.deliveries === 0 && model.isInOrder(head, one)), 'the oldest is known');
+  assume(
+    model.during !== 'jump' && model.movers(self).length === 0,
+    'nothing leaves a queue while it overflows',
+  );
+  assume(
+    head.deliveries === 0 && rest.every((one) => one.deliveries === 0 && model.isInOrder(head, one)),
+    'the oldest is known',
+  );
   model.copies(self).shift();
   model.deadLetter(self, head, 'length');
 }
@@ -73,7 +84,11 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     declaredAt: 'connectors.amqp.queues',
     outlives: ['deadLetter'],
     generate: (dice) => ({
-      ...dice.pick([{}, { type: 'priority' }, { type: 'quorum', maxDeliveries: dice.pick([1, 2, undefined]) }]),
+      ...dice.pick([
+        {},
+        { type: 'priority' },
+        { type: 'quorum', maxDeliveries: dice.pick([1, 2, undefined]) },
+      ]),
       ...dice.maybe({ maxLength: 3 }, { maxLength: 3, rejectsWhenFull: true }, { idleMinutes: 15 }),
       ttlMinutes: dice.maybe(...DURATIONS),
       deadLetter: dice.maybeSome('amqp-exchange', 'amqp-queue'),
@@ -97,10 +112,19 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     }),
     check(self, model) {
       const { maxLength } = withPolicy(self, model);
-      assume(self.type === 'quorum' || self.maxDeliveries === undefined, 'only quorum queues count deliveries');
-      assume(self.type !== 'quorum' || !self.rejectsWhenFull, 'the limit is exact, unlike that of a quorum queue');
+      assume(
+        self.type === 'quorum' || self.maxDeliveries === undefined,
+        'only quorum queues count deliveries',
+      );
+      assume(
+        self.type !== 'quorum' || !self.rejectsWhenFull,
+        'the limit is exact, unlike that of a quorum queue',
+      );
       if (maxLength === undefined) return;
-      assume(model.copies(self).length <= maxLength && model.ready(self).length === model.copies(self).length, 'a new limit is met');
+      assume(
+        model.copies(self).length <= maxLength && model.ready(self).length === model.copies(self).length,
+        'a new limit is met',
+      );
     },
     refuses(self, copy, model) {
       if (!isFull(self, model)) return amqpRefuses(self, copy);
@@ -110,7 +134,10 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     accept: enqueue,
     deadLetter(self, copy, model, death) {
       if (!model.has(self.deadLetter)) return;
-      assume(copy.hops === 0 || copy.key === undefined || model.all('route').length < 2, 'a message has one key');
+      assume(
+        copy.hops === 0 || copy.key === undefined || model.all('route').length < 2,
+        'a message has one key',
+      );
       const diedIn = death === 'rejected' ? [] : [...(copy.diedIn ?? []), self.name];
       const key = isExchange(self.deadLetter) ? 'k1' : undefined;
       model.publish(self.deadLetter, { ...copy, diedIn, key, hasAddedAttributes: true });
@@ -150,9 +177,13 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     define: ({ name, type = 'fanout', to }) => ({
       name,
       type,
-      arguments: { 'alternate-exchange': to, 'x-delayed-type': type === 'x-delayed-message' ? 'fanout' : undefined },
+      arguments: {
+        'alternate-exchange': to,
+        'x-delayed-type': type === 'x-delayed-message' ? 'fanout' : undefined,
+      },
     }),
-    check: (self, model) => assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice'),
+    check: (self, model) =>
+      assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice'),
     refuses: amqpRefuses,
     accept(self, copy, model) {
       if (copy.delayMinutes && self.type === 'x-delayed-message') return model.store(self, copy);
@@ -197,11 +228,20 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
     role: 'link',
     editable: ['maxLength', 'ttlMinutes'],
     generate: (dice) => dice.pick([{ maxLength: 2 }, { maxLength: 4 }, { ttlMinutes: 5 }]),
-    define: (self) => ({ pattern: '.*', definition: { 'max-length': self.maxLength, 'message-ttl': toMs(self.ttlMinutes) } }),
+    define: (self) => ({
+      pattern: '.*',
+      definition: { 'max-length': self.maxLength, 'message-ttl': toMs(self.ttlMinutes) },
+    }),
     check(self, model) {
-      assume(model.all('amqp-policy').length === 1 && (self.maxLength ?? self.ttlMinutes) !== undefined, 'there is one policy');
+      assume(
+        model.all('amqp-policy').length === 1 && (self.maxLength ?? self.ttlMinutes) !== undefined,
+        'there is one policy',
+      );
       assume(model.all('amqp-alias').length === 0, 'no policy applies to an alias');
-      assume(!model.all('amqp-shovel').some(({ from }) => isExchange(from!)), "no policy applies to a shovel's queue");
+      assume(
+        !model.all('amqp-shovel').some(({ from }) => isExchange(from!)),
+        "no policy applies to a shovel's queue",
+      );
     },
   },
 
@@ -232,7 +272,10 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       const source = isExchange(self.from!) ? self : model.get(self.from);
       for (const copy of model.take(source)) {
         assume(model.during !== 'crash' || !source.maxDeliveries, 'a crash uses up no delivery limit');
-        assume(!copy.ttlMinutes && (copy.hops === 0 || copy.key === undefined), 'a shovelled message has no timer and one key');
+        assume(
+          !copy.ttlMinutes && (copy.hops === 0 || copy.key === undefined),
+          'a shovelled message has no timer and one key',
+        );
         const key = isExchange(self.to!) ? 'k1' : undefined;
         const moved = { ...model.atLeastOnce(through(copy, self.name)), key, diedIn: undefined };
         model.visibly(() => model.publish(self.to!, moved.mayRepeat ? unordered(moved) : moved));

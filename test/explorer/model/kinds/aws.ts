@@ -1,5 +1,16 @@
 import type { Filter, Resource } from '../../script.js';
-import { assume, exceeds, isEmpty, isText, matches, MIB, through, unordered, wrap, type Copy } from '../copy.js';
+import {
+  assume,
+  exceeds,
+  isEmpty,
+  isText,
+  matches,
+  MIB,
+  through,
+  unordered,
+  wrap,
+  type Copy,
+} from '../copy.js';
 import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
 
 export const SQS_ATTRIBUTES_MAX = 10;
@@ -12,16 +23,23 @@ const PATTERNS: Readonly<Record<Filter, object>> = {
 };
 
 export const awsName = ({ name, isGrouped }: Resource): string => (isGrouped ? `${name}.fifo` : name);
-export const arn = (service: string, name: string): string => `arn:aws:${service}:us-east-1:000000000000:${name}`;
+export const arn = (service: string, name: string): string =>
+  `arn:aws:${service}:us-east-1:000000000000:${name}`;
 const nameIn = (model: Model, name: string): string => model.channel(name).replace(/^\w+\./, '');
 const isFifo = (model: Model, name: string): boolean => model.channel(name).endsWith('.fifo');
 
 function isInvalid(copy: Copy): boolean {
-  return isEmpty(copy) || !isText(copy) || (copy.attributes ?? []).some(([name, value]) => value === '' || name.includes(':'));
+  return (
+    isEmpty(copy) ||
+    !isText(copy) ||
+    (copy.attributes ?? []).some(([name, value]) => value === '' || name.includes(':'))
+  );
 }
 
 export function sqsRefuses(_self: Resource, copy: Copy): boolean {
-  return isInvalid(copy) || (copy.attributes?.length ?? 0) > SQS_ATTRIBUTES_MAX || exceeds(copy, MIB, 'attributes');
+  return (
+    isInvalid(copy) || (copy.attributes?.length ?? 0) > SQS_ATTRIBUTES_MAX || exceeds(copy, MIB, 'attributes')
+  );
 }
 
 /** Gives a copy to the target of a subscription or a rule, or else to its dead-letter queue. */
@@ -40,7 +58,10 @@ function toEvent(copy: Copy): Copy {
 function detailMatches(filter: Filter | undefined, event: Copy): boolean {
   if (event.envelopes?.length !== 1) return filter === undefined;
   const fields = Object.entries(JSON.parse(event.body!) as object);
-  return matches(filter, { body: null, attributes: fields.map(([name, value]) => [name, String(value), 'int']) });
+  return matches(filter, {
+    body: null,
+    attributes: fields.map(([name, value]) => [name, String(value), 'int']),
+  });
 }
 
 export const AWS_KINDS: Readonly<Record<string, Kind>> = {
@@ -56,7 +77,12 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       const deadLetter = dice.maybeSome('sqs-queue');
       const maxDeliveries = deadLetter === undefined ? undefined : dice.pick([1, 2]);
       const timer = dice.maybe('ttlMinutes', 'delayMinutes');
-      return { isGrouped: dice.maybe(true), deadLetter, maxDeliveries, ...(timer && { [timer]: dice.pick(DURATIONS) }) };
+      return {
+        isGrouped: dice.maybe(true),
+        deadLetter,
+        maxDeliveries,
+        ...(timer && { [timer]: dice.pick(DURATIONS) }),
+      };
     },
     channel: (self) => `sqs.${awsName(self)}`,
     define: (self, model) => ({
@@ -66,14 +92,23 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
         DelaySeconds: (self.delayMinutes ?? 0) * 60,
         MessageRetentionPeriod: self.ttlMinutes && self.ttlMinutes * 60,
       },
-      deadLetter: self.deadLetter && { queue: nameIn(model, self.deadLetter), maxReceiveCount: self.maxDeliveries },
+      deadLetter: self.deadLetter && {
+        queue: nameIn(model, self.deadLetter),
+        maxReceiveCount: self.maxDeliveries,
+      },
     }),
     check(self, model) {
       assume(!self.isGrouped || self.delayMinutes === undefined, 'a FIFO queue has no delay');
-      assume((self.deadLetter === undefined) === (self.maxDeliveries === undefined), 'a redrive policy is whole');
+      assume(
+        (self.deadLetter === undefined) === (self.maxDeliveries === undefined),
+        'a redrive policy is whole',
+      );
       if (self.deadLetter === undefined) return;
       const target = model.get(self.deadLetter);
-      assume(target.isGrouped === self.isGrouped && !target.delayMinutes && !target.deadLetter, 'the dead-letter queue fits');
+      assume(
+        target.isGrouped === self.isGrouped && !target.delayMinutes && !target.deadLetter,
+        'the dead-letter queue fits',
+      );
     },
     refuses: sqsRefuses,
     accept(self, copy, model) {
@@ -124,10 +159,15 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       },
     }),
     check(self, model) {
-      const same = model.all('sns-subscription').filter(({ from, to }) => from === self.from && to === self.to);
+      const same = model
+        .all('sns-subscription')
+        .filter(({ from, to }) => from === self.from && to === self.to);
       assume(same.length === 1, 'a queue is subscribed once');
       assume(isFifo(model, self.from!) || !isFifo(model, self.to!), 'a FIFO queue has a FIFO topic');
-      assume(!self.deadLetter || ![self.from!, self.deadLetter].some((one) => isFifo(model, one)), 'dead letters are not FIFO');
+      assume(
+        !self.deadLetter || ![self.from!, self.deadLetter].some((one) => isFifo(model, one)),
+        'dead letters are not FIFO',
+      );
     },
     offer(self, copy, model) {
       if (!matches(self.filter, copy)) return;
@@ -148,7 +188,8 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     channel: ({ name }) => `eventbridge.${name}`,
     define: ({ name }) => ({ name }),
     refuses: (_self, copy) => exceeds(copy, MIB, 'all'),
-    accept: (self, copy, model) => model.fanOut(self, { ...unordered(toEvent(copy)), key: undefined, id: undefined }),
+    accept: (self, copy, model) =>
+      model.fanOut(self, { ...unordered(toEvent(copy)), key: undefined, id: undefined }),
   },
 
   'eventbridge-rule': {
@@ -177,12 +218,16 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       assume(![self.to, self.deadLetter].some((one) => one && isFifo(model, one)), 'targets are not FIFO');
       if (kindName(self.to!) !== 'eventbridge-bus') return;
       assume(self.type === undefined, 'a bus gets the whole event');
-      assume(!model.all('eventbridge-rule').some(({ to }) => to === self.from), 'an event passes two buses at most');
+      assume(
+        !model.all('eventbridge-rule').some(({ to }) => to === self.from),
+        'an event passes two buses at most',
+      );
     },
     offer(self, event, model) {
       if (!detailMatches(self.filter, event)) return;
       const inner = event.envelopes!.slice(1);
-      const sent = self.type === 'detail' ? { ...event, envelopes: inner.length > 0 ? inner : undefined } : event;
+      const sent =
+        self.type === 'detail' ? { ...event, envelopes: inner.length > 0 ? inner : undefined } : event;
       const isOnce = ['sqs-queue', 'eventbridge-bus'].includes(kindName(self.to!));
       deliver(self, isOnce ? sent : model.atLeastOnce(sent), model, event);
     },

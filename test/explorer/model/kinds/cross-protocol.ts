@@ -7,7 +7,8 @@ import { nativeRefuses } from './native.js';
 
 export const HOPS_MAX = 16;
 
-const canBeEnd = (kind: Kind): boolean => kind.role !== 'alias' && kind.channel !== undefined && (kind.define !== undefined || kind.role === 'topic');
+const canBeEnd = (kind: Kind): boolean =>
+  kind.role !== 'alias' && kind.channel !== undefined && (kind.define !== undefined || kind.role === 'topic');
 
 /** Where a route's backlog is: in its source if that is a queue, and otherwise with the route. */
 export function backlogHolder(route: Resource, model: Model): Resource {
@@ -22,7 +23,10 @@ export function routeName({ name, from, to, type }: Resource, model: Model): str
 function move(route: Resource, copy: Copy, model: Model): void {
   const target = model.get(route.to);
   const { protocol } = model.kind(target.name);
-  assume(!copy.hasAddedAttributes || protocol !== 'aws', 'attributes that the model does not list do not decide');
+  assume(
+    !copy.hasAddedAttributes || protocol !== 'aws',
+    'attributes that the model does not list do not decide',
+  );
   const key = route.key ?? copy.key;
   const moved: Copy = {
     ...through(through(convert(copy, protocol), route.name), copy.key),
@@ -32,16 +36,26 @@ function move(route: Resource, copy: Copy, model: Model): void {
     forwards: undefined,
   };
   if (copy.hops < HOPS_MAX && !model.refuses(target.name, moved)) model.publish(target.name, moved);
-  else model.store(model.get(model.childOf(route)), { ...convert(copy, 'native'), hops: moved.hops, lane: undefined });
+  else
+    model.store(model.get(model.childOf(route)), {
+      ...convert(copy, 'native'),
+      hops: moved.hops,
+      lane: undefined,
+    });
 }
 
 const ALIAS = {
   role: 'alias',
-  generate: (dice) => ({ to: dice.some('sqs-queue', 'amqp-queue', 'native-queue', 'servicebus-queue', 'pubsub-subscription') }),
+  generate: (dice) => ({
+    to: dice.some('sqs-queue', 'amqp-queue', 'native-queue', 'servicebus-queue', 'pubsub-subscription'),
+  }),
   check(self, model) {
     const real = model.get(self.to);
     assume(model.kind(real.name).protocol !== model.kind(self.name).protocol, 'an alias joins two protocols');
-    assume(!real.isGrouped && !real.idleMinutes && !real.maxLength && !real.delayMinutes && !real.to, 'the real queue is plain');
+    assume(
+      !real.isGrouped && !real.idleMinutes && !real.maxLength && !real.delayMinutes && !real.to,
+      'the real queue is plain',
+    );
   },
   accept(self, copy, model) {
     assume(!copy.ttlMinutes && !copy.delayMinutes, 'a message through an alias has no timers');
@@ -78,7 +92,11 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
       const name = routeName(self, model);
       assume(self.from !== self.to, 'a route does not lead to its source');
       assume(!self.isWide || kindName(self.from!) === 'mqtt-topic', 'only an MQTT filter is wide');
-      assume(/^[\w.-]+$/.test(name) && model.all('route').filter((one) => routeName(one, model) === name).length === 1, 'its name is known');
+      assume(
+        /^[\w.-]+$/.test(name) &&
+          model.all('route').filter((one) => routeName(one, model) === name).length === 1,
+        'its name is known',
+      );
     },
     offer(self, copy, model) {
       const got = convert(copy, model.kind(self.from!).protocol);
@@ -87,7 +105,11 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
     },
     run(self, model) {
       const holder = backlogHolder(self, model);
-      for (const copy of model.copies(holder)) assume(!copy.ttlMinutes && !copy.isAliased, 'a routed message has no expiry, and no tags of an alias');
+      for (const copy of model.copies(holder))
+        assume(
+          !copy.ttlMinutes && !copy.isAliased,
+          'a routed message has no expiry, and no tags of an alias',
+        );
       if (!model.has(self.to)) return model.update(holder, () => ({ deliveries: undefined }));
       for (const copy of model.take(holder)) {
         model.passages.push({ route: self, copy });
@@ -107,7 +129,14 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
     channel: ({ from }, model) => `routes.${routeName(model.get(from), model)}.dead-letters`,
   },
 
-  'native-alias': { ...ALIAS, protocol: 'native', senders: ['native'], receivers: ['native'], channel: ({ name }) => name, refuses: nativeRefuses },
+  'native-alias': {
+    ...ALIAS,
+    protocol: 'native',
+    senders: ['native'],
+    receivers: ['native'],
+    channel: ({ name }) => name,
+    refuses: nativeRefuses,
+  },
   'sqs-alias': {
     ...ALIAS,
     protocol: 'aws',

@@ -9,5 +9,12 @@ import { PUBSUB_KINDS } from './pubsub.js';
 import { SERVICE_BUS_KINDS } from './service-bus.js';
 
 export const KINDS: Readonly<Record<string, Kind>> = {
-  ...AWS_KINDS, ...PUBSUB_KINDS, ...AMQP_KINDS, ...SERVICE_BUS_KINDS, ...KAFKA_KINDS, ...MQTT_KINDS, ...NATIVE_KINDS, ...CROSS_PROTOCOL_KINDS,
+  ...AWS_KINDS,
+  ...PUBSUB_KINDS,
+  ...AMQP_KINDS,
+  ...SERVICE_BUS_KINDS,
+  ...KAFKA_KINDS,
+  ...MQTT_KINDS,
+  ...NATIVE_KINDS,
+  ...CROSS_PROTOCOL_KINDS,
 };

@@ -5,10 +5,14 @@ import { DURATIONS, type Kind, type Model } from '../model.js';
 /** Whether retention or compaction may remove the record at this index. Kafka does not say when they do. */
 function isRemovable(self: Resource, record: Copy, index: number, model: Model): boolean {
   if (record.expiresAt! <= model.now) return true;
-  const later = model.copies(self).filter((other, i) => i > index || (i < index && !model.isInOrder(other, record)));
+  const later = model
+    .copies(self)
+    .filter((other, i) => i > index || (i < index && !model.isInOrder(other, record)));
   if (record.mayRepeat) later.push(record);
   if (self.type === 'compact')
-    return record.storedAt! < model.now && later.some(({ key }) => key === record.key || record.body === null);
+    return (
+      record.storedAt! < model.now && later.some(({ key }) => key === record.key || record.body === null)
+    );
   if (self.maxBytes === undefined) return false;
   return later.reduce((sum, { body }) => sum + toBytes(body).length + OVERHEAD_BYTES_MAX, 0) >= self.maxBytes;
 }
@@ -24,7 +28,13 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
     editable: ['maxBytes'],
     generate: (dice) => ({
       partitions: dice.maybe(3),
-      ...dice.pick([{}, {}, { type: 'compact' }, { maxBytes: MIB / 2 }, { ttlMinutes: dice.pick(DURATIONS) }]),
+      ...dice.pick([
+        {},
+        {},
+        { type: 'compact' },
+        { maxBytes: MIB / 2 },
+        { ttlMinutes: dice.pick(DURATIONS) },
+      ]),
     }),
     channel: ({ name }) => `kafka.${name}`,
     define: (self) => ({
@@ -34,19 +44,32 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
         'max.message.bytes': MIB,
         'retention.bytes': self.maxBytes ?? -1,
         'retention.ms': self.ttlMinutes ? self.ttlMinutes * MINUTE_MS : -1,
-        ...(self.type && { 'cleanup.policy': 'compact', 'delete.retention.ms': MINUTE_MS, 'min.cleanable.dirty.ratio': 0 }),
+        ...(self.type && {
+          'cleanup.policy': 'compact',
+          'delete.retention.ms': MINUTE_MS,
+          'min.cleanable.dirty.ratio': 0,
+        }),
       },
     }),
     refuses(self, copy) {
-      assume(self.type !== 'compact' || copy.protocols.length === 1 || /^k\d$/.test(copy.key ?? ''), 'the key is known');
+      assume(
+        self.type !== 'compact' || copy.protocols.length === 1 || /^k\d$/.test(copy.key ?? ''),
+        'the key is known',
+      );
       return (self.type === 'compact' && copy.key === undefined) || exceeds(copy, MIB, 'all');
     },
     accept(self, copy, model) {
       if (self.partitions === undefined) model.store(self, copy);
-      else model.store(self, copy.key || copy.protocols.length === 1 ? through(copy, copy.key) : unordered(copy));
+      else
+        model.store(
+          self,
+          copy.key || copy.protocols.length === 1 ? through(copy, copy.key) : unordered(copy),
+        );
     },
     run(self, model) {
-      model.update(self, (record, index) => ({ isOptional: record.isOptional === true || isRemovable(self, record, index, model) }));
+      model.update(self, (record, index) => ({
+        isOptional: record.isOptional === true || isRemovable(self, record, index, model),
+      }));
     },
     check(self, model) {
       const routes = model.movers(self);

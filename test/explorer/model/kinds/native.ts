@@ -23,9 +23,12 @@ export const NATIVE_KINDS: Readonly<Record<string, Kind>> = {
     role: 'queue',
     receivers: ['native'],
     declaredAt: 'connectors.native.queues',
-    generate: (dice) => (dice.maybe(true) ? { maxDeliveries: dice.pick([1, 2]), deadLetter: dice.some('native-queue') } : {}),
+    generate: (dice) =>
+      dice.maybe(true) ? { maxDeliveries: dice.pick([1, 2]), deadLetter: dice.some('native-queue') } : {},
     check(self, model) {
-      const hasOtherSources = model.all().some(({ to, deadLetter }) => to === self.name || deadLetter === self.name);
+      const hasOtherSources = model
+        .all()
+        .some(({ to, deadLetter }) => to === self.name || deadLetter === self.name);
       assume(!self.maxDeliveries || !hasOtherSources, 'every message has the limit');
     },
     deadLetter(self, copy, model, death) {

@@ -4,7 +4,8 @@ import type { Kind } from '../model.js';
 
 const DELIVERIES_MIN = 5;
 
-const inKeyOrder = (self: Resource, copy: Copy): Copy => (self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy));
+const inKeyOrder = (self: Resource, copy: Copy): Copy =>
+  self.isGrouped && copy.key ? through(copy, copy.key) : unordered(copy);
 
 export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
   'pubsub-topic': {
@@ -29,7 +30,12 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     role: 'log',
     receivers: ['webhook'],
     generate: (dice) => ({ from: dice.some('pubsub-topic'), isGrouped: dice.maybe(true) }),
-    define: ({ name, from, isGrouped }) => ({ name, topic: from, ackDeadlineSeconds: 300, enableMessageOrdering: isGrouped }),
+    define: ({ name, from, isGrouped }) => ({
+      name,
+      topic: from,
+      ackDeadlineSeconds: 300,
+      enableMessageOrdering: isGrouped,
+    }),
     offer(self, copy, model) {
       assume(model.during !== 'crash', 'no lease of a push outlasts a crash');
       model.store(self, { ...inKeyOrder(self, copy), attributes: [] });
@@ -69,7 +75,10 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       },
     }),
     check(self) {
-      assume((self.deadLetter === undefined) === (self.maxDeliveries === undefined), 'a dead-letter policy is whole');
+      assume(
+        (self.deadLetter === undefined) === (self.maxDeliveries === undefined),
+        'a dead-letter policy is whole',
+      );
       assume(self.deadLetter !== self.from, 'dead letters go to another topic');
     },
     offer(self, copy, model) {

@@ -27,10 +27,14 @@ const ENTRY = {
   senders: CLIENTS,
   bytesMax: BYTES_MAX,
   channel: ({ name }) => `servicebus.${name}`,
-  refuses: (self, copy) => (self.isGrouped === true && copy.key === undefined) || exceeds(copy, BYTES_MAX, 'all'),
+  refuses: (self, copy) =>
+    (self.isGrouped === true && copy.key === undefined) || exceeds(copy, BYTES_MAX, 'all'),
 } satisfies Partial<Kind>;
 
-const generateEntry = (dice: Dice): Settings => ({ deduplicates: dice.maybe(true), type: dice.pick(['partitioned', undefined]) });
+const generateEntry = (dice: Dice): Settings => ({
+  deduplicates: dice.maybe(true),
+  type: dice.pick(['partitioned', undefined]),
+});
 
 const defineEntry = (self: Resource): object => ({
   name: self.name,
@@ -47,15 +51,20 @@ const HOLDER = {
   child: 'servicebus-dead-letters',
   check(self, model) {
     assume(!self.isGrouped || !self.ttlMinutes, 'sessions do not expire');
-    assume(self.to !== self.name && (self.to === undefined || self.to !== self.from), 'an entity does not forward to itself');
-    if (self.to !== undefined) assume(!self.isGrouped && !self.ttlMinutes && model.movers(self).length === 0, 'a forwarder is plain');
+    assume(
+      self.to !== self.name && (self.to === undefined || self.to !== self.from),
+      'an entity does not forward to itself',
+    );
+    if (self.to !== undefined)
+      assume(!self.isGrouped && !self.ttlMinutes && model.movers(self).length === 0, 'a forwarder is plain');
   },
   deadLetter(self, copy, model, death) {
     if (death === 'expired' && !self.keepsExpired) return;
     model.store(model.get(model.childOf(self)), { ...copy, hasAddedAttributes: true });
   },
   run(self, model) {
-    if (self.to !== undefined) for (const copy of model.take(self)) forward(self.to, through(copy, self.name), model);
+    if (self.to !== undefined)
+      for (const copy of model.take(self)) forward(self.to, through(copy, self.name), model);
     if (self.deadLetter === undefined) return;
     for (const copy of model.take(model.get(model.childOf(self)))) forward(self.deadLetter, copy, model);
   },
@@ -137,7 +146,8 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
     }),
     offer(self, copy, model) {
       const total = findAttribute(copy, 'total');
-      const comparesText = self.filter !== undefined && self.filter !== 'red' && total !== undefined && total[2] === undefined;
+      const comparesText =
+        self.filter !== undefined && self.filter !== 'red' && total !== undefined && total[2] === undefined;
       if (!comparesText && !matches(self.filter, copy)) return;
       if (comparesText || (self.isGrouped && !copy.key)) model.deadLetter(self, unordered(copy), 'rejected');
       else hold(self, copy, model);
