@@ -96,13 +96,11 @@ export const snsClient: Client = {
   send(world, { to, messages }) {
     const topic = world.model.get(to);
     return oneByOne(messages, (message) =>
-      world
-        .shared(open)
-        .sns.publish({
-          TopicArn: arn('sns', awsName(topic)),
-          Message: toBytes(message.body).toString(),
-          ...encodeFields(topic, message),
-        }),
+      world.shared(open).sns.publish({
+        TopicArn: arn('sns', awsName(topic)),
+        Message: toBytes(message.body).toString(),
+        ...encodeFields(topic, message),
+      }),
     );
   },
 };

@@ -85,8 +85,8 @@ export const mqttClient = (listener: Listener): Client => ({
       if (ending === 'will' && message === messages.at(-1))
         return (await open(world, listener, { will: encode(to, message) })).cut();
       const { write, next, cut } = await open(world, listener);
-      // Every second message has QoS 2.
-      const qos = messages.indexOf(message) % 2 === 0 ? 1 : 2;
+      // Every second message has QoS 2. Such a message stays in a session's count after it has expired.
+      const qos = messages.indexOf(message) % 2 === 0 || message.ttlMinutes ? 1 : 2;
       write({ ...encode(to, message), qos });
       await next(qos === 1 ? 'puback' : 'pubrec');
       if (qos === 1) return cut();

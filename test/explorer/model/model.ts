@@ -73,6 +73,8 @@ export class Model {
   readonly deleted = new Map<string, Resource>();
   /** The earliest time from which the broker may count a resource as idle. */
   readonly usedAt = new Map<string, number>();
+  /** The targets of aborted transactions, whose records take room in a Kafka topic. */
+  readonly aborted = new Set<string>();
   now = 0;
   step = 0;
   /** The ends of remote shovels cannot be reached. */

@@ -106,11 +106,12 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
     );
   if (isTransaction(ending)) {
     assume(
-      !target.maxBytes && target.type !== 'compact' && !target.rejectsWhenFull,
-      'only messages count towards a limit',
+      target.type !== 'compact' && !target.rejectsWhenFull,
+      'a transaction meets neither compaction nor a full queue',
     );
     const isStored = !copies.some((copy) => model.refuses(to, copy)) && ending === 'commit';
     if (isStored) for (const copy of copies) model.publish(to, copy);
+    else model.aborted.add(to);
     return { confirmed: copies.map(() => isStored) };
   }
   const confirmed = copies.map((copy) => {

@@ -8,7 +8,8 @@ import { MIB } from '../model/copy.js';
 import type { Setup } from '../script.js';
 
 const NODES = 2;
-const PARTITIONS = 4;
+/** The controller, and two for each node. */
+const PARTITIONS = 5;
 const RESET_MS_MAX = 30_000;
 const START_MS_MAX = 180_000;
 
@@ -30,7 +31,6 @@ interface ClusterState {
   readonly partitions: readonly {
     readonly owner?: string;
     readonly epoch?: number;
-    readonly letters?: number;
   }[];
   readonly channel: { readonly partition: number };
 }
@@ -163,23 +163,30 @@ export class Broker {
 
   /** Most protocols confirm a settlement before it is stored. A later confirmed write in each partition shows that it is. */
   async syncSettlements(): Promise<void> {
-    const synced = new Set<number>();
-    for (let i = 0; synced.size < (this.setup.isCluster ? PARTITIONS : 1); i++) {
-      await this.api('POST', `/queues/sync${i}/messages`, { messages: [{ body: 'sync' }] });
-      synced.add(
-        this.setup.isCluster
-          ? (await this.api<ClusterState>('GET', `/cluster?channel=sync${i}`)).channel.partition
-          : 0,
-      );
-      await this.api('DELETE', `/queues/sync${i}?force=true`);
-    }
+    // Creating a queue is a write in the controller's partition.
+    const synced = new Set([0]);
+    const queues: string[] = [];
+    do {
+      const name = `sync${queues.length}`;
+      queues.push(name);
+      await this.api('POST', `/queues/${name}/messages`, { messages: [{ body: 'sync' }] });
+      if (this.setup.isCluster)
+        synced.add((await this.api<ClusterState>('GET', `/cluster?channel=${name}`)).channel.partition);
+    } while (this.setup.isCluster && synced.size < PARTITIONS);
+    for (const name of queues) await this.api('DELETE', `/queues/${name}?force=true`);
   }
 
   /** The messages on their way from one partition to another. */
   async countOutbox(): Promise<number> {
     if (!this.setup.isCluster) return 0;
-    const { partitions } = await this.api<ClusterState>('GET', '/cluster');
-    return partitions.reduce((sum, { letters = 0 }) => sum + letters, 0);
+    // The admin API has these counts only as of each node's last heartbeat.
+    const pages = await Promise.all(
+      this.#nodes.map(async (node) => (await fetch(`http://127.0.0.1:${node.port('api')}/metrics`)).text()),
+    );
+    const counts = [...pages.join('\n').matchAll(/^polymq_\w*partition_outbox_messages\S* (\d+)/gm)];
+    if (counts.length !== PARTITIONS)
+      throw new Error(`${counts.length} of ${PARTITIONS} partitions report their outbox`);
+    return counts.reduce((sum, [, count]) => sum + Number(count), 0);
   }
 
   /** Whether a partition has changed its leader although no step asked for it, as it does when a starved node loses its lease. */
@@ -197,7 +204,7 @@ export class Broker {
       const views = new Set(states.map(({ partitions }) => JSON.stringify(partitions, ['owner', 'epoch'])));
       const isEven = states.every(
         ({ node, partitions }) =>
-          partitions.filter(({ owner }) => owner === node).length === PARTITIONS / NODES,
+          partitions.slice(1).filter(({ owner }) => owner === node).length === (PARTITIONS - 1) / NODES,
       );
       if (views.size !== 1 || !isEven) continue;
       this.#leaders = [...views][0]!;

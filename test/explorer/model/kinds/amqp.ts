@@ -186,8 +186,10 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       assume(self.type !== 'x-consistent-hash' || model.movers(self).length < 2, 'a hash has one choice'),
     refuses: amqpRefuses,
     accept(self, copy, model) {
-      if (copy.delayMinutes && self.type === 'x-delayed-message') return model.store(self, copy);
-      for (const one of destinations(self, copy, model)) {
+      const reached = destinations(self, copy, model);
+      if (reached.length === 0 && copy.delayMinutes && self.type === 'x-delayed-message')
+        model.store(self, copy);
+      for (const one of reached) {
         const kind = model.kind(one.name);
         if (kind.offer) kind.offer(one, copy, model);
         else model.publish(one.name, copy);

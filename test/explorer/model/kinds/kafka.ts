@@ -72,6 +72,10 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
       }));
     },
     check(self, model) {
+      assume(
+        !self.maxBytes || !model.aborted.has(self.name),
+        'only committed records count towards the size',
+      );
       const routes = model.movers(self);
       const isRead = model.copies(self).every((one) => !one.isOptional || one.step !== model.step);
       const waits = routes.some((route) => model.copies(route).length > 0);
