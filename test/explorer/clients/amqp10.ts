@@ -131,9 +131,9 @@ class Peer {
     if (!sender.sendable()) await this.next(sender, 'sendable');
     const delivery = sender.send(message, undefined, Buffer.isBuffer(message) ? 0 : undefined);
     await this.next(sender, 'settled');
-    const error = delivery.remote_state?.['error'];
-    if (error) throw new Error(`${error.condition} ${error.description}`);
-    return delivery.remote_state;
+    const state = delivery.remote_state;
+    if (state && 'error' in state) throw new Error(`rejected: ${state['error']?.description}`);
+    return state;
   }
 
   /** Attaches a receiver, and takes the messages that are ready. */
