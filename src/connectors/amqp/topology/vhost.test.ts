@@ -127,3 +127,28 @@ describe(`${String(BINDINGS)} bindings of one exchange`, () => {
     });
   }
 });
+
+describe('the alternate exchange of `inner`', () => {
+  it.each([
+    ['its queue was reached before', ['x q0', 'x inner', 'inner q0'], ['q0']],
+    ['its exchange was visited before', ['x next', 'x inner', 'inner next', 'next q0'], ['q0']],
+    ['it is only part of a cycle', ['x inner', 'inner x'], ['q1']],
+    ['it has no binding', ['x q0', 'x inner'], ['q0', 'q1']],
+    ['its binding leads to no queue', ['x next', 'x inner', 'inner next'], ['q1']],
+  ])('gets only what `inner` cannot route: %s', (_case, bindings, queues) => {
+    const vhost = vhostWith('fanout');
+    const entry = vhost.exchanges.get('x')!;
+    for (const name of ['next', 'spare']) vhost.putExchange({ ...entry, name });
+    vhost.putExchange({
+      ...entry,
+      name: 'inner',
+      arguments: new Map([['alternate-exchange', stringField('spare')]]),
+    });
+    for (const ends of [...bindings, 'spare q1']) {
+      const [source = '', name = ''] = ends.split(' ');
+      const destination = { kind: name.startsWith('q') ? 'queue' : 'exchange', name } as const;
+      vhost.putBinding({ source, destination, routingKey: '', arguments: EMPTY_TABLE, durable: false });
+    }
+    expect(vhost.route(entry, [''], () => ({})).map(({ name }) => name)).toEqual(queues);
+  });
+});

@@ -38,7 +38,8 @@ interface Walk {
   readonly keys: readonly string[];
   readonly properties: () => Properties;
   readonly reached: Set<Queue>;
-  readonly visited: Set<string>;
+  /** Whether each exchange has led to a queue. It is false until that is known, so a cycle alone routes nothing. */
+  readonly visited: Map<string, boolean>;
 }
 
 /** The resources of one virtual host, and the routing between them. Only `Topology` changes it. */
@@ -218,11 +219,10 @@ export class Vhost {
     keys: readonly string[],
     properties: () => Properties,
   ): readonly Queue[] {
-    const walk: Walk = { keys, properties, reached: new Set(), visited: new Set() };
+    const walk: Walk = { keys, properties, reached: new Set(), visited: new Map() };
     if (exchange === undefined) {
       for (const key of keys) this.#reachQueue(key, walk);
     } else {
-      walk.visited.add(exchange.name);
       this.#follow(exchange, walk);
     }
     return [...walk.reached];
@@ -234,35 +234,40 @@ export class Vhost {
     keys: readonly string[],
     properties: () => Properties,
   ): readonly Exchange[] {
-    const walk: Walk = { keys, properties, reached: new Set(), visited: new Set([exchange.name]) };
+    const walk: Walk = { keys, properties, reached: new Set(), visited: new Map() };
     this.#follow(exchange, walk);
-    return [...walk.visited].flatMap((name) => this.exchanges.get(name) ?? []);
+    return [...walk.visited.keys()].flatMap((name) => this.exchanges.get(name) ?? []);
   }
 
-  #follow(exchange: Exchange, walk: Walk): void {
-    const before = walk.reached.size;
+  /** Returns whether the exchange leads to a queue, even one that another path has reached already. */
+  #follow(exchange: Exchange, walk: Walk): boolean {
+    walk.visited.set(exchange.name, false);
+    let isRouted = false;
     const table = this.#sources.get(exchange.name);
     for (const key of walk.keys) {
-      for (const binding of table?.match(exchange, key, walk.properties) ?? NO_BINDINGS) {
-        if (binding.destination.kind === 'queue') this.#reachQueue(binding.destination.name, walk);
-        else this.#followName(binding.destination.name, walk);
+      for (const { destination } of table?.match(exchange, key, walk.properties) ?? NO_BINDINGS) {
+        const { kind, name } = destination;
+        if (kind === 'queue' ? this.#reachQueue(name, walk) : this.#followName(name, walk)) isRouted = true;
       }
     }
-    if (this.outlet?.takes(exchange, walk.keys[0] ?? '') === true) walk.reached.add(this.outlet.queue);
-    if (walk.reached.size > before) return;
-    if (exchange.alternate !== undefined) this.#followName(exchange.alternate, walk);
+    if (this.outlet?.takes(exchange, walk.keys[0] ?? '') === true) {
+      walk.reached.add(this.outlet.queue);
+      isRouted = true;
+    }
+    if (exchange.alternate !== undefined) isRouted ||= this.#followName(exchange.alternate, walk);
+    walk.visited.set(exchange.name, isRouted);
+    return isRouted;
   }
 
-  #followName(name: string, walk: Walk): void {
+  #followName(name: string, walk: Walk): boolean {
     const next = this.exchanges.get(name);
-    if (next === undefined || walk.visited.has(name)) return;
-    walk.visited.add(name);
-    this.#follow(next, walk);
+    return next !== undefined && (walk.visited.get(name) ?? this.#follow(next, walk));
   }
 
-  #reachQueue(name: string, walk: Walk): void {
+  #reachQueue(name: string, walk: Walk): boolean {
     const queue = this.queues.get(name);
     if (queue !== undefined) walk.reached.add(queue);
+    return queue !== undefined;
   }
 }
 

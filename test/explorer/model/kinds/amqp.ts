@@ -26,16 +26,22 @@ function isBound(exchange: Resource, binding: Resource, copy: Copy): boolean {
 }
 
 /** The queues, routes and shovels that a message reaches, each once. */
-function destinations(self: Resource, copy: Copy, model: Model, seen = new Set<string>()): Resource[] {
-  if (seen.has(self.name)) return [];
-  seen.add(self.name);
+function destinations(self: Resource, copy: Copy, model: Model, path: readonly Resource[] = []): Resource[] {
+  if (path.includes(self)) {
+    assume(
+      path.at(-1) === self || path.every(({ to }) => to === undefined),
+      'no cycle decides about an alternate exchange',
+    );
+    return [];
+  }
   if (!isExchange(self.name)) return [self];
   const next = model.movers(self).flatMap((link) => {
     if (kindName(link.name) !== 'route' && !isBound(self, link, copy)) return [];
     return kindName(link.name) === 'amqp-binding' ? model.get(link.to) : link;
   });
-  if (next.length === 0 && model.has(self.to)) next.push(model.get(self.to));
-  return next.flatMap((one) => destinations(one, copy, model, seen));
+  const follow = (one: Resource): Resource[] => destinations(one, copy, model, [...path, self]);
+  const reached = [...new Set(next.flatMap(follow))];
+  return reached.length === 0 && model.has(self.to) ? follow(model.get(self.to)) : reached;
 }
 
 function leadsTo(start: string, goal: string, model: Model): boolean {
