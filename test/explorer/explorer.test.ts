@@ -24,9 +24,9 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
   });
 }
 
-describe('one node', () => testSeeds(useExplorer(false), 1, 70));
+describe('one node', () => testSeeds(useExplorer(false), 1, 250));
 
-describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 6));
+describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 25, 15));
 
 describe('the explorer', () => {
   const explorer = useExplorer(false);
@@ -84,7 +84,7 @@ describe('the explorer', () => {
   });
 
   it('generates every kind, and the same script for the same seed', () => {
-    const steps = seeds(0, 200).flatMap((seed) => explorer.generate(seed).steps);
+    const steps = seeds(0, 80).flatMap((seed) => explorer.generate(seed).steps);
     const created = steps.flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));
     expect(new Set(created)).toEqual(
       new Set(Object.keys(KINDS).filter((name) => 'generate' in KINDS[name]!)),
