@@ -83,6 +83,18 @@ describe('the explorer', () => {
     expect((await explorer.run(JSON.parse(formatScript(shrunk.script))))?.verdict).toBe('altered');
   });
 
+  it('gets every message once an empty filter policy has replaced a filter', async () => {
+    const subscription = { name: 'sns-subscription_3', from: 'sns-topic_1', to: 'sqs-queue_2' };
+    const steps: Script['steps'] = [
+      { do: 'create', name: 'sns-topic_1' },
+      { do: 'create', name: 'sqs-queue_2' },
+      { do: 'create', ...subscription, filter: 'red' },
+      { do: 'edit', ...subscription },
+      { do: 'send', to: 'sns-topic_1', via: 'sns', messages: [{ body: '#1' }] },
+    ];
+    expect(await explorer.run({ ...script, steps })).toBeUndefined();
+  });
+
   it('generates every kind, and the same script for the same seed', () => {
     const steps = seeds(0, 80).flatMap((seed) => explorer.generate(seed).steps);
     const created = steps.flatMap((step) => (step.do === 'create' ? kindName(step.name) : []));

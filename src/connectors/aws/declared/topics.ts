@@ -127,9 +127,9 @@ function runIn(services: AwsServices, key: string): Run {
   return runnerOf(servicesOfKey(services, key), 'sns');
 }
 
-/** The attributes to set. `wanted` is `given` in normal form, which drops the empty values that remove an attribute. */
+/** The attributes to set. `wanted` is `given` in normal form, which drops the values that remove an attribute, such as `''` and `{}`. */
 function changesOf(current: Attributes, given: Attributes, wanted: Attributes): [string, string][] {
-  const removed = Object.entries(given).filter(([, value]) => value === '');
+  const removed = Object.entries(given).filter(([name]) => !(name in wanted) && name in current);
   return [...removed, ...Object.entries(wanted)].filter(([name, value]) => (current[name] ?? '') !== value);
 }
 
