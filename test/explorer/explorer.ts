@@ -73,6 +73,9 @@ export class Explorer {
     for (let failovers = 0; ; failovers++) {
       const broker = await this.#brokerFor(script);
       const failure = await this.#runOn(new World(broker, { faults: this.#faults, patienceMs }), script);
+      // A node that keeps running would declare its file's resources again when it becomes the leader.
+      if (failure === undefined && script.isCluster && script.steps.some((step) => step.do === 'restart'))
+        await this.close();
       if (failure === undefined) return undefined;
       const isDisturbed = await broker.hasFailedOver();
       if (isDisturbed || !(await broker.reset())) await this.close();

@@ -60,6 +60,10 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
       (step.declare?.type === 'unnamed' || kindName(step.declare!.from!) === 'mqtt-topic'),
   },
   {
+    name: 'route-cannot-read-consistent-hash-exchange',
+    avoids: (model) => model.all('route').some(({ from }) => model.get(from).type === 'x-consistent-hash'),
+  },
+  {
     name: 'route-repeats-after-crash',
     avoids: (model, step) => step.do === 'kill' && model.passages.length > 0,
   },

@@ -44,6 +44,8 @@ export interface Copy
       diedIn: readonly string[];
       /** Service Bus's forwards since the last route. */
       forwards: number;
+      /** The headers that it had in Kafka, which it gets back there. */
+      kafkaHeaders: readonly Attribute[];
       /** It was sent or is read through an alias. */
       isAliased: boolean;
       /** Dead-lettering or a bridge has added attributes, which the model does not list. */
@@ -83,7 +85,10 @@ export function convert(copy: Copy, protocol: Protocol): Copy {
   return {
     ...copy,
     ...Object.fromEntries(lost.map((property) => [property, undefined])),
-    attributes: [...new Map(copy.attributes?.map(([name, value]) => [name, value]))],
+    attributes: (protocol === 'kafka' ? copy.kafkaHeaders : undefined) ?? [
+      ...new Map(copy.attributes?.map(([name, value]) => [name, value])),
+    ],
+    kafkaHeaders: source === 'kafka' ? copy.attributes : copy.kafkaHeaders,
     protocols: [...copy.protocols, protocol],
   };
 }
@@ -113,7 +118,12 @@ export function unordered(copy: Copy): Copy {
 
 export function wrap(copy: Copy, ...envelopes: Envelope[]): Copy {
   assume((copy.envelopes?.length ?? 0) < 5, 'envelopes add little to the size');
-  return { ...copy, attributes: [], envelopes: [...envelopes, ...(copy.envelopes ?? [])] };
+  return {
+    ...copy,
+    attributes: [],
+    kafkaHeaders: undefined,
+    envelopes: [...envelopes, ...(copy.envelopes ?? [])],
+  };
 }
 
 export function findAttribute({ attributes }: Message, name: string): Attribute | undefined {

@@ -28,9 +28,11 @@ function move(route: Resource, copy: Copy, model: Model): void {
     'attributes that the model does not list do not decide',
   );
   const key = route.key ?? copy.key;
+  const subscriptions = model.all('servicebus-subscription').filter(({ from }) => from === target.name);
+  const needsKey = [target, ...subscriptions].some(({ isGrouped }) => isGrouped);
   const moved: Copy = {
     ...through(through(convert(copy, protocol), route.name), copy.key),
-    key: target.isGrouped ? key || route.name : key,
+    key: needsKey ? key || route.name : key,
     hops: copy.hops + 1,
     diedIn: undefined,
     forwards: undefined,

@@ -20,7 +20,7 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
     refuses(_self, copy) {
       const isBlank = isEmpty(copy) && !copy.attributes?.length;
       assume(!isBlank || copy.hops === 0, "a route's own attributes do not decide");
-      return isBlank || exceeds(copy, MIB, 'attributes');
+      return isBlank || exceeds(copy, MIB, 'all');
     },
   },
 
