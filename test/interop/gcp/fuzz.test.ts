@@ -14,7 +14,8 @@ import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fu
  * stop serving.
  */
 // Which calls succeed depends on how they interleave. With this many, enough methods succeed in every run.
-const INPUTS = scaled(3000);
+/** Fewer calls would not reach most methods. */
+const INPUTS = Math.max(3000, scaled(3000));
 const SEED = seedOr(20261201);
 /**
  * The number of inputs after which the server is replaced, because what they store stays in memory.
