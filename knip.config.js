@@ -12,7 +12,6 @@ export default {
     'test/**/*.test.ts',
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
-    'test/explorer/run.ts',
     'test/conformance/support/record-modules.ts',
     'test/system/clients/service-bus/vendor/*.ts',
     'web/src/main.tsx',

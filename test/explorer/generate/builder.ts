@@ -95,15 +95,20 @@ export class Builder implements Dice {
 
   readonly #generators: { readonly [Name in StepName]: () => Step<Name> } = {
     create: () => {
-      const deleted = [...this.#plan.model.deleted.values()].filter(({ name }) => this.#kind(name).generate);
+      const deleted = [...this.#plan.model.deleted.values()].filter(
+        ({ name }) => this.#kind(name).generate !== undefined,
+      );
       return {
         do: 'create',
         ...(this.maybe(undefined, ...deleted) ?? this.#newResource(this.pick(this.#kinds))),
       };
     },
     edit: () => ({ do: 'edit', ...this.#edited(this.#existing((kind) => kind.editable)) }),
-    delete: () => ({ do: 'delete', name: this.#existing((kind) => kind.generate).name }),
-    purge: () => ({ do: 'purge', name: this.#existing((kind) => kind.role === 'queue' && kind.define).name }),
+    delete: () => ({ do: 'delete', name: this.#existing((kind) => kind.generate !== undefined).name }),
+    purge: () => ({
+      do: 'purge',
+      name: this.#existing((kind) => kind.role === 'queue' && kind.define !== undefined).name,
+    }),
     send: () => ({ do: 'send', ...this.#send() }),
     receive: () => {
       const from = this.#filledQueue();

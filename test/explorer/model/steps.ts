@@ -128,11 +128,16 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
 
 function settle(model: Model, queue: Resource, copy: Copy, outcome: Outcome): void {
   if (outcome === 'ack' || outcome === 'ack-commit' || outcome === 'defer') return;
-  if (outcome === 'reject') return model.deadLetter(queue, copy, 'rejected');
+  if (outcome === 'reject') {
+    model.deadLetter(queue, copy, 'rejected');
+    return;
+  }
   assume(copy.deliveries !== undefined || !queue.maxDeliveries, 'the number of deliveries is known');
   const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + 1;
-  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity))
-    return model.deadLetter(queue, copy, 'deliveries');
+  if ((deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity)) {
+    model.deadLetter(queue, copy, 'deliveries');
+    return;
+  }
   const keepsPlace =
     queue.isGrouped ??
     ['servicebus-queue', 'servicebus-subscription', 'mqtt-session'].includes(kindName(queue.name));

@@ -197,7 +197,7 @@ export class Broker {
   }
 
   async #awaitBalance(): Promise<void> {
-    for (const end = performance.now() + START_MS_MAX; performance.now() < end; await sleep(200)) {
+    for (const end = performance.now() + START_MS_MAX; performance.now() < end;) {
       const states = await Promise.all(
         this.#nodes.map((node) => this.api<ClusterState>('GET', '/cluster', undefined, node)),
       ).catch(() => []);
@@ -211,6 +211,7 @@ export class Broker {
       const leader = states.findIndex(({ node, partitions }) => partitions[0]!.owner === node);
       this.#nodes.unshift(...this.#nodes.splice(leader, 1));
       return;
+      await sleep(200);
     }
     throw new Error('The nodes did not share the partitions evenly');
   }

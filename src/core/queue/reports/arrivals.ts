@@ -112,7 +112,7 @@ export function reportSent(
 function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: SendOutcome): void {
   const isCopy = message.provenance?.source !== undefined;
   // A full queue has reported its refusal.
-  if (!outcome.ok && (!isCopy || outcome.error.kind === 'limit' || message.provenance?.isKept === true))
+  if (!outcome.ok && (!isCopy || outcome.error.kind === 'limit' || message.provenance.isKept === true))
     return;
   const place = placeNamed(core, outcome.ok ? outcome.channel : message.channel);
   // The publisher of a duplicate gets the id of the first message.

@@ -112,7 +112,10 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
           !copy.ttlMinutes && !copy.isAliased,
           'a routed message has no expiry, and no tags of an alias',
         );
-      if (!model.has(self.to)) return model.update(holder, () => ({ deliveries: undefined }));
+      if (!model.has(self.to)) {
+        model.update(holder, () => ({ deliveries: undefined }));
+        return;
+      }
       for (const copy of model.take(holder)) {
         model.passages.push({ route: self, copy });
         if (!matches(self.filter, copy)) continue;

@@ -29,7 +29,10 @@ export const MQTT_KINDS: Readonly<Record<string, Kind>> = {
     refuses: (_self, copy) => exceeds(copy, MIB, 'all'),
     accept(self, copy, model) {
       const keyed = { ...copy, key: copy.key ?? mqttTopic(self.name) };
-      if (copy.protocols.at(-1) === 'mqtt') return model.fanOut(self, keyed);
+      if (copy.protocols.at(-1) === 'mqtt') {
+        model.fanOut(self, keyed);
+        return;
+      }
       assume(model.setup.hasBridge && !copy.delayMinutes, 'the bridge is on');
       assume(!copy.attributes?.some(([, , type]) => type === 'bytes'), 'the bridge carries every header');
       model.fanOut(self, model.atLeastOnce(through(keyed, 'bridge')));
