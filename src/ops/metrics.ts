@@ -20,7 +20,7 @@ export interface MetricsSources extends QueueSources {
   readonly cluster?: (() => ClusterStatus) | undefined;
   readonly security: () => SecurityStats;
   readonly version: string;
-  readonly drops: ReadonlyMap<string, number>;
+  readonly drops?: ReadonlyMap<string, number>;
 }
 
 export interface Metrics {
@@ -39,7 +39,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
-    Array.from(sources.drops, ([reason, value]) => ({ labels: { reason }, value })),
+    Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );
   journalMetrics(metrics, sources.journal);
   connectorMetrics(metrics, () => statuses);

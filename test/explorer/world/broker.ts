@@ -206,12 +206,14 @@ export class Broker {
         ({ node, partitions }) =>
           partitions.slice(1).filter(({ owner }) => owner === node).length === (PARTITIONS - 1) / NODES,
       );
-      if (views.size !== 1 || !isEven) continue;
+      if (views.size !== 1 || !isEven) {
+        await sleep(200);
+        continue;
+      }
       this.#leaders = [...views][0]!;
       const leader = states.findIndex(({ node, partitions }) => partitions[0]!.owner === node);
       this.#nodes.unshift(...this.#nodes.splice(leader, 1));
       return;
-      await sleep(200);
     }
     throw new Error('The nodes did not share the partitions evenly');
   }
