@@ -92,7 +92,8 @@ export default defineConfig({
         include: ['test/{interop,cross}/**/*.test.ts'],
         exclude: [ALONE, MOCKED, ...SLOW_CLIENTS],
       },
-      { name: 'system:unit', ...real, include: SLOW_UNITS, isolate: false },
+      // They run before the tests that start many processes, which would use up the real time that a transform is allowed.
+      { name: 'system:unit', ...real, sequence: quick.sequence, include: SLOW_UNITS, isolate: false },
       {
         name: 'system:simulation',
         ...quick,
