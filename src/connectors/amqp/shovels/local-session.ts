@@ -134,6 +134,10 @@ export class LocalSession implements Session {
     });
   }
 
+  async setFlow(active: boolean): Promise<void> {
+    await this.#channel.call('channel.flow', { active });
+  }
+
   publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void {
     const { exchange, routingKey, properties, body } = withPlainValue(message);
     try {

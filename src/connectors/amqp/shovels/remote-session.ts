@@ -19,6 +19,15 @@ interface Unconfirmed {
   isReturned: boolean;
 }
 
+const CHANNEL_FLOW = (20 << 16) + 20;
+const CHANNEL_FLOW_OK = (20 << 16) + 21;
+
+/** amqplib can encode `channel.flow`, but has no method for it. */
+async function sendFlow(channel: ConfirmChannel, active: boolean): Promise<void> {
+  const caller = channel as unknown as { rpc(method: number, fields: object, answer: number): Promise<unknown> };
+  await caller.rpc(CHANNEL_FLOW, { active }, CHANNEL_FLOW_OK);
+}
+
 /** A session with another broker, through amqplib. */
 export class RemoteSession implements Session {
   readonly ended: Promise<string>;
@@ -108,6 +117,11 @@ export class RemoteSession implements Session {
     await channel.consume(queue, receive, { consumerTag, arguments: subscription.arguments });
   }
 
+  /** RabbitMQ closes a connection that sends `channel.flow`. */
+  async setFlow(active: boolean): Promise<void> {
+    if (this.#isPolymq) await sendFlow(this.#channel, active);
+  }
+
   publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void {
     if (this.#isEnded) return;
     const sent = { message, isReturned: false };
@@ -145,10 +159,14 @@ export class RemoteSession implements Session {
     }));
   }
 
+  get #isPolymq(): boolean {
+    const { platform } = this.#model.connection.serverProperties as { platform?: unknown };
+    return String(platform).startsWith('Polymq');
+  }
+
   /** RabbitMQ's delayed exchange returns every message that it stores. Polymq's returns only what it does not store. */
   async #isKeptForLater({ exchange, properties }: ShovelMessage): Promise<boolean> {
-    const { platform } = this.#model.connection.serverProperties as { platform?: unknown };
-    if (exchange === '' || exchange.startsWith('amq.') || String(platform).startsWith('Polymq')) return false;
+    if (exchange === '' || exchange.startsWith('amq.') || this.#isPolymq) return false;
     if ((readPublishProperties(properties).policy?.delayMs ?? 0) === 0) return false;
     const asking = this.#delaying.get(exchange) ?? this.#mayDelay(exchange);
     this.#delaying.set(exchange, asking);

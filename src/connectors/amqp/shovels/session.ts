@@ -33,6 +33,8 @@ export interface Session {
   bind(queue: string, exchange: string, key: string): Promise<void>;
   deleteQueue(queue: string): Promise<void>;
   consume(subscription: Subscription): Promise<void>;
+  /** Pauses or resumes deliveries, if the broker can. The consumer stays, because its queue may be deleted without one. */
+  setFlow(active: boolean): Promise<void>;
   /** `done` gets undefined for a confirm, or why the message was not stored. It is not called if the session ends first. */
   publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void;
   /** Sends the acknowledgements that are due. The broker requeues the other deliveries. Idempotent. */

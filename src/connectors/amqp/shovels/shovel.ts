@@ -40,6 +40,8 @@ export class Shovel {
   readonly #closing = new AbortController();
   readonly #loops: Promise<unknown>;
   readonly #onFinished: () => void;
+  /** The source's session, from the moment at which it asks for messages. */
+  #consuming: Session | undefined;
   #isTaking = true;
   #forwarded = 0;
   #remaining: number;
@@ -198,7 +200,7 @@ export class Shovel {
     if (ended !== undefined) return ended;
     if (deleteAfter === 'queue-length')
       this.#remaining = ((await session.countReady(queue)) ?? 0) + this.#transfer.size;
-    let isOpen = true;
+    this.#consuming = session;
     const cycles = Cycles.of(this.#context.topology);
     const forget = cycles.add(this.#plan, queue);
     try {
@@ -213,13 +215,13 @@ export class Shovel {
           prefetch: Math.min(prefetch, this.#remaining),
           deliver: (message, acknowledge) => {
             // The source requeues what is not taken when the session closes.
-            if (isOpen && this.#isTaking && this.#transfer.size < this.#remaining)
+            if (this.#consuming === session && this.#isTaking && this.#transfer.size < this.#remaining)
               this.#transfer.add(message, acknowledge);
           },
         });
       return await this.#whileWorking(this.#source, session);
     } finally {
-      isOpen = false;
+      this.#consuming = undefined;
       forget();
       this.#transfer.forgetUnacknowledged();
     }
@@ -228,9 +230,18 @@ export class Shovel {
   async #serveDestination(session: Session): Promise<string> {
     await this.#prepareDestination(session);
     this.#transfer.attach(session);
+    void this.#setFlow(true);
     const reason = await this.#whileWorking(this.#destination, session);
     this.#transfer.detach();
+    if (!this.#closing.signal.aborted) await this.#setFlow(false);
     return reason;
+  }
+
+  /** If it fails, the source connects again. */
+  async #setFlow(active: boolean): Promise<void> {
+    const session = this.#consuming;
+    if (session === undefined) return;
+    await Promise.race([session.setFlow(active), session.ended]).catch(() => session.close());
   }
 
   async #prepareDestination(session: Session): Promise<void> {

@@ -69,7 +69,7 @@ async function proxy(platform = 'Polymq') {
 it.each(['down', 'unbound'])(
   "does not use up the source's delivery limit while the destination is %s",
   async (name) => {
-    const [from, to] = [await proxy(), await proxy()];
+    const [from, to] = [await proxy('Erlang'), await proxy()];
     await channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 2 } });
     await put(name, {
       'src-uri': from.uri,
@@ -100,6 +100,29 @@ it.each(['down', 'unbound'])(
     expect(statsOf(`${name}-target`)?.ready).toBe(name === 'down' ? 3 : 4);
   },
 );
+
+it.each(['local', 'remote'])('takes nothing from a %s source during an outage', async (name) => {
+  const to = await proxy();
+  await channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 } });
+  await put(name, {
+    'src-uri': name === 'local' ? 'amqp://' : (await proxy()).uri,
+    'src-queue': name,
+    'dest-uri': to.uri,
+    'dest-queue': `${name}-target`,
+  });
+  for (const forwarded of [1, 2]) {
+    await eventually(() => statusOf(name)).toMatchObject({ state: 'running' });
+    to.isUp = false;
+    to.cut();
+    await eventually(() => statusOf(name)).toMatchObject({ state: 'terminated' });
+    channel.sendToQueue(name, Buffer.from('x'));
+    await channel.waitForConfirms();
+    // The consumer stays, so that the queue is not deleted as unused.
+    expect(await channel.checkQueue(name)).toMatchObject({ messageCount: 1, consumerCount: 1 });
+    to.isUp = true;
+    await eventually(() => statusOf(name)).toMatchObject({ forwarded });
+  }
+});
 
 const CIRCLING = { reason: expect.stringContaining('circle') };
 
