@@ -177,7 +177,9 @@ function receive(model: Model, { from, via, outcomes }: Step<'receive'>): Predic
       outcomes.length === 1 || !copy.envelopes?.includes('bytes'),
       'the client can read the number in the body',
     );
-    settle(model, queue, copy, outcomeOf(outcomes, copy));
+    // KubeMQ's API returns a message to the tail of any queue without groups.
+    const settled = via === 'native' && !queue.isGrouped ? unordered(copy) : copy;
+    settle(model, queue, settled, outcomeOf(outcomes, copy));
   }
   assume(
     model.copies(queue).length <= (withPolicy(queue, model).maxLength ?? Infinity),

@@ -24,7 +24,9 @@ const CHANNEL_FLOW_OK = (20 << 16) + 21;
 
 /** amqplib can encode `channel.flow`, but has no method for it. */
 async function sendFlow(channel: ConfirmChannel, active: boolean): Promise<void> {
-  const caller = channel as unknown as { rpc(method: number, fields: object, answer: number): Promise<unknown> };
+  const caller = channel as unknown as {
+    rpc(method: number, fields: object, answer: number): Promise<unknown>;
+  };
   await caller.rpc(CHANNEL_FLOW, { active }, CHANNEL_FLOW_OK);
 }
 

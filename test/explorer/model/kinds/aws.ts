@@ -229,7 +229,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
       const sent =
         self.type === 'detail' ? { ...event, envelopes: inner.length > 0 ? inner : undefined } : event;
       const isOnce = ['sqs-queue', 'eventbridge-bus'].includes(kindName(self.to!));
-      deliver(self, isOnce ? sent : model.atLeastOnce(sent), model, event);
+      deliver(self, isOnce ? sent : model.atLeastOnce(sent), model, sent);
     },
   },
 
