@@ -1,13 +1,14 @@
 import type { Broker } from '../broker-api.js';
 import type { ChannelName } from '../channel-name.js';
 import { AuthorizedBroker } from './authorized-broker.js';
-import type { AccessPolicy, ClientGrants } from './policy.js';
+import type { Policy } from './policy.js';
 import { grantBit } from './policy.js';
 import {
   ACCESSES,
   AccessDenied,
   RESOURCE_KINDS,
   type Access,
+  type Origin,
   type Requirement,
   type ResourceKind,
 } from './resource.js';
@@ -23,7 +24,7 @@ export interface Client {
    * channel.
    */
   require(kind: ResourceKind, access: Access, channel: ChannelName): void;
-  /** Whether the client may know that the channel exists, which needs read or write access. */
+  /** Whether the client may know that the channel exists, which needs any access. */
   sees(kind: ResourceKind, channel: ChannelName): boolean;
   /** Throws AccessDenied unless the client `sees` the channel. The refusal names both accesses, and is counted as one of `read`. */
   requireSight(kind: ResourceKind, channel: ChannelName): void;
@@ -32,6 +33,16 @@ export interface Client {
    * through the unchecked broker. Work started through `broker` ends by itself. Returns a function that stops watching.
    */
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void;
+  /** False if the client certainly has no right to any channel with this prefix. */
+  reaches(prefix: string): boolean;
+  /** Tells the audit log that the client has changed a resource. `broker` reports its own changes. Never pass a secret. */
+  noteChange(action: string, resource: string): void;
+}
+
+/** Hears what clients were refused, and what they have changed. */
+export interface AccessObserver {
+  refused(refusal: AccessDenied, origin: Origin | undefined): void;
+  changed(client: Pick<GatedClient, 'clientId' | 'origin'>, action: string, resource: string): void;
 }
 
 /**
@@ -45,7 +56,7 @@ export interface Gatekeeper {
   /** False if authorization is off, so that every client may do everything. */
   readonly enabled: boolean;
   /** Clients are cached, so recent calls with the same id may return the same object. */
-  clientOf(clientId: string): Client;
+  clientOf(clientId: string, origin?: Origin): Client;
   /**
    * Registers the access rule for changing entries of a registry kind, or of all kinds with a prefix such as `gcp.`.
    * Without a rule, a change needs write access to the queue `{kind}.{key}`.
@@ -87,6 +98,8 @@ export class OpenGate implements Gatekeeper {
       sees: () => true,
       requireSight: () => undefined,
       whileAllowed: () => () => undefined,
+      reaches: () => true,
+      noteChange: () => undefined,
     };
   }
 
@@ -103,20 +116,20 @@ export class PolicyGate implements Gatekeeper {
   readonly #clients = new Map<string, GatedClient>();
   /** The long-running operations that are checked again when the policy changes. */
   readonly #tracked = new Map<Tracked, GatedClient>();
-  #policy: AccessPolicy;
+  #policy: Policy;
   readonly #refusals: Refusals[] = RESOURCE_KINDS.flatMap((kind) =>
     ACCESSES.map((access) => ({ kind, access, count: 0 })),
   );
 
-  readonly #onRefusal: ((refusal: AccessDenied) => void) | undefined;
+  readonly observer: AccessObserver | undefined;
 
-  constructor(broker: Broker, policy: AccessPolicy, onRefusal?: (refusal: AccessDenied) => void) {
-    this.#onRefusal = onRefusal;
+  constructor(broker: Broker, policy: Policy, observer?: AccessObserver) {
+    this.observer = observer;
     this.broker = broker;
     this.#policy = policy;
   }
 
-  get policy(): AccessPolicy {
+  get policy(): Policy {
     return this.#policy;
   }
 
@@ -126,24 +139,25 @@ export class PolicyGate implements Gatekeeper {
   }
 
   /** Counts and reports a refusal, and returns the error to throw. */
-  refused(clientId: string, requirement: Requirement, action?: string): AccessDenied {
+  refused({ clientId, origin }: GatedClient, requirement: Requirement, action?: string): AccessDenied {
     const { kind, access } = requirement;
     const counted = this.#refusals.find((one) => one.kind === kind && one.access === access);
     if (counted !== undefined) counted.count++;
     const refusal = new AccessDenied(clientId, requirement, action);
-    this.#onRefusal?.(refusal);
+    this.observer?.refused(refusal, origin);
     return refusal;
   }
 
-  clientOf(clientId: string): Client {
-    const known = this.#clients.get(clientId);
+  clientOf(clientId: string, origin?: Origin): Client {
+    const key = `${origin?.protocol ?? ''}\n${origin?.address ?? ''}\n${clientId}`;
+    const known = this.#clients.get(key);
     if (known !== undefined) return known;
     if (this.#clients.size >= CLIENTS_MAX) {
       const [oldest] = this.#clients.keys();
       if (oldest !== undefined) this.#clients.delete(oldest);
     }
-    const client = new GatedClient(this, clientId);
-    this.#clients.set(clientId, client);
+    const client = new GatedClient(this, clientId, origin);
+    this.#clients.set(key, client);
     return client;
   }
 
@@ -152,12 +166,12 @@ export class PolicyGate implements Gatekeeper {
   }
 
   /** Replaces the policy and ends the operations that it no longer allows. */
-  replace(policy: AccessPolicy): void {
+  replace(policy: Policy): void {
     this.#policy = policy;
     for (const [tracked, client] of [...this.#tracked]) {
       if (client.may(tracked.requirement)) continue;
       this.#tracked.delete(tracked);
-      tracked.end(this.refused(client.clientId, tracked.requirement));
+      tracked.end(this.refused(client, tracked.requirement));
     }
   }
 
@@ -180,11 +194,13 @@ export class PolicyGate implements Gatekeeper {
 export class GatedClient implements Client {
   readonly clientId: string;
   readonly broker: Broker;
+  readonly origin: Origin | undefined;
   readonly #gate: PolicyGate;
-  #policy: AccessPolicy;
-  #grants: ClientGrants;
+  #policy: Policy;
+  #grants: ReturnType<Policy['grantsOf']>;
 
-  constructor(gate: PolicyGate, clientId: string) {
+  constructor(gate: PolicyGate, clientId: string, origin: Origin | undefined) {
+    this.origin = origin;
     this.#gate = gate;
     this.clientId = clientId;
     this.#policy = gate.policy;
@@ -198,20 +214,32 @@ export class GatedClient implements Client {
 
   require(kind: ResourceKind, access: Access, channel: ChannelName): void {
     if ((this.#grantsOn(kind, channel) & grantBit(kind, access)) !== 0) return;
-    throw this.#gate.refused(this.clientId, { kind, access, channel });
+    throw this.#gate.refused(this, { kind, access, channel });
   }
 
   sees(kind: ResourceKind, channel: ChannelName): boolean {
-    return (this.#grantsOn(kind, channel) & (grantBit(kind, 'read') | grantBit(kind, 'write'))) !== 0;
+    return (
+      (this.#grantsOn(kind, channel) &
+        (grantBit(kind, 'read') | grantBit(kind, 'write') | grantBit(kind, 'manage'))) !==
+      0
+    );
   }
 
   requireSight(kind: ResourceKind, channel: ChannelName): void {
     if (this.sees(kind, channel)) return;
-    throw this.#gate.refused(this.clientId, { kind, access: 'read', channel }, 'read or write');
+    throw this.#gate.refused(this, { kind, access: 'read', channel }, 'read or write');
   }
 
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void {
     return this.#gate.track(this, { requirement, end });
+  }
+
+  reaches(prefix: string): boolean {
+    return this.#gate.policy.grantsOf(this.clientId).reaches(prefix);
+  }
+
+  noteChange(action: string, resource: string): void {
+    this.#gate.observer?.changed(this, action, resource);
   }
 
   /** Rules apply to real channels: an alias grants no rights, a message group has the rights of its queue, and a part of a log those of the whole. */

@@ -20,6 +20,8 @@ interface CompiledRule {
   readonly client: BoundedRegex;
   readonly channel: BoundedRegex;
   readonly grants: number;
+  /** Every channel that the rule matches starts with this. */
+  readonly start: string;
 }
 
 /** The bit of one access to one kind. */
@@ -40,6 +42,13 @@ export class ClientGrants {
     return this.#byChannel.get(channel) ?? this.#compute(channel);
   }
 
+  /** False if the client certainly has no right to any channel with this prefix. */
+  reaches(prefix: string): boolean {
+    return this.#rules.some(
+      ({ grants, start }) => grants !== 0 && (start.startsWith(prefix) || prefix.startsWith(start)),
+    );
+  }
+
   #compute(channel: string): number {
     let grants = 0;
     for (const rule of this.#rules) if (rule.channel.test(channel)) grants |= rule.grants;
@@ -49,8 +58,13 @@ export class ClientGrants {
   }
 }
 
+/** Answers which rights a client has. An instance never changes its answers. */
+export interface Policy {
+  grantsOf(clientId: string): Pick<ClientGrants, 'of' | 'reaches'>;
+}
+
 /** A compiled set of rules. Anything that no rule allows is refused. */
-export class AccessPolicy {
+export class AccessPolicy implements Policy {
   readonly #rules: readonly CompiledRule[];
   readonly #byClient = new Map<string, ClientGrants>();
 
@@ -59,6 +73,7 @@ export class AccessPolicy {
     this.#rules = rules.map(({ clientId, channel, kinds, accesses }) => ({
       client: compilePattern(clientId),
       channel: compilePattern(channel),
+      start: literalStart(channel),
       grants: kinds
         .flatMap((kind) => accesses.map((access) => grantBit(kind, access)))
         .reduce((all, bit) => all | bit, 0),
@@ -89,4 +104,9 @@ export class AccessPolicy {
  */
 export function compilePattern(pattern: string): BoundedRegex {
   return new BoundedRegex(`^(?:${pattern.replace(/(?<=[\p{L}\p{N}_-])\*/gu, '.*')})$`, 'su');
+}
+
+function literalStart(pattern: string): string {
+  if (pattern.includes('|')) return '';
+  return /^(?:(?:[\w/-]|\\\.)(?![?*{]))*/.exec(pattern)?.[0].replaceAll('\\', '') ?? '';
 }

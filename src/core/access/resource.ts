@@ -5,8 +5,8 @@ import { BrokerError } from '../errors.js';
 export const RESOURCE_KINDS = ['queue', 'log', 'events', 'commands', 'queries'] as const;
 export type ResourceKind = (typeof RESOURCE_KINDS)[number];
 
-/** `read`: receive, settle, subscribe, purge, serve. `write`: send, publish, request, create, change, delete. */
-export const ACCESSES = ['read', 'write'] as const;
+/** `read`: receive, settle, subscribe, purge, serve. `write`: send, publish, request. `manage`: create, change, delete. */
+export const ACCESSES = ['read', 'write', 'manage'] as const;
 export type Access = (typeof ACCESSES)[number];
 
 /** An access that an operation needs. */
@@ -14,6 +14,14 @@ export interface Requirement {
   readonly kind: ResourceKind;
   readonly access: Access;
   readonly channel: ChannelName;
+}
+
+/** Where a client's requests come from, for the audit log. */
+export interface Origin {
+  /** The name of the listener or its protocol. */
+  readonly protocol: string;
+  /** The IP address, without a port. */
+  readonly address: string;
 }
 
 /** No rule allows the access. `message` names the client and is meant for logs; each connector words its own error. */

@@ -31,6 +31,7 @@ const FIELDS = {
   Queries: no,
   Read: no,
   Write: no,
+  Manage: v.optional(v.boolean()),
 };
 const rule = writtenWith(structure(FIELDS), { anyCase: true });
 
@@ -107,7 +108,8 @@ function ruleOf(read: v.InferOutput<typeof rule>): AccessRule {
     clientId: read.ClientID,
     channel: read.Channel,
     kinds: chosen<ResourceKind>(KINDS),
-    accesses: chosen<Access>(ACCESSES),
+    // In KubeMQ's format, Write includes creating and deleting.
+    accesses: [...chosen<Access>(ACCESSES), ...((read.Manage ?? read.Write) ? ['manage' as const] : [])],
   };
 }
 

@@ -117,9 +117,10 @@ export class Security {
     if (this.#policy === undefined) return new OpenGate(broker);
     const setting =
       this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
-    this.#gate = new PolicyGate(broker, this.#policy, ({ message }) =>
-      logRefusal({ log: this.#log, clock: this.#clock }, setting, message),
-    );
+    this.#gate = new PolicyGate(broker, this.#policy, {
+      refused: ({ message }) => logRefusal({ log: this.#log, clock: this.#clock }, setting, message),
+      changed: () => undefined,
+    });
     return this.#gate;
   }
 

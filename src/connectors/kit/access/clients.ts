@@ -5,6 +5,7 @@ import { withFaults } from './with-faults.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { KnownNames } from '../refusals/nearest-name.js';
 import { RefusedSends, type RefusedSend, type RefusedSendsParts } from '../refusals/refused-sends.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 /** A client of a protocol. Its `broker` checks the access rules and, with the test API, may reject with `InjectedFault`. */
 export interface ProtocolClient extends Client {
@@ -24,7 +25,7 @@ export interface Clients {
   /** False when there are no access rules, so a connector can skip its own checks. */
   readonly hasRules: boolean;
   /** With access rules, an id gets the same object for a while. Without them, all clients share one broker. */
-  clientOf(clientId: string): ProtocolClient;
+  clientOf(clientId: string, origin?: Origin): ProtocolClient;
 }
 
 export function createClients(
@@ -50,13 +51,15 @@ export function createClients(
     sees: (kind, channel) => client.sees(kind, channel),
     requireSight: (kind, channel) => client.requireSight(kind, channel),
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
+    reaches: (prefix) => client.reaches(prefix),
+    noteChange: (action, resource) => client.noteChange(action, resource),
     reportRefused: (error, describe) => refusedSends.report(client, error, describe),
     suggest: (known) => refusedSends.suggest(client, known),
   });
   return {
     hasRules: gate.enabled,
-    clientOf(clientId) {
-      const client = gate.clientOf(clientId);
+    clientOf(clientId, origin) {
+      const client = gate.clientOf(clientId, origin);
       let wrapped = clients.get(client);
       if (wrapped === undefined) {
         wrapped = wrap(client);
