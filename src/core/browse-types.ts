@@ -47,7 +47,7 @@ export interface BrowsePage {
 /** The content that takes the place of a moved message's. */
 export type Replacement = Pick<
   OutgoingMessage,
-  'body' | 'id' | 'clientId' | 'metadata' | 'tags' | 'origin' | 'policy' | 'priority'
+  'body' | 'id' | 'clientId' | 'note' | 'metadata' | 'tags' | 'origin' | 'policy' | 'priority'
 >;
 
 export interface TakeOrder extends MessageRef {

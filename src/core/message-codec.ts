@@ -14,7 +14,7 @@ import { NO_TAGS } from './message.js';
 
 /*
  * A stored message: flags (u8), then what the flags name, in this order, then the body to the end:
- * id (text) or minted id (channel id u32, sequence u64); client id; metadata; tags (count, then key and value texts);
+ * id (text) or minted id (channel id u32, sequence u64); sender; metadata; tags (count, then key and value texts);
  * policy (delay, expiration, count as varints, queue as text); priority (u8); origin (protocol text, block).
  */
 const HAS_ID = 1;
@@ -42,6 +42,24 @@ export function mintIdOf(channelId: number, partition: number): number {
   return (channelId + partition * CHANNELS_PER_PARTITION) >>> 0;
 }
 
+/** A note is stored behind the client id, so releases without notes can still read the message. */
+const NOTE_SEPARATOR = '\0note\0';
+
+/** The client id and the note as one text. */
+export function joinSender({ clientId, note }: OutgoingMessage): string | undefined {
+  return note === undefined ? clientId : (clientId ?? '') + NOTE_SEPARATOR + note;
+}
+
+export function clientIdIn(sender: string): string {
+  const at = sender.indexOf(NOTE_SEPARATOR);
+  return at < 0 ? sender : sender.slice(0, at);
+}
+
+export function noteIn(sender: string): string | undefined {
+  const at = sender.indexOf(NOTE_SEPARATOR);
+  return at < 0 ? undefined : sender.slice(at + NOTE_SEPARATOR.length);
+}
+
 /** Writes `message`. If it has no id, one is derived from the id of its first queue and its sequence there. */
 export function encodeMessage(
   w: ByteWriter,
@@ -49,15 +67,16 @@ export function encodeMessage(
   channelId: number,
   sequence: number,
 ): void {
-  const { id, clientId, metadata, tags, policy, origin, encoded } = message;
+  const { id, metadata, tags, policy, origin, encoded } = message;
   if (encoded !== undefined) {
     w.bytes(encoded);
     return;
   }
+  const sender = joinSender(message);
   const priority = message.priority ?? 0;
   const flags =
     (id === undefined ? 0 : HAS_ID) |
-    (clientId === undefined || clientId === '' ? 0 : HAS_CLIENT) |
+    (sender === undefined || sender === '' ? 0 : HAS_CLIENT) |
     (metadata === undefined || metadata === '' ? 0 : HAS_METADATA) |
     (tags === undefined || tags.size === 0 ? 0 : HAS_TAGS) |
     (policy === undefined ? 0 : HAS_POLICY) |
@@ -70,7 +89,7 @@ export function encodeMessage(
     w.u32(channelId);
     w.u64(sequence);
   }
-  if ((flags & HAS_CLIENT) !== 0) w.text(clientId ?? '');
+  if ((flags & HAS_CLIENT) !== 0) w.text(sender ?? '');
   if ((flags & HAS_METADATA) !== 0) w.text(metadata ?? '');
   if (tags !== undefined && (flags & HAS_TAGS) !== 0) {
     w.varint(tags.size);
@@ -159,7 +178,7 @@ export function originTags(
 
 /** What few messages have beside id and body. */
 interface Parts {
-  readonly clientId: string;
+  readonly sender: string;
   readonly metadata: string;
   readonly tagsAt: number;
   readonly policy: MessagePolicy;
@@ -168,7 +187,7 @@ interface Parts {
 }
 
 const NO_PARTS: Parts = {
-  clientId: '',
+  sender: '',
   metadata: '',
   tagsAt: 0,
   policy: NO_POLICY,
@@ -236,7 +255,12 @@ export class MessageView implements StoredMessage {
 
   get clientId(): string {
     this.#parse();
-    return this.#parts.clientId;
+    return clientIdIn(this.#parts.sender);
+  }
+
+  get note(): string | undefined {
+    this.#parse();
+    return noteIn(this.#parts.sender);
   }
 
   get metadata(): string {
@@ -313,14 +337,14 @@ function readClientId(r: ByteReader): string {
 }
 
 function readParts(r: ByteReader, flags: number): Parts {
-  const clientId = (flags & HAS_CLIENT) !== 0 ? readClientId(r) : '';
+  const sender = (flags & HAS_CLIENT) !== 0 ? readClientId(r) : '';
   const metadata = (flags & HAS_METADATA) !== 0 ? r.text() : '';
   const tagsAt = r.at;
   if ((flags & HAS_TAGS) !== 0) for (let left = r.varint() * 2; left > 0; left--) r.skipBlock();
   const policy = (flags & HAS_POLICY) !== 0 ? readPolicy(r) : NO_POLICY;
   const priority = (flags & HAS_PRIORITY) !== 0 ? r.u8() : 0;
   const origin = (flags & HAS_ORIGIN) !== 0 ? { protocol: r.text(), bytes: r.block() } : undefined;
-  return { clientId, metadata, tagsAt, policy, priority, origin };
+  return { sender, metadata, tagsAt, policy, priority, origin };
 }
 
 function readPolicy(r: ByteReader): MessagePolicy {

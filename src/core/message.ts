@@ -31,6 +31,8 @@ export interface OutgoingMessage {
   /** Absent: derived from channel and sequence, so that every read sees the same one. */
   readonly id?: string | undefined;
   readonly clientId?: string | undefined;
+  /** The broker's own bookkeeping, which no client sees and no limit counts. Pass it on to each copy of a stored message. */
+  readonly note?: string | undefined;
   readonly metadata?: string | undefined;
   readonly tags?: Tags | undefined;
   readonly policy?: MessagePolicy | undefined;
@@ -100,6 +102,7 @@ export interface Translator {
 
 /** A single message in a batch log. */
 export interface AppendedMessage {
+  readonly note?: string | undefined;
   readonly id: string;
   readonly metadata: string;
   readonly tags: readonly (readonly [string, string])[];
@@ -120,6 +123,7 @@ export interface StoredMessage {
   /** Whether the sender gave an id. */
   readonly hasOwnId: boolean;
   readonly clientId: string;
+  readonly note?: string | undefined;
   readonly metadata: string;
   readonly tags: Tags;
   readonly body: Uint8Array;

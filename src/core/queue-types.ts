@@ -174,6 +174,27 @@ export interface SendOptions {
    * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
    */
   readonly together?: boolean;
+  /** Makes the send a transfer: its messages take the place of those that `acks` and the positions name, exactly once. */
+  readonly transfer?: Transfer | undefined;
+}
+
+/**
+ * A transfer rejects with `lease-lost`, and stores nothing, if one of its acks is invalid or one of its positions has moved. So it is safe
+ * to repeat one whose outcome is unknown. It has either acks or positions, all in one partition. Its sender checks the rules of batch logs and,
+ * with `allOrNothing`, the room in other partitions' queues, which then cannot refuse a message.
+ */
+export interface Transfer {
+  readonly positions: readonly PositionMove[];
+  /** What each of `acks` means, at the same index. */
+  readonly reports: readonly (SettleReport | undefined)[];
+}
+
+/** Advances a log's durable position, which must still be before the sequence `first`, past the sequence `last`. */
+export interface PositionMove {
+  readonly channel: ChannelName;
+  readonly durable: string;
+  readonly first: number;
+  readonly last: number;
 }
 
 /** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */

@@ -18,8 +18,8 @@ export function send(
   messages: readonly OutgoingMessage[],
   { createMissing = false, ...options }: SendOptions,
 ): Promise<readonly SendOutcome[]> {
-  const { together, allOrNothing, acks, append } = options;
-  if (together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
+  const { together, allOrNothing, acks, append, transfer } = options;
+  if (transfer !== undefined || together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
     const whole = (): Promise<readonly SendOutcome[]> => sendAtomically(dispatcher, messages, options);
     return createMissing ? dispatcher.afterCreating('queue', messages, whole) : whole();
   }
@@ -53,8 +53,9 @@ function sendAtomically(
   options: SendOptions,
 ): Promise<readonly SendOutcome[]> {
   const { acks = [], append = [] } = options;
+  const log = options.transfer?.positions[0] ?? append[0];
   const [scope, first] =
-    acks.length === 0 && append.length > 0 ? [LOGS, append[0]] : [QUEUES, acks[0] ?? messages[0]];
+    acks.length === 0 && log !== undefined ? [LOGS, log] : [QUEUES, acks[0] ?? messages[0]];
   if (first === undefined) return Promise.resolve([]);
   const source = dispatcher.partitionOf(scope.kind, first.channel);
   const others = acks.filter(({ channel }) => dispatcher.partitionOf('queue', channel) !== source);

@@ -3,6 +3,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { MessagePolicy, OutgoingMessage, Tags } from '../../core/message.js';
 import { readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
 import type { NamesIn, NamesOut } from './values.js';
+import { clientIdIn, joinSender, noteIn } from '../../core/message-codec.js';
 
 /*
  * A message that is being sent is encoded as flags (varint), followed by the fields that the flags name. The stored
@@ -68,7 +69,7 @@ function writeWithCopies(w: ByteWriter, names: NamesOut, messages: readonly Outg
 function flagsOf(message: OutgoingMessage): number {
   return (
     (message.id === undefined ? 0 : ID) |
-    (message.clientId === undefined ? 0 : CLIENT) |
+    ((message.clientId ?? message.note) === undefined ? 0 : CLIENT) |
     (message.metadata === undefined ? 0 : METADATA) |
     (message.tags === undefined ? 0 : TAGS) |
     (message.origin === undefined ? 0 : ORIGIN) |
@@ -80,10 +81,11 @@ function flagsOf(message: OutgoingMessage): number {
 }
 
 function writeFields(w: ByteWriter, names: NamesOut, message: OutgoingMessage, flags: number): void {
-  const { id, clientId, metadata, tags, origin, dedupId, priority, policy } = message;
+  const { id, metadata, tags, origin, dedupId, priority, policy } = message;
+  const sender = joinSender(message);
   names.write(w, message.channel);
   if (id !== undefined) w.text(id);
-  if (clientId !== undefined) names.write(w, clientId);
+  if (sender !== undefined) names.write(w, sender);
   if (metadata !== undefined) w.text(metadata);
   if (tags !== undefined) {
     w.varint(tags.size);
@@ -129,10 +131,14 @@ function readFields(
   flags: number,
   copyOf: OutgoingMessage | undefined,
 ): OutgoingMessage {
+  const channel = names.read(r) as ChannelName;
+  const id = (flags & ID) === 0 ? undefined : r.text();
+  const sender = (flags & CLIENT) === 0 ? undefined : names.read(r);
   return {
-    channel: names.read(r) as ChannelName,
-    id: (flags & ID) === 0 ? undefined : r.text(),
-    clientId: (flags & CLIENT) === 0 ? undefined : names.read(r),
+    channel,
+    id,
+    clientId: sender === undefined ? undefined : clientIdIn(sender),
+    note: sender === undefined ? undefined : noteIn(sender),
     metadata: (flags & METADATA) === 0 ? undefined : r.text(),
     tags: (flags & TAGS) === 0 ? undefined : readTags(r, names),
     origin:

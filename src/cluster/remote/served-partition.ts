@@ -23,7 +23,7 @@ import { readReceive, readSendOptions, readSettle, REQUEUE_UNCOUNTED } from './r
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
-import { readProvenance } from './provenance-codec.js';
+import { readProvenance, readTransfer } from './provenance-codec.js';
 import type { InspectRequest } from '../../core/waiting-types.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
@@ -244,7 +244,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const messages = readMessages(r, this.#names);
     const options = readSendOptions(r, this.#names);
     readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
-    const sent = this.partition.send(messages, options);
+    const transfer = readTransfer(r);
+    const sent = this.partition.send(messages, transfer === undefined ? options : { ...options, transfer });
     const { acks } = options;
     if (acks === undefined) return sent;
     return sent.then((outcomes) => {

@@ -40,9 +40,12 @@ export interface Run {
 interface Manner {
   readonly createMissing: boolean;
   readonly refusable: boolean;
+  /** The sender has applied the rules of batch logs. */
+  readonly isChecked?: true;
 }
 
 const SENT: Manner = { createMissing: false, refusable: true };
+const CHECKED: Manner = { ...SENT, isChecked: true };
 const MAKING: Manner = { createMissing: true, refusable: true };
 const ADMITTED: Manner = { createMissing: false, refusable: false };
 
@@ -130,8 +133,8 @@ export class Appends {
   }
 
   /** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
-  along(events: readonly OutgoingMessage[]): EventsAlong {
-    const operation = this.#operation(events, SENT);
+  along(events: readonly OutgoingMessage[], isChecked: boolean): EventsAlong {
+    const operation = this.#operation(events, isChecked ? CHECKED : SENT);
     return this.#along(operation, events, this.#queues.admission.check(events));
   }
 
@@ -171,7 +174,7 @@ export class Appends {
   #operation(events: readonly OutgoingMessage[], manner: Manner, from?: Sender): AppendOperation {
     const parted = this.#queues.channels.outboxPort?.sortEvents(events, manner.refusable);
     const runs = this.#runsOf(parted?.here ?? events, manner.createMissing);
-    for (let r = 0; r < runs.length && manner.refusable; r++) {
+    for (let r = 0; r < runs.length && manner.refusable && !manner.isChecked; r++) {
       const { log, at } = runs[r] as Run;
       if (log.batches !== undefined)
         admitMessages(this.#core, log, (parted?.here ?? events).slice(at, runs[r + 1]?.at));

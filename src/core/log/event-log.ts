@@ -24,6 +24,8 @@ export class EventLog {
   lastStoredAt = 0;
   deleted = false;
   readonly cursors = new Map<string, number>();
+  /** The positions that a pending transfer advances. */
+  advancing: Set<string> | undefined;
   readonly subscriptions = new Set<Subscription>();
   targets: readonly FanOutTarget[] = [];
 

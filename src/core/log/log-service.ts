@@ -34,6 +34,7 @@ import type {
 import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log-types.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { reportRead } from './append-reports.js';
+import { positionsAlong, writePosition } from './positions.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 
@@ -63,7 +64,10 @@ export class LogService {
         nameOf: (name) => this.find(name)?.name ?? name,
         forward: (events, from, ended) => this.#appends.forward(events, from, ended),
       },
-      (events) => this.#appends.along(events),
+      {
+        events: (events, isChecked) => this.#appends.along(events, isChecked),
+        positions: (moves) => positionsAlong(moves, (name) => this.find(name)),
+      },
     );
     core.scheduler.add({ deadlines: this.#ages, run: (now) => this.#sweep(now) });
   }
@@ -295,11 +299,7 @@ export class LogService {
 
   #saveCursor(log: EventLog, name: string, sequence: number): void {
     setCursor(log, name, sequence);
-    const w = this.#core.pipeline.deferred(32 + name.length * 3);
-    w.u8(RecordType.cursor);
-    w.u32(log.id);
-    w.text(name);
-    w.u64(sequence);
+    writePosition(this.#core.pipeline.deferred(32 + name.length * 3), log, name, sequence);
   }
 
   async read(

@@ -97,14 +97,14 @@ export class Addresses implements OutboxPort {
       );
   }
 
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void {
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom = false): void {
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
     messages.forEach((message, i) => {
       if (message.channel !== name) place = this.forSend(message.channel);
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
-      else if (place !== undefined) outcomes[i] = new RemoteMessage(this, place, message);
+      else if (place !== undefined) outcomes[i] = new RemoteMessage(this, place, message, hasRoom);
     });
   }
 

@@ -13,18 +13,21 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   readonly #address: Address;
   readonly #settings: QueueSettings;
   readonly #message: OutgoingMessage;
+  readonly #refusable: true | undefined;
   #number = 0;
 
   constructor(
     outboxPort: OutboxPort,
     place: { address: Address; settings: QueueSettings },
     message: OutgoingMessage,
+    hasRoom: boolean,
   ) {
     super(place.address.outbox, message);
     this.#outboxPort = outboxPort;
     this.#address = place.address;
     this.#settings = place.settings;
     this.#message = message;
+    this.#refusable = hasRoom ? undefined : true;
   }
 
   override get channel(): ChannelName {
@@ -39,7 +42,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     const { policy, priority, dedupId, provenance } = this.#message;
     const enqueued = this.#outboxPort.enter(
       this.#address,
-      { policy, priority, dedupId, refusable: true, provenance },
+      { policy, priority, dedupId, refusable: this.#refusable, provenance },
       now,
     );
     const delayMs = this.#delayMs();

@@ -15,7 +15,7 @@ import { ChosenDeliveries } from './dispatch/chosen-deliveries.js';
 import { LockService } from './locks/lock-service.js';
 import { LockWaits } from './locks/lock-waits.js';
 import { Admission } from './enqueue/admission.js';
-import type { AppendAlong } from './enqueue/along.js';
+import type { LogsAlong } from './enqueue/along.js';
 import { Enqueuer } from './enqueue/enqueuer.js';
 import { activityOf } from './state/activity.js';
 import { Bodies } from './state/bodies.js';
@@ -128,9 +128,9 @@ export class QueueService {
   }
 
   /** Enables dead-lettering to logs, and events in the entry of a send. */
-  connectLogs(logs: DeadLetterLogs, appendAlong: AppendAlong): void {
+  connectLogs(logs: DeadLetterLogs, along: LogsAlong): void {
     this.deadLetters.logs = logs;
-    this.#enqueuer.appendAlong = appendAlong;
+    this.#enqueuer.logsAlong = along;
   }
 
   #retentionSource(): DeadlineSource {
@@ -169,7 +169,7 @@ export class QueueService {
 
   // These methods are not async, which saves one promise per call.
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
-    if (messages.length === 0 && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
+    if (messages.length === 0 && !options.transfer && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
       return Promise.resolve([]);
     try {
       const sent = this.#enqueuer.send(messages, options);

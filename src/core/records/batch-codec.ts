@@ -59,7 +59,7 @@ export function messageAsBatch(
   translators: Translators,
   { offset, storedAt }: Pick<StoredBatch, 'offset' | 'storedAt'>,
 ): StoredBatch {
-  const { id, clientId, metadata, tags, origin, body } = new MessageView(payload, translators);
+  const { id, clientId, note, metadata, tags, origin, body } = new MessageView(payload, translators);
   return {
     kind: 'records',
     offset,
@@ -71,6 +71,6 @@ export function messageAsBatch(
     clientId,
     storedAt,
     body,
-    message: { id, metadata, tags: [...tags], origin },
+    message: { id, note, metadata, tags: [...tags], origin },
   };
 }

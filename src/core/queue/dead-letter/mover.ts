@@ -392,6 +392,7 @@ export function copyOf(view: MessageView, copy: DeadLetterCopy, keepMinted: bool
     body: view.body,
     id: keepMinted || view.hasOwnId ? view.id : undefined,
     clientId: view.clientId,
+    note: view.note,
     // If the origin protocol is unchanged, its translator derives the tags and metadata.
     ...(protocol !== undefined && protocol === view.origin?.protocol
       ? {}

@@ -3,21 +3,35 @@ import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { LeaseToken } from '../../queue-types.js';
-import { reportLeasesEnded } from '../reports/deliveries.js';
+import type { LeaseToken, SettleReport, Transfer } from '../../queue-types.js';
+import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
+import { BrokerError } from '../../errors.js';
+import type { SourceAlong } from './along.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
-export class AcksAlong {
+export class AcksAlong implements SourceAlong {
   readonly #core: CoreContext;
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
+  /** By slot. Only a transfer has any. */
+  #reports: Map<number, SettleReport> | undefined;
   #hasBegun = false;
 
-  constructor(core: CoreContext, tokens: readonly LeaseToken[]) {
+  /** For a transfer, it throws `lease-lost` unless every token is valid. */
+  constructor(core: CoreContext, tokens: readonly LeaseToken[], transfer?: Transfer) {
     this.#core = core;
     this.#tokens = tokens;
+    if (transfer === undefined) return;
+    const { byName, table, early } = core.queues;
+    for (const [i, { channel, sequence, attempt }] of tokens.entries()) {
+      const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
+      if (slot === undefined || table.count(slot) !== attempt || early.at(slot) !== undefined)
+        throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
+      const report = transfer.reports[i];
+      if (report !== undefined) (this.#reports ??= new Map()).set(slot, report);
+    }
   }
 
   /** Whether any of the messages is in a durable queue, which makes a journal entry necessary. */
@@ -77,6 +91,8 @@ export class AcksAlong {
       if (isReporting(this.#core))
         reportLeasesEnded(this.#core, groupedQueue, slots, { event: 'acked', onlyDelivered: true });
       for (const slot of slots) {
+        const report = this.#reports?.get(slot);
+        if (report !== undefined) reportAcked(this.#core, groupedQueue, [slot], report);
         const queue = queues.byId.get(queues.table.queue(slot));
         if (queue !== undefined) queues.remove(queue, slot);
       }

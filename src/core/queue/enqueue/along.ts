@@ -1,6 +1,7 @@
 import type { BrokerError } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
-import type { AcksAlong } from './acks-along.js';
+import type { PositionMove } from '../../queue-types.js';
+import type { EntryWriter } from '../../records/entry-writer.js';
 
 /** Log events that are written in the journal entry of a send: see `SendOptions.append`. */
 export interface EventsAlong {
@@ -16,13 +17,30 @@ export interface EventsAlong {
   lose(error: BrokerError): void;
 }
 
-/** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
-export type AppendAlong = (events: readonly OutgoingMessage[]) => EventsAlong;
+/** What a send takes from its source: acknowledgements, or the positions of logs. They take effect only if its entry becomes durable. */
+export interface SourceAlong {
+  /** Whether it needs a journal entry. */
+  readonly durable: boolean;
+  write(w: EntryWriter): void;
+  /** Called when the entry is about to be appended. */
+  begin(): void;
+  commit(): void;
+  lose(): void;
+}
+
+/** Prepares the logs' part in the entry of a send. */
+export interface LogsAlong {
+  /** Throws `not-found` and the errors of an append. With `isChecked`, the rules of batch logs are not applied again. */
+  events(events: readonly OutgoingMessage[], isChecked: boolean): EventsAlong;
+  /** Throws `lease-lost`. */
+  positions(moves: readonly PositionMove[]): SourceAlong;
+}
 
 /** What the entry of a send holds besides its messages. */
 export interface Along {
-  readonly acks: AcksAlong | undefined;
+  readonly acks: SourceAlong | undefined;
   readonly events: EventsAlong | undefined;
+  readonly isTransfer?: boolean;
 }
 
 export const NOTHING_ALONG: Along = { acks: undefined, events: undefined };

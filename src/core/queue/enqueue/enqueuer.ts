@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
-import { NOTHING_ALONG, type Along, type AppendAlong, type EventsAlong } from './along.js';
+import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
 import type { Admission } from './admission.js';
 import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
@@ -38,7 +38,7 @@ export class Enqueuer {
   #records = 0;
   #synced = false;
   /** Set when the log service is connected. */
-  appendAlong: AppendAlong | undefined;
+  logsAlong: LogsAlong | undefined;
 
   constructor(
     core: CoreContext,
@@ -56,7 +56,8 @@ export class Enqueuer {
     const now = this.#core.clock.now();
     const bytes = this.#admission.check(messages);
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.outboxPort?.sortMessages(messages, outcomes);
+    const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
     const { acks, events } = along;
@@ -198,12 +199,17 @@ export class Enqueuer {
 
   /** The acks and events that accompany a batch, unless the whole batch was rejected. */
   #along(options: SendOptions, outcomes: readonly SendOutcome[]): Along {
-    const { acks = [], append = [] } = options;
+    const { acks = [], append = [], transfer } = options;
     const refused = options.allOrNothing === true && outcomes[0]?.ok === false;
-    if (refused || acks.length + append.length === 0) return NOTHING_ALONG;
+    const isTransfer = transfer !== undefined;
+    if (refused || (acks.length + append.length === 0 && !isTransfer)) return NOTHING_ALONG;
     return {
-      acks: acks.length === 0 ? undefined : new AcksAlong(this.#core, acks),
-      events: append.length === 0 ? undefined : this.appendAlong?.(append),
+      acks:
+        acks.length > 0
+          ? new AcksAlong(this.#core, acks, transfer)
+          : transfer && this.logsAlong?.positions(transfer.positions),
+      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer),
+      isTransfer,
     };
   }
 
@@ -215,7 +221,7 @@ export class Enqueuer {
     this.#synced = true;
   }
 
-  #writeAcks(acks: AcksAlong): void {
+  #writeAcks(acks: SourceAlong): void {
     const { main } = this.#core.pipeline;
     if (this.#records++ === 0) main.begin(ENQUEUE_RECORD_BYTES);
     this.#synced = true;

@@ -59,8 +59,8 @@ export interface OutboxPort {
   hasLog(name: ChannelName): boolean;
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
-  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): void;
+  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. With `hasRoom`, a full queue takes them too. */
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom?: boolean): void;
   isRemote(outcome: Acceptance): outcome is OutboxAcceptance;
   /** Undefined if all events are local. If `refusable`, a full outbox throws `unavailable`. */
   sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;

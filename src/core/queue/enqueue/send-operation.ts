@@ -4,8 +4,7 @@ import { BrokerError } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
 import { mintedId } from '../../message-codec.js';
 import type { PendingOperation } from '../../records/pipeline.js';
-import type { AcksAlong } from './acks-along.js';
-import type { Along } from './along.js';
+import type { Along, SourceAlong } from './along.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { SendOutcome, SendResult } from '../../queue-types.js';
@@ -86,7 +85,7 @@ export class SendOperation implements PendingOperation {
     this.#done?.resolve(this.outcomes);
   }
 
-  get acks(): AcksAlong | undefined {
+  get acks(): SourceAlong | undefined {
     return this.#along.acks;
   }
 
@@ -98,9 +97,12 @@ export class SendOperation implements PendingOperation {
 
   commit(): void {
     const { outcomes } = this;
-    this.acks?.commit();
+    const { isTransfer = false } = this.#along;
+    if (!isTransfer) this.acks?.commit();
     this.#along.events?.commit();
     this.report?.();
+    // The events of a transfer's acks link to its messages, so they come after those.
+    if (isTransfer) this.acks?.commit();
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
       if (!(outcome instanceof Acceptance)) continue;

@@ -1,0 +1,44 @@
+import type { ChannelName } from '../channel-name.js';
+import { BrokerError } from '../errors.js';
+import type { SourceAlong } from '../queue/enqueue/along.js';
+import type { PositionMove } from '../queue-types.js';
+import type { EntryWriter } from '../records/entry-writer.js';
+import { RecordType } from '../records/records.js';
+import { setCursor, type EventLog } from './event-log.js';
+
+export function writePosition(w: EntryWriter, log: EventLog, name: string, sequence: number): void {
+  w.u8(RecordType.cursor);
+  w.u32(log.id);
+  w.text(name);
+  w.u64(sequence);
+}
+
+/** Advances durable positions in the journal entry of a transfer. Throws `lease-lost` if one has moved, is moving or is gone. */
+export function positionsAlong(
+  given: readonly PositionMove[],
+  find: (name: ChannelName) => EventLog | undefined,
+): SourceAlong {
+  const moves = given.map(({ channel, durable, first, last }) => {
+    const log = find(channel);
+    if (log === undefined || (log.cursors.get(durable) ?? first) >= first || log.advancing?.has(durable))
+      throw new BrokerError('lease-lost', `The position '${durable}' in '${channel}' has changed`);
+    return { log, durable, last };
+  });
+  const end = (): void => {
+    for (const { log, durable } of moves) log.advancing?.delete(durable);
+  };
+  return {
+    durable: true,
+    write(w) {
+      for (const { log, durable, last } of moves) if (!log.deleted) writePosition(w, log, durable, last);
+    },
+    begin() {
+      for (const { log, durable } of moves) (log.advancing ??= new Set()).add(durable);
+    },
+    commit() {
+      for (const { log, durable, last } of moves) if (log.cursors.has(durable)) setCursor(log, durable, last);
+      end();
+    },
+    lose: end,
+  };
+}
