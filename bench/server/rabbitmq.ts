@@ -25,13 +25,34 @@ export const rabbitmq: Contender = {
   warmUpSeconds: 1,
   isSlowToStart: true,
   absent: () => ensureInstalled(PACKAGE),
-  start: () => start(false),
+  start: () => start(),
 };
 
 /** The same with the STOMP plugin. */
-export const rabbitmqStomp: Contender = { ...rabbitmq, start: () => start(true) };
+export const rabbitmqStomp: Contender = { ...rabbitmq, start: () => start(STOMP) };
 
-async function start(hasStomp: boolean): Promise<Server> {
+/** The same with shovels, and the management API that creates them. */
+export const rabbitmqShovel: Contender = { ...rabbitmq, start: () => start(SHOVELS) };
+
+/** Plugins that open one further port. */
+interface Plugins {
+  readonly names: string;
+  readonly listener: string;
+  config(port: number): string;
+}
+
+const STOMP: Plugins = {
+  names: 'rabbitmq_stomp',
+  listener: 'stomp',
+  config: (port) => `stomp.listeners.tcp.1 = 127.0.0.1:${port}\n`,
+};
+const SHOVELS: Plugins = {
+  names: 'rabbitmq_shovel,rabbitmq_management',
+  listener: 'amqp-management',
+  config: (port) => `management.tcp.ip = 127.0.0.1\nmanagement.tcp.port = ${port}\n`,
+};
+
+async function start(plugins?: Plugins): Promise<Server> {
   recordVersion('RabbitMQ', `${VERSION} on Erlang ${ERLANG_VERSION}`);
   // Otherwise the node would start Erlang's port mapper as a daemon, which outlives it and escapes the loopback check.
   const epmdPort = await freePort();
@@ -43,7 +64,7 @@ async function start(hasStomp: boolean): Promise<Server> {
     ready: (child) => listening(epmdPort, child).then(() => ({})),
   });
   try {
-    const node = await startNode(epmdPort, hasStomp);
+    const node = await startNode(epmdPort, plugins);
     return { ...node, stop: () => node.stop().finally(() => epmd.stop()) };
   } catch (error) {
     await epmd.stop();
@@ -51,12 +72,12 @@ async function start(hasStomp: boolean): Promise<Server> {
   }
 }
 
-async function startNode(epmdPort: number, hasStomp: boolean): Promise<Server> {
+async function startNode(epmdPort: number, plugins: Plugins | undefined): Promise<Server> {
   const [port, distributionPort] = [await freePort(), await freePort()];
   const cwd = workFolder('rabbitmq');
-  const stomp = await freePort();
-  writeFileSync(join(cwd, 'plugins'), hasStomp ? '[rabbitmq_stomp].\n' : '[].\n');
-  if (hasStomp) writeFileSync(join(cwd, 'stomp.conf'), `stomp.listeners.tcp.1 = 127.0.0.1:${stomp}\n`);
+  const further = await freePort();
+  writeFileSync(join(cwd, 'plugins'), `[${plugins?.names ?? ''}].\n`);
+  if (plugins) writeFileSync(join(cwd, 'rabbitmq.conf'), plugins.config(further));
   const env = {
     PATH: [join(PREFIX, 'bin'), process.env['PATH']].join(delimiter),
     HOME: cwd,
@@ -72,7 +93,7 @@ async function startNode(epmdPort: number, hasStomp: boolean): Promise<Server> {
     RABBITMQ_LOG_BASE: join(cwd, 'log'),
     RABBITMQ_PID_FILE: join(cwd, 'pid'),
     RABBITMQ_ENABLED_PLUGINS_FILE: join(cwd, 'plugins'),
-    RABBITMQ_CONFIG_FILE: join(cwd, hasStomp ? 'stomp' : 'none'),
+    RABBITMQ_CONFIG_FILE: join(cwd, plugins ? 'rabbitmq' : 'none'),
     RABBITMQ_CONF_ENV_FILE: join(cwd, 'none'),
   };
   return launch({
@@ -86,7 +107,7 @@ async function startNode(epmdPort: number, hasStomp: boolean): Promise<Server> {
     ready: async (child) => {
       await child.says(/completed with/);
       await listening(port, child);
-      return { amqp: port, ...(hasStomp && { stomp }) };
+      return { amqp: port, ...(plugins && { [plugins.listener]: further }) };
     },
   });
 }

@@ -97,6 +97,16 @@ groups:
             The monitoring page of the manual explains each reason. With tracing on, the `dropped` events name the messages and
             their resources.
 
+      - alert: PolymqRouteBacklog
+        expr: polymq_route_backlog_messages > 1000000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'More than a million messages wait for the route {{ $labels.route }}.'
+          description: >-
+            `polymq resources get route` says why it waits. The queue in which a route keeps a topic's messages refuses new ones
+            at ten million.
+
       - alert: PolymqDamagedMessages
         expr: polymq_damaged_messages_total > 0
         labels: { severity: critical }

@@ -35,7 +35,7 @@ beforeAll(async () => {
 }, 240_000);
 afterAll(() => folder.remove());
 
-describe('Routes deliver every confirmed message in the order of its key', () => {
+describe('Routes deliver every confirmed message once, in the order of its key', () => {
   it.each([
     ['SIGKILL', 'killed', ledger],
     ['an export and an import', 'imported', ledger],

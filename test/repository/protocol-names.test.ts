@@ -33,6 +33,10 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
     words: /^(aws|pubsub|amqp|kafka|servicebus|mqtt|stomp)$/,
     reason: 'A released type names these variables. Its index signature has the others.',
   },
+  'src/connectors/kit/portable/metadata-headers.ts': {
+    words: /^amqp$/,
+    reason: 'The specification fixes this form of metadata, and four connectors read it.',
+  },
   'src/connectors/kit/amqp10/': {
     words: /^amqp$/,
     reason:

@@ -252,6 +252,7 @@ export class Serving {
     const { config, ids, log } = this.#parts;
     return this.#routes.start({
       ...this.#serves(),
+      isPartitioned: this.#served?.placement !== undefined,
       openResources: () => openResources(this.#serves(), config, this.#running),
       events: this.events,
       clock: this.clock,

@@ -19,7 +19,12 @@ export function send(
   { createMissing = false, ...options }: SendOptions,
 ): Promise<readonly SendOutcome[]> {
   const { together, allOrNothing, acks, append, transfer } = options;
-  if (transfer !== undefined || together === true || allOrNothing === true || (acks?.length ?? 0) + (append?.length ?? 0) > 0) {
+  if (
+    transfer !== undefined ||
+    together === true ||
+    allOrNothing === true ||
+    (acks?.length ?? 0) + (append?.length ?? 0) > 0
+  ) {
     const whole = (): Promise<readonly SendOutcome[]> => sendAtomically(dispatcher, messages, options);
     return createMissing ? dispatcher.afterCreating('queue', messages, whole) : whole();
   }

@@ -10,7 +10,11 @@ import type { Transfer } from '../../core/queue-types.js';
 const SAME = true;
 
 /** A transfer follows the list. An older node ignores it too, and stores an ordinary send. */
-export function writeProvenance(w: ByteWriter, messages: readonly OutgoingMessage[], transfer?: Transfer): void {
+export function writeProvenance(
+  w: ByteWriter,
+  messages: readonly OutgoingMessage[],
+  transfer?: Transfer,
+): void {
   if (transfer === undefined && messages.every(({ provenance }) => provenance === undefined)) return;
   const entries = messages.map(({ provenance }, i) =>
     i > 0 && provenance === messages[i - 1]?.provenance ? SAME : provenance,

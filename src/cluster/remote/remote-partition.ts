@@ -84,7 +84,11 @@ class RemotePartition implements Partition {
     const write = (w: ByteWriter, names: NamesOut): void => {
       writeMessages(w, names, messages);
       writeSendOptions(w, names, options);
-      writeProvenance(w, options.append === undefined ? messages : [...messages, ...options.append], options.transfer);
+      writeProvenance(
+        w,
+        options.append === undefined ? messages : [...messages, ...options.append],
+        options.transfer,
+      );
     };
     return this.#store(Ask.send, write, readOutcomes);
   }

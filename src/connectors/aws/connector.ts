@@ -276,7 +276,7 @@ export class AwsConnector implements ListeningConnector {
       'scheduler-group': { operations: groupOperations(services) },
       'scheduler-schedule': { operations: scheduleOperations(services) },
     });
-    return withAwsRouteEnds(running, services.config);
+    return withAwsRouteEnds(running, services);
   }
 
   captures(): CaptureStore | undefined {

@@ -110,6 +110,7 @@ export function awsResources(
       ...schedulerCollections(registry, config),
     ],
     decoders: AWS_DECODERS,
+    patterns: async () => (await import('./events/patterns/body-patterns.js')).compileBodyPattern,
     find(channel) {
       if (channel.startsWith(SQS_PREFIX)) return queues.get(channel.slice(SQS_PREFIX.length));
       if (channel.startsWith(GROUP_PREFIX)) return groupQueue(registry, config, channel);

@@ -22,7 +22,7 @@ export interface BridgedMessage {
 }
 
 /** What the copies of a message are stored with, besides its content. */
-export interface BridgedSend extends Pick<OutgoingMessage, 'id' | 'clientId' | 'provenance'> {
+export interface BridgedSend extends Pick<OutgoingMessage, 'id' | 'clientId' | 'note' | 'provenance'> {
   readonly expirationMs: number | undefined;
 }
 

@@ -88,7 +88,7 @@ export class AuthorizedBroker implements Broker {
 
   async send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]> {
     if (options?.transfer !== undefined)
-      for (const { channel } of options.transfer.positions) this.#client.require('log', 'read', channel);
+      for (const { channel } of options.transfer.positions) this.#require('log', 'read', channel);
     if (options?.acks !== undefined) this.#requireTokens(options.acks);
     if (options?.append !== undefined) this.#requireLogs(options.append);
     const refusals = this.#refusalsOf(messages);

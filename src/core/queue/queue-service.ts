@@ -169,7 +169,11 @@ export class QueueService {
 
   // These methods are not async, which saves one promise per call.
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
-    if (messages.length === 0 && !options.transfer && (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0)
+    if (
+      messages.length === 0 &&
+      !options.transfer &&
+      (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0
+    )
       return Promise.resolve([]);
     try {
       const sent = this.#enqueuer.send(messages, options);

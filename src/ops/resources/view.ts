@@ -224,7 +224,8 @@ export class ResourceView {
       ...(showsChannel(resource) && { channel }),
     };
     const nextTimes = resource.nextTimes?.(this.parts.clock.now()).slice();
-    return { ...names, definition, addresses, links, stats: this.statsOf(resource), nextTimes };
+    const waiting = resource.flow?.isPaused === true ? undefined : resource.flow?.problem();
+    return { ...names, definition, addresses, links, stats: this.statsOf(resource), waiting, nextTimes };
   }
 }
 

@@ -8,9 +8,13 @@ import type { RouteDefinition } from './definition.js';
 import { isReadDirectly, secondRoute } from './local-source.js';
 import { findEnd, isSameEnd, nameOf, requirementOf, sourceName, targetName, type EndName } from './names.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, ROUTE_KIND, TAP_PREFIX, type RouteRecord } from './records.js';
+import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
-import { tapOf } from './taps.js';
+import { endTaps, tapOf } from './taps.js';
+import { TAP_PREFIX } from '../../connectors/kit/resources/route-ends.js';
+import { compileFilter } from './filter.js';
+import { findPredecessor, moveDeadLetters } from './renames.js';
+import type { Change } from '../../core/registry/types.js';
 
 const ROUTES_MAX = 1_000;
 
@@ -53,7 +57,8 @@ export async function declareRoutes(
     try {
       if (names.indexOf(name) < i)
         throw new Error('an earlier route has this name. Give each its own `name`.');
-      await storeRoute(parts, undefined, definition);
+      const former = findPredecessor(parts, definition, definitions);
+      await storeRoute(parts, undefined, definition, { former, later: names.slice(i + 1) });
     } catch (error) {
       throw new Error(`routes[${i}] (${name}): ${(error as Error).message}`, { cause: error });
     }
@@ -66,35 +71,68 @@ export async function declareRoutes(
       });
 }
 
+/** `former` is the stored route that this one continues under a new name, and `later` names the routes that are declared after it. */
 async function storeRoute(
   parts: RouteParts,
   client: Client | undefined,
   given: RouteDefinition,
+  {
+    former,
+    later = [],
+  }: { readonly former?: RouteRecord | undefined; readonly later?: readonly string[] } = {},
 ): Promise<void> {
-  const { broker, gate, clock, ids } = parts;
+  const { broker, gate, clock, ids, log } = parts;
   const name = nameOf(given);
-  const definition = { ...given, name, toKind: given.toKind || undefined };
   const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, name);
-  const before = entry?.value;
+  const before = entry?.value ?? former;
+  const formerName = before?.definition.name ?? name;
+  // A restart does not resume a declared route that an operator has paused.
+  const isPausedByClient =
+    client === undefined ? given.paused === undefined && before?.isPausedByClient : given.paused;
+  const definition = {
+    ...given,
+    name,
+    toKind: given.toKind || undefined,
+    paused: isPausedByClient || given.paused,
+  };
   if (client !== undefined)
     for (const one of [definition, before?.definition])
       if (one !== undefined) requireAccess(parts, client, one);
   const isSameSource =
     before?.definition.from === definition.from && before.definition.fromKind === definition.fromKind;
   const record: RouteRecord = {
-    ...(isSameSource
-      ? { id: before.id, createdAt: before.createdAt }
-      : { id: ids.uuid(), createdAt: clock.now() }),
+    id: before?.id ?? ids.uuid(),
+    createdAt: isSameSource ? before.createdAt : clock.now(),
+    firstName: before?.firstName ?? former?.definition.name,
     definition,
     owner: gate.enabled ? client?.clientId : undefined,
     isDeclared: client === undefined || before?.isDeclared,
+    isPausedByClient: isPausedByClient || undefined,
   };
   // The registry keeps JSON, which has no undefined fields.
   const value: unknown = JSON.parse(JSON.stringify(record));
   if (isDeepStrictEqual(value, before)) return;
   if (before === undefined) requireRoomFor(parts, name);
-  checkEnds(parts, definition);
-  await broker.change([{ do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 }]);
+  checkEnds(parts, definition, [formerName, ...later]);
+  compileFilter(definition.filter, parts.compilePattern);
+  const changes: Change[] = [
+    { do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 },
+  ];
+  if (formerName !== name) {
+    await moveDeadLetters(broker, formerName, name);
+    changes.push({ do: 'remove', kind: ROUTE_KIND, key: formerName });
+    log.info('A declared route continues under a new name', { route: name, formerName });
+  }
+  if (before !== undefined && !isSameSource) {
+    changes.push(...endTaps(parts, before.id));
+    const old = findEnd(parts, sourceName(before.definition));
+    if (old !== undefined && isReadDirectly(parts, old))
+      log.warn('A route has a new source. What it had not read stays in the former one', {
+        route: name,
+        formerSource: old.channel,
+      });
+  }
+  await broker.change(changes);
 }
 
 function requireAccess(parts: RouteParts, client: Client, definition: RouteDefinition): void {
@@ -146,8 +184,12 @@ function isLoop(parts: RouteParts, definition: RouteDefinition): boolean {
   return isSameEnd(parts, source, target) && (source.role === 'queue' || key === '');
 }
 
-/** Refuses what can never work. An end that does not exist yet is no error. */
-function checkEnds(parts: RouteParts, definition: RouteRecord['definition']): void {
+/** Refuses what can never work. An end that does not exist yet is no error. The `replaced` routes are about to change. */
+function checkEnds(
+  parts: RouteParts,
+  definition: RouteRecord['definition'],
+  replaced: readonly string[],
+): void {
   const { manager, broker } = parts;
   const invalid = (text: string): BrokerError => new BrokerError('invalid-argument', text);
   // This throws for a kind that does not exist.
@@ -176,7 +218,7 @@ function checkEnds(parts: RouteParts, definition: RouteRecord['definition']): vo
     throw invalid(`Cannot route from ${labelOf(source)}: its messages cannot be read or copied.`);
   if (source.role !== 'queue') return;
   for (const { key, value } of broker.registry.list<RouteRecord>(ROUTE_KIND)) {
-    const other = key === definition.name ? undefined : findEnd(parts, sourceName(value.definition));
+    const other = replaced.includes(key) ? undefined : findEnd(parts, sourceName(value.definition));
     if (other !== undefined && isSameEnd(parts, source, other)) throw secondRoute(source, key);
   }
 }

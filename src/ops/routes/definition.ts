@@ -29,6 +29,16 @@ const attributes = v.pipe(
   ),
 );
 
+const pattern = v.union([v.string(), tableOf(v.unknown())], 'must be an event pattern');
+const start = v.pipe(
+  v.string(),
+  v.check(
+    (given) =>
+      given === 'new' || given === 'first' || (/^\d{4}-\d\d-\d\d/.test(given) && Date.parse(given) >= 0),
+    'must be new, first or an ISO 8601 time',
+  ),
+);
+
 const fields = {
   name: v.optional(
     textLike(
@@ -38,8 +48,14 @@ const fields = {
   ),
   from: channel,
   to: channel,
-  filter: v.optional(structure({ attributes: v.optional(attributes), key: v.optional(values) })),
+  filter: v.optional(
+    structure({ attributes: v.optional(attributes), key: v.optional(values), body: v.optional(pattern) }),
+  ),
   key: v.optional(text),
+  start: v.optional(start),
+  paused: v.optional(v.boolean()),
+  keepTypes: v.optional(v.boolean()),
+  encode: v.optional(v.boolean()),
   fromKind: v.optional(filledText),
   toKind: v.optional(v.string()),
 };
@@ -56,6 +72,7 @@ export const routesSetting = declarationsSetting(
   routeDefinition,
   'Routes to create or update at every start. Each moves the messages of a queue, or copies those of a topic, to a ' +
     'resource of any protocol. It has the channel names `from` and `to`, and may have `name`, `filter` (`attributes`, ' +
-    '`key`), `key`, `fromKind` and `toKind`. Routes are stored: removing one here does not delete it, but `polymq ' +
+    '`key`, `body`), `key`, `start`, `paused`, `keepTypes`, `encode`, `fromKind` and `toKind`. ' +
+    'Routes are stored: removing one here does not delete it, but `polymq ' +
     'resources delete route` does.',
 );

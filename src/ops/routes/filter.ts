@@ -1,6 +1,8 @@
 import { globMatcher } from '../../base/glob.js';
 import type { RouteFilter } from './definition.js';
-import type { RouteMessage } from './ends.js';
+import { formatBytes, NO_BODY, type PortableMessage } from '../../connectors/kit/portable/message.js';
+import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
+import { BrokerError } from '../../core/errors.js';
 
 /** The characters of a message's value that a reason quotes. */
 const QUOTED_CHARS_MAX = 100;
@@ -9,33 +11,47 @@ interface Condition {
   readonly name: string;
   /** `*` stands for any text. */
   readonly patterns: readonly string[];
-  readonly valueOf: (message: RouteMessage) => string | undefined;
+  readonly valueOf: (message: PortableMessage) => string | undefined;
 }
 
 function conditionsOf({ attributes = {}, key = '' }: RouteFilter = {}): readonly Condition[] {
   const conditions = Object.entries(attributes).map(([name, wanted]): Condition => ({
     name,
     patterns: [wanted].flat().map(String),
-    valueOf: (message) => message.attributes.get(name),
+    valueOf: (message) => message.attributes.findLast((one) => one.name === name)?.value,
   }));
   if (key === '') return conditions;
-  return [...conditions, { name: 'key', patterns: [key].flat().map(String), valueOf: (one) => one.key }];
+  return [
+    ...conditions,
+    { name: 'key', patterns: [key].flat().map(String), valueOf: (one) => one.key && formatBytes(one.key) },
+  ];
 }
 
 function textOf({ name, patterns }: Condition): string {
   return `${name} = ${patterns.join(' or ')}`;
 }
 
-/** A filter in a few words, or '' if it takes everything. */
-export function filterText(filter: RouteFilter | undefined): string {
-  return conditionsOf(filter).map(textOf).join(', ');
+/** '' if there is none. */
+function bodyPattern({ body = '' }: RouteFilter = {}): string {
+  return typeof body === 'string' ? body : JSON.stringify(body);
 }
 
-/** Returns the function that says why the filter leaves a message out. It gives undefined for a message that passes. */
+/** A filter in a few words, or '' if it takes everything. */
+export function filterText(filter: RouteFilter | undefined): string {
+  const pattern = bodyPattern(filter);
+  return [...conditionsOf(filter).map(textOf), ...(pattern === '' ? [] : [`body ${pattern}`])].join(', ');
+}
+
+/** Returns the function that says why the filter leaves a message out. It gives undefined for a message that passes. Both throw `invalid-argument`. */
 export function compileFilter(
   filter: RouteFilter | undefined,
-): (message: RouteMessage) => string | undefined {
+  compilePattern: PatternCompiler | undefined,
+): (message: PortableMessage) => string | undefined {
   const conditions = conditionsOf(filter).map((one) => ({ ...one, matchers: one.patterns.map(globMatcher) }));
+  const pattern = bodyPattern(filter);
+  if (pattern !== '' && compilePattern === undefined)
+    throw new BrokerError('invalid-argument', 'This broker has no connector with patterns for filter.body.');
+  const whyUnmatched = pattern === '' ? undefined : compilePattern?.(pattern);
   return (message) => {
     for (const condition of conditions) {
       const { name, matchers, valueOf } = condition;
@@ -44,6 +60,7 @@ export function compileFilter(
       const found = value === undefined ? `no ${name}` : `${name} = ${value.slice(0, QUOTED_CHARS_MAX)}`;
       return `needs ${textOf(condition)}, and the message has ${found}`;
     }
-    return undefined;
+    const mismatch = whyUnmatched?.(message.body ?? NO_BODY);
+    return mismatch === undefined ? undefined : `does not match the body: ${mismatch}`;
   };
 }

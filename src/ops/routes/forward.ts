@@ -1,112 +1,82 @@
 import { BrokerError } from '../../core/errors.js';
-import type { OpenTarget, Result, RouteMessage } from './ends.js';
-import { compileFilter } from './filter.js';
-import { CARRIED } from './message.js';
+import type { Result, RouteBatch } from './ends.js';
+import { Entry } from './entry.js';
+import type { OpenTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
+import { Planner, type Step } from './planner.js';
+import type { RouteRecord } from './records.js';
 
-/** A message passes at most this many routes. The next one dead-letters it. */
-const HOPS_MAX = 16;
-/** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
-const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
-/** How many keys of a batch are published at the same time. */
-const LANES_MAX = 32;
-const REASON_CHARS_MAX = 500;
+export interface RouteCounts {
+  /** How many messages have had each result. */
+  readonly results: Record<Result['event'], number>;
+  /** How often each part of a message was left out. */
+  readonly omitted: Map<string, number>;
+}
 
-/** Takes one batch to its target, and its refused messages to the dead-letter queue. */
+/** Takes batches to their target, and their refused messages to the dead-letter queue. */
 export class Forwarder {
   readonly #parts: RouteParts;
-  readonly #record: RouteRecord;
-  readonly #label: string;
-  readonly #whyFiltered: (message: RouteMessage) => string | undefined;
+  readonly #planner: Planner;
+  readonly #counts: RouteCounts;
+  /** The core has refused an entry because of one of the next messages. This many are stored singly, to find it. */
+  #suspects = 0;
 
-  constructor(parts: RouteParts, record: RouteRecord) {
+  constructor(parts: RouteParts, record: RouteRecord, counts: RouteCounts) {
     this.#parts = parts;
-    this.#record = record;
-    this.#label = routeLabel(record);
-    this.#whyFiltered = compileFilter(record.definition.filter);
+    this.#planner = new Planner(parts, record);
+    this.#counts = counts;
   }
 
-  /** Adds the finished messages to `results`. Rejects, after all publishes have ended, if any message must be tried again. */
-  async forward(
-    messages: readonly RouteMessage[],
-    target: OpenTarget,
-    results: Map<RouteMessage, Result>,
-  ): Promise<void> {
-    const refused = new Map<RouteMessage, string>();
-    const passed: RouteMessage[] = [];
-    for (const message of messages) {
-      const mismatch = this.#whyFiltered(message);
-      if (mismatch !== undefined)
-        results.set(message, { event: 'filtered', reason: `the filter of ${this.#label} ${mismatch}` });
-      else if (message.hops >= DEAD_LETTER_HOPS_MAX)
-        results.set(message, {
-          event: 'dropped',
-          dropReason: 'loop',
-          reason: `${this.#label} found it in a loop of dead-letter queues`,
-        });
-      else if (message.hops >= HOPS_MAX)
-        refused.set(
-          message,
-          `The message has passed ${HOPS_MAX} routes, which is the limit. They probably form a loop.`,
+  /** Finishes the messages in order. Rejects at the first one that must be tried again. */
+  async forward(batch: RouteBatch, target: OpenTarget): Promise<void> {
+    const { steps, obstacle } = await this.#planner.plan(batch.messages, target);
+    while (steps.length > 0) {
+      const first = steps[0] as Step;
+      const entry = new Entry();
+      try {
+        this.#fill(entry, steps);
+        const outcomes = await entry.store(
+          this.#parts.broker,
+          batch,
+          target.writer.toleratesRefusals === true,
         );
-      else passed.push(message);
+        this.#count(steps.splice(0, entry.steps.length));
+        await entry.confirm(outcomes);
+      } catch (caught) {
+        const error = BrokerError.from(caught);
+        if (!isPermanent(error) || entry.hasDeadLetters || steps[0] !== first) throw error;
+        this.#suspects = entry.steps.length;
+        if (entry.steps.length > 1) throw error;
+        steps[0] = this.#planner.deadLetter(first.taken, error.message);
+      }
     }
-    const { admitted, tooLarge, full } = await target.admit(passed);
-    for (const [message, reason] of tooLarge) refused.set(message, reason);
-    const errors = await Promise.all(
-      this.#lanesOf(admitted).map((lane) => this.#publish(lane, target, { results, refused })),
-    );
-    if (refused.size > 0) await this.#deadLetter(refused, results);
-    const error = errors.find((one) => one !== undefined);
-    if (error !== undefined) throw error;
-    if (full !== undefined) throw new BrokerError('limit', full);
+    if (obstacle !== undefined) throw obstacle;
   }
 
-  /** The messages of one key are in one lane, and so are those without a key. Lanes share the target's writes to disk. */
-  #lanesOf(messages: readonly RouteMessage[]): readonly RouteMessage[][] {
-    const lanes: RouteMessage[][] = [];
-    const laneOfKey = new Map<string | undefined, RouteMessage[]>();
-    for (const message of messages) {
-      const key = this.#record.definition.key || message.key;
-      const lane = laneOfKey.get(key) ?? (lanes[laneOfKey.size % LANES_MAX] ??= []);
-      laneOfKey.set(key, lane);
-      lane.push(message);
+  #fill(entry: Entry, steps: readonly Step[]): void {
+    try {
+      for (const step of steps) {
+        if (!entry.takes(step)) return;
+        entry.add(step);
+        if (this.#suspects > 0) return;
+      }
+    } catch (error) {
+      // The earlier messages are stored first. The next entry then begins with this one.
+      if (entry.steps.length === 0) throw error;
     }
-    return lanes;
   }
 
-  /** Returns the error that has ended the lane early. */
-  async #publish(
-    lane: readonly RouteMessage[],
-    target: OpenTarget,
-    { results, refused }: { results: Map<RouteMessage, Result>; refused: Map<RouteMessage, string> },
-  ): Promise<BrokerError | undefined> {
-    const moved = { event: 'moved', reason: `by ${this.#label}`, ...target.place } as const;
-    for (let rest = lane; rest.length > 0;) {
-      const { ids, error } = await target.publish(rest);
-      for (const [i, copyId] of ids.entries()) results.set(rest[i] as RouteMessage, { ...moved, copyId });
-      const [failed, ...later] = rest.slice(ids.length);
-      if (failed === undefined || error?.kind !== 'invalid-argument') return error;
-      refused.set(failed, error.message.slice(0, REASON_CHARS_MAX));
-      rest = later;
+  #count(steps: readonly Step[]): void {
+    const { results, omitted } = this.#counts;
+    this.#suspects = Math.max(0, this.#suspects - steps.length);
+    for (const step of steps) {
+      results[step.result.event]++;
+      for (const name of step.omitted ?? []) omitted.set(name, (omitted.get(name) ?? 0) + 1);
     }
-    return undefined;
   }
+}
 
-  async #deadLetter(
-    refused: ReadonlyMap<RouteMessage, string>,
-    results: Map<RouteMessage, Result>,
-  ): Promise<void> {
-    const channel = deadLetterQueueOf(this.#record.definition.name);
-    const letters = Array.from(refused, ([{ body, attributes, key, metadata, hops, source, id }, reason]) => {
-      const tags = new Map(attributes).set(CARRIED.reason, reason).set(CARRIED.hops, String(hops + 1));
-      if (key !== undefined) tags.set(CARRIED.key, key);
-      return { channel, body, tags, metadata, provenance: { source, parentId: id } };
-    });
-    const outcomes = await this.#parts.broker.send(letters, { createMissing: true, allOrNothing: true });
-    for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
-    for (const [message, reason] of refused)
-      results.set(message, { event: 'dead-lettered', reason: `${this.#label}: ${reason}`, target: channel });
-  }
+/** The core has the kind `limit` both for a full queue, which is worth waiting for, and for a message that is too large. */
+function isPermanent({ kind, message }: BrokerError): boolean {
+  return kind === 'invalid-argument' || (kind === 'limit' && message.includes('Message is too large'));
 }

@@ -7,7 +7,7 @@ import type { RouteParts } from './parts.js';
 import { ROUTE, ROUTE_KIND, TAP_KIND } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
 
-interface HostParts extends Omit<RouteParts, 'manager'> {
+interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern'> {
   /** The resources of the connectors. */
   readonly openResources: () => Promise<ResourceManager>;
 }
@@ -38,6 +38,8 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     );
     if (this.#declared.length === 0 && !isStored) return;
     const [{ declareRoutes }, running] = await Promise.all([import('./changes.js'), this.load()]);
+    // No route may run by its old definition while the others are being stored.
+    await running.pause();
     await declareRoutes(running.parts, this.#declared);
     await running.resume();
   }
@@ -58,8 +60,8 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   takePublishCounts(): ReturnType<NonNullable<Connector['takePublishCounts']>> {
     return (this.running?.all ?? []).map((one) => {
-      const count = one.counts.moved - one.sampled;
-      one.sampled = one.counts.moved;
+      const count = one.counts.results.moved - one.sampled;
+      one.sampled = one.counts.results.moved;
       return { kind: ROUTE, id: one.record.definition.name, count };
     });
   }
@@ -89,6 +91,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       import('./running-routes.js'),
       parts.openResources(),
     ]);
-    return (this.running = new RunningRoutes({ ...parts, manager }));
+    const compilePattern = await manager.patterns?.();
+    return (this.running = new RunningRoutes({ ...parts, manager, compilePattern }));
   }
 }

@@ -9,10 +9,11 @@ import { findEnd, requireEnd, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { QueueReader } from './queue-reader.js';
 import { routeLabel, type RouteRecord } from './records.js';
-import { followTaps, tapOf } from './taps.js';
+import { followTaps, tapOf, type Tapped } from './taps.js';
+import { readPlain } from '../../connectors/kit/portable/message.js';
 
 /** What a route reads at the moment. */
-interface Plan extends Pick<Reading, 'resource' | 'attributesOf'> {
+interface Plan extends Omit<Reading, 'parts'> {
   /** One queue, or the logs. */
   readonly channels: readonly ChannelName[];
 }
@@ -33,7 +34,7 @@ export class LocalSource implements RouteSource {
   readonly #rivalOf: (queue: Resource) => string | undefined;
   #plan: Plan | undefined;
   #reader: { readonly plan: Plan; readonly source: RouteSource } | undefined;
-  /** Ends the running `take`. It is set from the start of a `take` until its batch is settled. */
+  /** Ends the running `take`. It is set from the start of a `take` until its batch is released. */
   #taking: AbortController | undefined;
   #following: Promise<void> = Promise.resolve();
   #isFollowQueued = false;
@@ -71,7 +72,8 @@ export class LocalSource implements RouteSource {
   }
 
   async take(signal: AbortSignal): Promise<RouteBatch | undefined> {
-    if (this.#plan === undefined) await this.follow();
+    // The tap of a former source can be seen to have ended only while no batch is out.
+    if (this.#plan === undefined || this.#plan.endedAt !== undefined) await this.follow();
     const taking = (this.#taking = new AbortController());
     const abort = (): void => taking.abort();
     signal.addEventListener('abort', abort);
@@ -99,8 +101,8 @@ export class LocalSource implements RouteSource {
 
   #tracked(batch: RouteBatch): RouteBatch {
     return {
-      messages: batch.messages,
-      settle: (results) => batch.settle(results).finally(() => (this.#taking = undefined)),
+      ...batch,
+      release: () => batch.release().finally(() => (this.#taking = undefined)),
     };
   }
 
@@ -113,13 +115,25 @@ export class LocalSource implements RouteSource {
     const direct = source && isReadDirectly(parts, source) ? source : undefined;
     // The copies that a deleted source has left in its tap are still delivered.
     const resource = source === undefined || problem === undefined ? (tapped?.queue ?? direct) : undefined;
-    const plan = resource && { resource, attributesOf: tapped?.attributesOf, channels: channelsOf(resource) };
+    const plan = resource && (await this.#planOf(resource, tapped));
     this.problem = problem;
     if (plan?.channels.join() === this.#plan?.channels.join() && resource?.kind === this.#plan?.resource.kind)
       return;
     this.#plan = plan;
     if (this.#taking === undefined) await this.#applyPlan();
     else this.#taking.abort();
+  }
+
+  async #planOf(resource: Resource, tapped: Tapped | undefined): Promise<Plan> {
+    const collection = this.#parts.manager.collection(tapped?.kind ?? resource.kind);
+    const source = tapped === undefined ? resource : collection.get(tapped.source);
+    return {
+      resource,
+      read: (await collection.routeEnd?.reader?.()) ?? readPlain,
+      topic: source?.role === 'queue' ? undefined : source,
+      endedAt: tapped?.endedAt,
+      channels: channelsOf(resource),
+    };
   }
 
   #problemWith(source: Resource | undefined): BrokerError | undefined {
@@ -151,9 +165,9 @@ export class LocalSource implements RouteSource {
     await closed;
   }
 
-  #readerOf({ resource, attributesOf, channels }: Plan): RouteSource {
-    const reading = { parts: this.#parts, routeId: this.#record.id, resource, attributesOf };
-    return resource.usesLog
+  #readerOf({ channels, ...plan }: Plan): RouteSource {
+    const reading = { parts: this.#parts, ...plan };
+    return plan.resource.usesLog
       ? new LogReader(reading, this.#record, channels)
       : new QueueReader(reading, routeLabel(this.#record));
   }

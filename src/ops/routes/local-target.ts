@@ -1,22 +1,23 @@
-import { isNativeKind } from '../../connectors/kit/resources/resource-kinds.js';
-import type {
-  PublishRequest,
-  PublishResult,
-  Resource,
-  TopicMessage,
-} from '../../connectors/kit/resources/resources.js';
+import { plainWriter } from '../../connectors/kit/portable/writer.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
 import { BrokerError } from '../../core/errors.js';
 import { routingOf } from '../resources/view.js';
-import { admit } from './admission.js';
-import type { OpenTarget, RouteMessage, RouteTarget } from './ends.js';
+import type { Fitting } from './fit.js';
+import { fillKey, usesKey } from './key-template.js';
 import { isReadDirectly } from './local-source.js';
-import { CARRIED } from './message.js';
-import { clientOf, requireEnd, targetName } from './names.js';
+import { clientOf, requireEnd, requirementOf, targetName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { routeLabel, type RouteRecord } from './records.js';
 
-/** A target in this broker, which is published to as a client of its protocol would. */
-export class LocalTarget implements RouteTarget {
+/** A target during one batch. */
+export interface OpenTarget extends Fitting {
+  readonly resource: Resource;
+  /** The resource for a message with this key. Throws `invalid-argument` if the key makes no name that the route may write to. */
+  resourceFor(key: Uint8Array | undefined): Resource;
+}
+
+/** A route's target. It follows its name: the resource may come and go while the route runs. */
+export class LocalTarget {
   readonly #parts: RouteParts;
   readonly #record: RouteRecord;
   readonly #isSource: (resource: Resource) => boolean;
@@ -28,38 +29,47 @@ export class LocalTarget implements RouteTarget {
     this.#isSource = isSource;
   }
 
+  /** Throws a BrokerError that says why the target takes nothing now. */
+  require(): Resource {
+    const parts = this.#parts;
+    const resource = requireEnd(parts, this.#record, targetName(this.#record.definition));
+    parts.manager.publisherOf(clientOf(parts, this.#record), resource);
+    return resource;
+  }
+
   async open(): Promise<OpenTarget> {
-    const [parts, record] = [this.#parts, this.#record];
-    const { broker, manager } = parts;
-    const resource = requireEnd(parts, record, targetName(record.definition));
-    const client = clientOf(parts, record);
-    manager.publisherOf(client, resource);
-    const countsHops = this.#mayReachRoute(resource);
+    const { manager, ids } = this.#parts;
+    const record = this.#record;
+    const resource = this.require();
+    const client = clientOf(this.#parts, record);
     const request = { client, senderId: routeLabel(record).replace(' ', ':'), resource };
-    const target = broker.resolve(resource.channel);
-    const requestFor = (given: readonly RouteMessage[]): PublishRequest => ({
-      ...request,
-      messages: given.map((message) => this.#topicMessageOf(message, resource, countsHops)),
+    const collection = manager.collection(resource.kind);
+    const writer = await collection.routeEnd?.writer?.(request).catch((caught: unknown) => {
+      throw manager.brokerErrorOf(resource.kind, caught);
     });
+    const isTemplate = resource.isImplicit === true && usesKey(resource.id);
     return {
-      place: { target, targetKind: resource.usesLog ? 'log' : undefined },
-      admit: async (given) => {
-        const isTarget = resource.role === 'queue';
-        const queues = isTarget
-          ? given.map(() => [target])
-          : await manager.collection(resource.kind).routeEnd?.queuesReached?.(requestFor(given));
-        return admit(broker, target, given, { queues: queues ?? [], isTarget });
-      },
-      publish: async (given) => {
-        const published = manager.publish(requestFor(given));
-        return classified(
-          await published.catch((error: unknown) => ({ ids: [], error: BrokerError.from(error) })),
+      resource,
+      definition: record.definition,
+      writer: writer ?? plainWriter(request, ids),
+      showsHops: this.#mayReachRoute(resource),
+      resourceFor(key) {
+        if (!isTemplate) return resource;
+        if (key === undefined)
+          throw new BrokerError('invalid-argument', 'The message has no key for the name.');
+        const name = fillKey(resource.id, key);
+        const named = collection.get(name);
+        if (named !== undefined && client.may(requirementOf(named, 'write'))) return named;
+        const problem = named === undefined ? 'is not valid' : "the route's owner may not write to";
+        throw new BrokerError(
+          'invalid-argument',
+          `The message's key makes a name that ${problem}: '${name}'.`,
         );
       },
     };
   }
 
-  /** False only if that is certain, because a loop would otherwise never end. */
+  /** False only if that is certain. */
   #mayReachRoute(target: Resource): boolean {
     const { manager } = this.#parts;
     const reached = new Map([[`${target.kind} ${target.id}`, target]]);
@@ -72,39 +82,4 @@ export class LocalTarget implements RouteTarget {
     }
     return false;
   }
-
-  #topicMessageOf(message: RouteMessage, target: Resource, countsHops: boolean): TopicMessage {
-    const { manager } = this.#parts;
-    const { definition } = this.#record;
-    const { routeEnd } = manager.collection(target.kind);
-    const { body, moveId, metadata } = message;
-    const own =
-      message.own && manager.haveOneConnector(message.own.kind, target.kind) ? message.own : undefined;
-    const tags = new Map(message.attributes);
-    const key =
-      definition.key || (message.key ?? (routeEnd?.needsKey?.(target) ? definition.name : undefined));
-    const keyFields = key === undefined ? undefined : routeEnd?.withKey?.(key, target);
-    if (key !== undefined && (keyFields === undefined || (keyFields.groupId ?? key) !== key))
-      tags.set(CARRIED.key, key);
-    if (countsHops) tags.set(CARRIED.hops, String(message.hops + 1));
-    const takesMetadata = isNativeKind(target.kind);
-    if (metadata !== '' && !takesMetadata) tags.set(CARRIED.metadata, metadata);
-    return {
-      body,
-      tags,
-      moveId,
-      ...(takesMetadata && { metadata }),
-      ...keyFields,
-      saved: own?.saved,
-      // They have the key's exact bytes.
-      ...(own?.properties !== undefined && !definition.key && { properties: own.properties }),
-    };
-  }
-}
-
-/** The core has the kind `limit` both for a full queue, which is worth waiting for, and for a message that is too large. */
-function classified(result: PublishResult): PublishResult {
-  const { ids, error } = result;
-  if (error?.kind !== 'limit' || !error.message.includes('Message is too large')) return result;
-  return { ids, error: new BrokerError('invalid-argument', error.message, { cause: error }) };
 }

@@ -1,16 +1,31 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import { FORGET_POSITION, type LogEvent, type LogSubscription } from '../../core/log-types.js';
-import { BATCH, type Result, type RouteBatch, type RouteMessage, type RouteSource } from './ends.js';
-import { messageOfEvent, type Reading } from './message.js';
-import { routeLabel, type RouteRecord } from './records.js';
+import {
+  FORGET_POSITION,
+  type LogEvent,
+  type LogSubscription,
+  type StartPosition,
+} from '../../core/log-types.js';
+import {
+  BATCH,
+  type Result,
+  type RouteBatch,
+  type RouteSource,
+  type Store,
+  type Stored,
+  type Taken,
+} from './ends.js';
+import { readTaken, tracedAs, type Reading } from './message.js';
+import { positionName, routeLabel, type RouteRecord } from './records.js';
+import type { SendOutcome } from '../../core/queue-types.js';
 
 /** The partitions share the size of a batch, but each reads at least this many events at a time. */
 const PAGE_EVENTS_MIN = 16;
 
 interface Partition {
   readonly log: ChannelName;
-  readonly index: number;
+  /** Its number and the number of partitions, if the log is one of a topic. */
+  readonly place: readonly [number, number] | undefined;
   /** Undefined after an error, until the next `take`. */
   subscription: LogSubscription | undefined;
   /** The events of the last page that the route has not finished. The next page is read when there are none. */
@@ -32,9 +47,11 @@ export class LogReader implements RouteSource {
   constructor(reading: Reading, record: RouteRecord, logs: readonly ChannelName[]) {
     this.#reading = reading;
     this.#record = record;
+    const { partitions, partition } = reading.resource;
+    const count = partitions?.().length;
     this.#partitions = logs.map((log, index) => ({
       log,
-      index,
+      place: count === undefined ? undefined : [partition ?? index, count],
       subscription: undefined,
       unfinished: [],
       end: 0,
@@ -84,9 +101,8 @@ export class LogReader implements RouteSource {
       try {
         partition.subscription = this.#reading.parts.broker.subscribe({
           channel: partition.log,
-          // A start time also covers the logs and partitions that are created later.
-          start: { from: 'time', time: this.#record.createdAt },
-          durable: `${routeLabel(this.#record)} ${this.#record.id}`,
+          start: startOf(this.#record),
+          durable: positionName(this.#record),
         });
         void this.#read(partition);
       } catch (error) {
@@ -105,8 +121,7 @@ export class LogReader implements RouteSource {
     if (page instanceof BrokerError || page.length === 0) {
       this.#error =
         page instanceof BrokerError ? page : new BrokerError('unavailable', 'Its log has closed.');
-      subscription.close();
-      partition.subscription = undefined;
+      unsubscribe(partition);
     } else {
       partition.unfinished = page;
       partition.end = page.at(-1)?.sequence ?? 0;
@@ -115,43 +130,71 @@ export class LogReader implements RouteSource {
   }
 
   #batch(): RouteBatch | undefined {
-    const taken = new Map<RouteMessage, LogEvent>();
+    const messages: Taken[] = [];
+    /** The partition of each message that is not finished. */
     const partitions: Partition[] = [];
     const { length } = this.#partitions;
     let bytes = 0;
-    const isFull = (): boolean => taken.size >= BATCH.messagesMax || bytes >= BATCH.bytesMax;
+    const isFull = (): boolean => messages.length >= BATCH.messagesMax || bytes >= BATCH.bytesMax;
     for (let i = 0; i < length && !isFull(); i++) {
       const partition = this.#partitions[this.#turn++ % length] as Partition;
-      if (hasEvents(partition)) partitions.push(partition);
       for (const event of partition.unfinished) {
         if (isFull()) break;
-        taken.set(messageOfEvent(this.#reading, event, partition.index), event);
+        messages.push(readTaken(this.#reading, event, partition.place));
+        partitions.push(partition);
         bytes += event.message.body.length;
       }
+      // One entry can advance only the positions of one journal.
+      if (messages.length > 0 && this.#reading.parts.isPartitioned) break;
     }
-    if (taken.size === 0) return undefined;
+    if (messages.length === 0) return undefined;
     return {
-      messages: [...taken.keys()],
-      settle: async (results) => {
-        const finished = new Set(Array.from(results.keys(), (message) => taken.get(message)));
-        for (const partition of partitions) this.#advance(partition, finished);
-        for (const [message, result] of results) this.#report(message, result);
+      messages,
+      finish: async (results, store) => {
+        const done = messages.length - partitions.length;
+        const outcomes = await this.#advance(partitions.slice(0, results.length), store);
+        partitions.splice(0, results.length);
+        results.forEach((result, i) => this.#report((messages[done + i] as Taken).stored, result));
+        return outcomes;
       },
+      release: () => Promise.resolve(),
     };
   }
 
-  #advance(partition: Partition, finished: ReadonlySet<LogEvent | undefined>): void {
-    partition.unfinished = partition.unfinished.filter((event) => !finished.has(event));
-    const [next] = partition.unfinished;
-    partition.subscription?.advance(next === undefined ? partition.end : next.sequence - 1);
-    if (next === undefined) void this.#read(partition);
+  /** Advances each partition by as many events as it is listed. */
+  async #advance(listed: readonly Partition[], store: Store): Promise<readonly SendOutcome[]> {
+    const counts = new Map<Partition, number>();
+    for (const partition of listed) counts.set(partition, (counts.get(partition) ?? 0) + 1);
+    const sequenceAt = ({ unfinished }: Partition, index: number): number =>
+      (unfinished[index] as LogEvent).sequence;
+    const positions = Array.from(counts, ([partition, count]) => ({
+      channel: partition.log,
+      durable: positionName(this.#record),
+      first: sequenceAt(partition, 0),
+      last: sequenceAt(partition, count - 1),
+    }));
+    const outcomes = await store({ transfer: { positions, reports: [] } }).catch((error: unknown) => {
+      // An earlier attempt was stored after all, or the log is gone. The stored position says where to go on.
+      const { kind } = BrokerError.from(error);
+      if (kind === 'lease-lost' || kind === 'not-found')
+        for (const partition of counts.keys()) unsubscribe(partition);
+      throw error;
+    });
+    for (const [partition, count] of counts) {
+      // During a rolling upgrade, the log's leader may not know transfers. Otherwise this changes nothing.
+      partition.subscription?.advance(sequenceAt(partition, count - 1));
+      partition.unfinished = partition.unfinished.slice(count);
+      if (!hasEvents(partition)) void this.#read(partition);
+    }
+    return outcomes;
   }
 
   /** Makes the events that the core makes when a queue's message is settled. */
-  #report({ source, id }: RouteMessage, result: Result): void {
+  #report(stored: Stored, result: Result): void {
     const { events, clock } = this.#reading.parts;
     if (!events.isObserved && result.event !== 'dropped') return;
     const { reason, target, targetKind, copyId } = result;
+    const { source, parentId: id } = tracedAs(this.#reading.parts, stored);
     const at = clock.now();
     const consumer = routeLabel(this.#record);
     const details = {
@@ -173,4 +216,16 @@ export class LogReader implements RouteSource {
 
 function hasEvents({ unfinished }: Partition): boolean {
   return unfinished.length > 0;
+}
+
+function unsubscribe(partition: Partition): void {
+  partition.subscription?.close();
+  partition.subscription = undefined;
+  partition.unfinished = [];
+}
+
+/** A time also covers the logs and partitions that are created later. */
+function startOf({ createdAt, definition: { start = 'new' } }: RouteRecord): StartPosition {
+  if (start === 'first') return { from: 'first' };
+  return { from: 'time', time: start === 'new' ? createdAt : Date.parse(start) };
 }

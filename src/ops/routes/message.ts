@@ -1,128 +1,101 @@
-import { isUtf8 } from 'node:buffer';
-import { createHash } from 'node:crypto';
-import { PLAIN_FORMAT } from '../../connectors/kit/resources/message-format.js';
-import type { ShownRecord } from '../../connectors/kit/resources/partitions.js';
+// Reads a message, and puts back what earlier routes have moved into its attributes and its note.
+import {
+  attributeTags,
+  formatBytes,
+  PROPERTY_NAMES,
+  type PortableMessage,
+} from '../../connectors/kit/portable/message.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Tap } from '../../connectors/kit/resources/route-ends.js';
-import type { BrowsedMessage } from '../../core/browse-types.js';
+import type { PortableReader } from '../../connectors/kit/resources/route-ends.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { LogEvent } from '../../core/log-types.js';
-import type { Tags } from '../../core/message.js';
-import type { Delivery } from '../../core/queue-types.js';
-import type { RouteMessage } from './ends.js';
+import { decodeRefused } from './encoding.js';
+import type { Stored, Taken } from './ends.js';
+import { ADDED, ADDED_PREFIX, readNote, type Note } from './note.js';
 import type { RouteParts } from './parts.js';
+import { isDeadLetterQueue } from './records.js';
 
-/** The attributes that carry what a target has no field for. The next route takes them off again. */
-export const CARRIED = {
-  key: 'polymq-key',
-  hops: 'polymq-hops',
-  metadata: 'polymq-metadata',
-  reason: 'polymq-reason',
-} as const;
+const REMOVED: ReadonlySet<string> = new Set([
+  ADDED.key,
+  ADDED.binaryKey,
+  ADDED.hops,
+  ADDED.reason,
+  ...PROPERTY_NAMES.map((name) => ADDED_PREFIX + name),
+]);
 
-const CARRIED_NAMES: readonly string[] = Object.values(CARRIED);
-
-type Stored = Pick<LogEvent, 'channel' | 'sequence' | 'message'>;
+type Topic = Pick<Resource, 'kind' | 'id' | 'partition' | 'isImplicit'>;
 
 /** Where a route reads. */
-export interface Reading extends Pick<Tap, 'attributesOf'> {
+export interface Reading {
   readonly parts: RouteParts;
-  readonly routeId: string;
   /** The queue or log, which is a tap's own queue if the source has one. */
   readonly resource: Resource;
+  readonly read: PortableReader;
+  /** The source, if the route copies its messages and does not move them. */
+  readonly topic: Topic | undefined;
+  /** Of a former source: when the route got another one. */
+  readonly endedAt: number | undefined;
 }
 
-export function messageOfDelivery(reading: Reading, delivery: Delivery): RouteMessage {
-  return shownMessage(reading, browsedOf(delivery, delivery.enqueuedAt));
+export function placeName({ kind, id, partition }: Topic): string {
+  return partition === undefined ? `${kind} ${id}` : `${kind} ${id} ${partition}`;
 }
 
-export function messageOfEvent(reading: Reading, event: LogEvent, partition: number): RouteMessage {
-  const { records } = reading.parts.manager.collection(reading.resource.kind);
-  if (records !== undefined) return recordMessage(reading, event, records.show(event, partition));
-  return shownMessage(reading, browsedOf(event, event.storedAt));
-}
-
-/** A route does not pass on how often a message was delivered, or why. */
-function browsedOf({ channel, sequence, message }: Stored, enqueuedAt: number): BrowsedMessage {
-  const history = {
-    receiveCount: 0,
-    attempt: 0,
-    expiresAt: 0,
-    delayedTo: 0,
-    maxReceiveCount: 0,
-    reRoutedFrom: '',
-  };
-  return { channel, sequence, message, enqueuedAt, state: 'ready', ...history };
-}
-
-/** Reads a message as the clients of its queue do. */
-function shownMessage(reading: Reading, browsed: BrowsedMessage): RouteMessage {
-  const { parts, resource } = reading;
-  const { broker, manager } = parts;
-  const format = manager.collection(resource.kind).format ?? PLAIN_FORMAT;
-  const channel = broker.resolve(resource.channel);
-  const shown = format.show(browsed, { broker, channel, resource });
-  const { encodedProperties, groupId } = shown;
-  const attributes = reading.attributesOf?.(shown.body) ?? shown.attributes;
-  // A message that was sent straight to a queue has the queue's name as its routing key.
-  const routingKey = shown.routingKey === resource.name ? undefined : shown.routingKey || undefined;
-  const message = {
-    ...placeOf(reading, browsed, browsed.enqueuedAt),
-    ...contentOf(attributes),
-    body: shown.body,
-    key: attributes.get(CARRIED.key) ?? groupId ?? routingKey,
-  };
-  if (format === PLAIN_FORMAT) return { ...message, metadata: browsed.message.metadata || message.metadata };
-  const saved = {
-    protocol: format.protocol,
-    messageId: shown.messageId,
-    attributeTypes: shown.attributeTypes ?? new Map<string, string>(),
-    properties: Object.fromEntries(
-      Object.entries(shown.properties).filter((entry): entry is [string, string] => entry[1] !== undefined),
-    ),
-    encodedProperties: encodedProperties && Buffer.from(encodedProperties).toString('base64'),
-    routingKey,
-  };
-  return { ...message, own: { kind: resource.kind, saved } };
-}
-
-function recordMessage(reading: Reading, event: LogEvent, record: ShownRecord): RouteMessage {
-  const { key, value, attributes } = record;
-  // The target chooses its own partition.
-  const { partition: _partition, ...properties } = record.properties;
-  return {
-    ...placeOf(reading, event, event.storedAt),
-    ...contentOf(attributes),
-    body: value ?? new Uint8Array(0),
-    key: key === null ? undefined : Buffer.from(key).toString(isUtf8(key) ? 'utf8' : 'base64'),
-    own: { kind: reading.resource.kind, properties },
-  };
-}
-
-function placeOf(
-  { parts: { broker, events }, routeId }: Reading,
-  { channel, sequence, message }: Stored,
-  storedAt: number,
-): Pick<RouteMessage, 'source' | 'id' | 'moveId'> {
-  const base: ChannelName = broker.baseOf(channel);
+/** How traces name a message. */
+export function tracedAs(
+  { broker, events }: RouteParts,
+  { channel, message }: Stored,
+): { readonly source: ChannelName; readonly parentId: string } {
+  const base = broker.baseOf(channel);
   const view = events.viewOf(base);
+  return { source: view.resourceOf(base) ?? base, parentId: view.idOf(message) };
+}
+
+export function readTaken(reading: Reading, stored: Stored, partition?: PortableMessage['partition']): Taken {
+  const { resource, topic, endedAt = Infinity } = reading;
+  const { channel, storedAt } = stored;
+  const shown = reading.read(stored.message, { resource, channel, storedAt });
+  const note = readNote(stored.message.note);
+  const isRouted = note !== undefined || shown.attributes.some(({ name }) => name.startsWith(ADDED_PREFIX));
+  const restored = isRouted ? restore(shown, note, isDeadLetterQueue(resource.channel)) : shown;
+  const { body, attributes, properties, own } = restored;
+  // The attribute still counts for a message that a client or a shovel has sent on.
+  const hops = isRouted ? shown.attributes.findLast(({ name }) => name === ADDED.hops)?.value : undefined;
+  // The key of a message that a filter has matched is its actual topic.
+  const place =
+    topic?.isImplicit === true && shown.key ? { kind: topic.kind, id: formatBytes(shown.key) } : topic;
   return {
-    source: view.resourceOf(base) ?? base,
-    id: view.idOf(message),
-    moveId: createHash('sha256')
-      .update(`${routeId} ${channel} ${sequence} ${storedAt}`)
-      .digest('hex')
-      .slice(0, 32),
+    stored,
+    // A record has its own key and time.
+    message: partition
+      ? { body, key: shown.key, attributes, properties, time: shown.time, partition, own }
+      : restored,
+    hops: Math.max(note?.hops ?? 0, hops !== undefined && /^\d{1,9}$/.test(hops) ? Number(hops) : 0),
+    seen: place === undefined ? [] : seenAt(placeName(place), stored, note),
+    isLate: storedAt > endedAt,
   };
 }
 
-function contentOf(all: Tags): Pick<RouteMessage, 'attributes' | 'hops' | 'metadata'> {
-  const hops = all.get(CARRIED.hops) ?? '';
+/** A message that has come here in another way than by its last route, such as a dead letter, is new to every topic. */
+function seenAt(place: string, { reRoutedFrom = '' }: Stored, note: Note | undefined): readonly string[] {
+  return reRoutedFrom === '' && note?.seen?.at(-1) === place ? note.seen : [place];
+}
+
+function restore(shown: PortableMessage, note: Note | undefined, isDeadLetter: boolean): PortableMessage {
+  const { body, attributes } = decodeRefused(shown);
+  const added = attributeTags(attributes.filter(({ name }) => REMOVED.has(name)));
+  const properties = { ...shown.properties };
+  if (note !== undefined && note.hasId !== true) properties.id = undefined;
+  for (const name of PROPERTY_NAMES) properties[name] ??= added.get(ADDED_PREFIX + name);
+  const binaryKey = note?.key ?? added.get(ADDED.binaryKey);
+  const key = binaryKey ?? added.get(ADDED.key);
+  const letter = isDeadLetter ? note?.letter : undefined;
   return {
-    attributes: CARRIED_NAMES.some((name) => all.has(name))
-      ? new Map([...all].filter(([name]) => !CARRIED_NAMES.includes(name)))
-      : all,
-    hops: /^\d{1,9}$/.test(hops) ? Number(hops) : 0,
-    metadata: all.get(CARRIED.metadata) ?? '',
+    body: note?.tombstone === true && body?.length === 0 ? null : body,
+    key: key === undefined ? shown.key : Buffer.from(key, binaryKey === undefined ? 'utf8' : 'base64'),
+    attributes: letter?.attributes ?? attributes.filter(({ name }) => !REMOVED.has(name)),
+    properties: letter?.properties ?? properties,
+    time: note?.time ?? shown.time,
+    partition: note?.partition,
+    own: letter?.own ? { protocol: letter.own[0], bytes: Buffer.from(letter.own[1], 'base64') } : shown.own,
   };
 }

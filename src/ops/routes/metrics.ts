@@ -12,7 +12,15 @@ export async function routeMetrics({ all, parts }: RunningRoutes): Promise<reado
       help: 'Messages that a route has finished, by outcome: moved to its target, filtered, dead-lettered or dropped.',
       type: 'counter',
       samples: routes.flatMap(({ labels, counts }) =>
-        Object.entries(counts).map(([outcome, value]) => ({ labels: { ...labels, outcome }, value })),
+        Object.entries(counts.results).map(([outcome, value]) => ({ labels: { ...labels, outcome }, value })),
+      ),
+    },
+    {
+      name: 'polymq_route_omitted_total',
+      help: 'Properties and keys that a route has left out of a message, because its target had no room for them.',
+      type: 'counter',
+      samples: routes.flatMap(({ labels, counts }) =>
+        Array.from(counts.omitted, ([field, value]) => ({ labels: { ...labels, field }, value })),
       ),
     },
     {
@@ -25,9 +33,9 @@ export async function routeMetrics({ all, parts }: RunningRoutes): Promise<reado
       name: 'polymq_route_waiting',
       help: '1 while a route waits, for example because its target is missing or full.',
       type: 'gauge',
-      samples: routes.map(({ labels, source, route }) => ({
+      samples: routes.map(({ labels, source, route, record }) => ({
         labels,
-        value: Number((source.problem ?? route.problem) !== undefined),
+        value: Number(record.definition.paused !== true && (source.problem ?? route.problem) !== undefined),
       })),
     },
   ];

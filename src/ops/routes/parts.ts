@@ -5,6 +5,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
+import type { PatternCompiler } from '../../connectors/kit/resources/route-ends.js';
 
 /** What running routes work with. */
 export interface RouteParts {
@@ -13,6 +14,10 @@ export interface RouteParts {
   readonly gate: Gatekeeper;
   /** The resources of all connectors. */
   readonly manager: ResourceManager;
+  /** Undefined in a build without the connector that has the language. */
+  readonly compilePattern: PatternCompiler | undefined;
+  /** Two logs may be in different journals. */
+  readonly isPartitioned: boolean;
   readonly events: MessageEvents;
   /** Message time. */
   readonly clock: Clock;

@@ -1,24 +1,17 @@
-import type { Delivery, SettleReport } from '../../core/queue-types.js';
+import type { Delivery, SendOutcome, SettleReport } from '../../core/queue-types.js';
 import { requeue } from '../../connectors/kit/delivery/outcome.js';
-import { BATCH, type Result, type RouteBatch, type RouteMessage, type RouteSource } from './ends.js';
-import { messageOfDelivery, type Reading } from './message.js';
+import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './ends.js';
+import { readTaken, type Reading } from './message.js';
 
 /** The wait of one receive. It is in message time, so a short one would make a long jump of the test clock slow. */
 const WAIT_MS = 24 * 3_600_000;
-
-/** The messages of a batch that have the same result. */
-interface Acks {
-  readonly tokens: Delivery[];
-  readonly report: SettleReport;
-  readonly copyIds: Record<number, string>;
-}
 
 /** Takes a queue's messages in batches. They stay in the queue until the route has finished them. */
 export class QueueReader implements RouteSource {
   readonly #reading: Reading;
   readonly #consumer: string;
   /** Their leases have no end, so they must be settled or released before anything else is taken. */
-  #held = new Set<Delivery>();
+  #held: readonly Delivery[] = [];
 
   constructor(reading: Reading, consumer: string) {
     this.#reading = reading;
@@ -38,9 +31,14 @@ export class QueueReader implements RouteSource {
       signal,
     });
     if (deliveries.length === 0) return undefined;
-    this.#held = new Set(deliveries);
-    const taken = new Map(deliveries.map((one) => [messageOfDelivery(this.#reading, one), one]));
-    return { messages: [...taken.keys()], settle: (results) => this.#settle(taken, results) };
+    this.#held = deliveries;
+    return {
+      messages: deliveries.map(({ channel, sequence, enqueuedAt: storedAt, message, reRoutedFrom }) =>
+        readTaken(this.#reading, { channel, sequence, storedAt, message, reRoutedFrom }),
+      ),
+      finish: (results, store) => this.#finish(results, store),
+      release: () => this.#release(),
+    };
   }
 
   backlog(): number {
@@ -52,32 +50,22 @@ export class QueueReader implements RouteSource {
     return this.#release();
   }
 
-  async #settle(
-    taken: ReadonlyMap<RouteMessage, Delivery>,
-    results: ReadonlyMap<RouteMessage, Result>,
-  ): Promise<void> {
-    const groups = new Map<string, Acks>();
-    for (const [message, delivery] of taken) {
-      const result = results.get(message);
-      if (result === undefined) continue;
+  async #finish(results: readonly Result[], store: Store): Promise<readonly SendOutcome[]> {
+    const { isObserved } = this.#reading.parts.events;
+    const acks = this.#held.slice(0, results.length);
+    const reports = results.map((result, i): SettleReport | undefined => {
+      if (!isObserved && result.event === 'moved') return undefined;
       const { copyId, ...report } = result;
-      const group: Acks = groups.get(result.reason) ?? { tokens: [], report, copyIds: {} };
-      groups.set(result.reason, group);
-      group.tokens.push(delivery);
-      if (copyId) group.copyIds[delivery.sequence] = copyId;
-    }
-    const { broker } = this.#reading.parts;
-    const acks = Array.from(groups.values(), async ({ tokens, report, copyIds }) => {
-      await broker.settle({ tokens, settlement: { kind: 'ack' }, report: { ...report, copyIds } });
-      for (const token of tokens) this.#held.delete(token);
+      return copyId ? { ...report, copyIds: { [(acks[i] as Delivery).sequence]: copyId } } : report;
     });
-    await Promise.all(acks);
-    await this.#release();
+    const outcomes = await store({ acks, transfer: { positions: [], reports } });
+    this.#held = this.#held.slice(results.length);
+    return outcomes;
   }
 
   async #release(): Promise<void> {
-    if (this.#held.size === 0) return;
-    await this.#reading.parts.broker.settle({ tokens: [...this.#held], settlement: requeue(false) });
-    this.#held.clear();
+    if (this.#held.length === 0) return;
+    await this.#reading.parts.broker.settle({ tokens: this.#held, settlement: requeue(false) });
+    this.#held = [];
   }
 }

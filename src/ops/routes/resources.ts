@@ -37,7 +37,20 @@ const FIELDS: readonly DefinitionField[] = [
   }),
   field('filter.attributes', 'map', 'Only messages with these attribute values pass. * stands for any text.'),
   field('filter.key', 'text', 'Only messages with this key pass. * stands for any text.', ADVANCED),
-  field('key', 'text', 'Replaces the key of every message, for example to set a routing key.', ADVANCED),
+  field('filter.body', 'json', 'Only messages whose JSON body matches this event pattern pass.', ADVANCED),
+  field('paused', 'boolean', 'Holds the messages back until this is turned off.'),
+  field(
+    'key',
+    'text',
+    'Replaces the key of every message, for example to set a routing key. {key} stands for the old one.',
+    ADVANCED,
+  ),
+  field('start', 'text', 'Where it begins in a log: new (the default), first, or an ISO 8601 time.', {
+    ...ADVANCED,
+    fixed: true,
+  }),
+  field('keepTypes', 'boolean', 'Keeps the types of attributes between protocols.', ADVANCED),
+  field('encode', 'boolean', 'Encodes a body or attributes that the target would refuse.', ADVANCED),
   field('fromKind', 'text', 'The kind of the source, if two resources have its name.', {
     ...ADVANCED,
     fixed: true,
@@ -70,6 +83,7 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
       ...(running !== undefined && {
         flow: {
           channels: running.source.channels,
+          isPaused: definition.paused === true,
           backlog: () => running.source.backlog(),
           problem: () => running.source.problem?.message ?? running.route.problem,
         },
@@ -110,7 +124,7 @@ function operationsOf(
     broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value;
   return {
     schema: routeChanges,
-    keyFields: ['name', 'from', 'fromKind'],
+    keyFields: ['name', 'from', 'fromKind', 'start'],
     idOf: nameOf,
     async create({ client }, { to, ...rest }) {
       if (to === undefined) throw new BrokerError('invalid-argument', 'Invalid route: to is missing');

@@ -3,16 +3,14 @@ import { nextTurn } from '../../base/turn.js';
 import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/delivery-loop.js';
 import { pause } from '../../connectors/kit/delivery/pause.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Result, RouteBatch, RouteMessage, RouteSource, RouteTarget } from './ends.js';
-import { Forwarder } from './forward.js';
+import type { RouteBatch, RouteSource } from './ends.js';
+import { Forwarder, type RouteCounts } from './forward.js';
+import type { LocalTarget } from './local-target.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord } from './records.js';
 
 /** The pause after a failure doubles from the first to the second. It is real time, as a missing target is. */
 const PAUSE_MS = { min: 10, max: 250 } as const;
-
-/** How many messages have had each result. */
-export type RouteCounts = Record<Result['event'], number>;
 
 interface Job {
   readonly batch: RouteBatch;
@@ -24,8 +22,7 @@ export class Route {
   readonly #parts: RouteParts;
   readonly #record: RouteRecord;
   readonly #source: RouteSource;
-  readonly #target: RouteTarget;
-  readonly #counts: RouteCounts;
+  readonly #target: LocalTarget;
   readonly #forwarder: Forwarder;
   readonly #loop: DeliveryLoop<Job>;
   /** Why no batch could be taken, and why the last one was not finished. */
@@ -36,18 +33,17 @@ export class Route {
   constructor(
     parts: RouteParts,
     record: RouteRecord,
-    { source, target, counts }: { source: RouteSource; target: RouteTarget; counts: RouteCounts },
+    { source, target, counts }: { source: RouteSource; target: LocalTarget; counts: RouteCounts },
   ) {
     this.#parts = parts;
     this.#record = record;
     this.#source = source;
     this.#target = target;
-    this.#counts = counts;
-    this.#forwarder = new Forwarder(parts, record);
+    this.#forwarder = new Forwarder(parts, record, counts);
     this.#loop = new DeliveryLoop<Job>({
       broker: parts.broker,
       clock: parts.clock,
-      // A batch settles itself, because a log or another broker has no leases that the loop could settle.
+      // A batch settles itself, because that happens in the journal entry of its copies.
       source: {
         open: (intake) => intake.supervise(this.#poll(intake)),
         deliveriesOf: () => [],
@@ -63,11 +59,12 @@ export class Route {
 
   /** Why the route waits. */
   get problem(): string | undefined {
+    if (this.#record.definition.paused === true) return 'It is paused.';
     return this.#idleReason ?? (this.#source.backlog() > 0 ? this.#failure : undefined);
   }
 
   start(): void {
-    this.#loop.start();
+    if (this.#record.definition.paused !== true) this.#loop.start();
   }
 
   /** Finishes the running batch. With `isRemoved`, the source forgets how far it has been read. */
@@ -96,7 +93,7 @@ export class Route {
   /** Nothing is taken while the target is missing, so the messages stay ready in their source. */
   async #take(closing: AbortSignal): Promise<RouteBatch | undefined> {
     try {
-      await this.#target.open();
+      this.#target.require();
       this.#idleReason = undefined;
       return await this.#source.take(closing);
     } catch (error) {
@@ -106,12 +103,10 @@ export class Route {
   }
 
   async #deliver(batch: RouteBatch): Promise<void> {
-    const results = new Map<RouteMessage, Result>();
     try {
-      await this.#forwarder.forward(batch.messages, await this.#target.open(), results);
+      await this.#forwarder.forward(batch, await this.#target.open());
     } finally {
-      for (const { event } of results.values()) this.#counts[event]++;
-      await batch.settle(results);
+      await batch.release();
     }
     this.#failure = undefined;
   }

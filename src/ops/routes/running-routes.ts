@@ -7,8 +7,9 @@ import { LocalTarget } from './local-target.js';
 import { isSameEnd } from './names.js';
 import type { RouteParts } from './parts.js';
 import { ROUTE_KIND, TAP_KIND, type RouteRecord } from './records.js';
-import { Route, type RouteCounts } from './route.js';
+import { Route } from './route.js';
 import { closeOrphanedTaps, tapOf } from './taps.js';
+import type { RouteCounts } from './forward.js';
 
 /** How often routes look for changes that the registry does not report, such as a new transient exchange or changed access rules. */
 const FOLLOW_MS = 500;
@@ -135,7 +136,8 @@ export class RunningRoutes {
       createdAt === record.createdAt ? id < record.id : createdAt < record.createdAt;
     const source = new LocalSource(parts, record, (queue) => readersOf(queue).find(isOlder)?.definition.name);
     const target = new LocalTarget(parts, record, (resource) => readersOf(resource).length > 0);
-    const { counts = { moved: 0, filtered: 0, 'dead-lettered': 0, dropped: 0 }, sampled = 0 } = earlier ?? {};
+    const results = { moved: 0, filtered: 0, 'dead-lettered': 0, dropped: 0 };
+    const { counts = { results, omitted: new Map<string, number>() }, sampled = 0 } = earlier ?? {};
     const running = {
       record,
       source,

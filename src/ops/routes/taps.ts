@@ -1,9 +1,11 @@
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Tap, TapKey } from '../../connectors/kit/resources/route-ends.js';
+import { TAP_PREFIX, type Tap, type TapKey } from '../../connectors/kit/resources/route-ends.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { RegistryIndex } from '../../core/registry/types.js';
+import type { Change, RegistryIndex } from '../../core/registry/types.js';
 import type { RouteParts } from './parts.js';
-import { TAP_KIND, TAP_PREFIX, type RouteRecord } from './records.js';
+import { TAP_KIND, type RouteRecord } from './records.js';
+import type { QueueSettings } from '../../core/queue-types.js';
+import { BATCH } from './ends.js';
 
 interface TapRecord extends TapKey {
   /** The id of its route. */
@@ -14,11 +16,27 @@ interface TapRecord extends TapKey {
   readonly queue?: ChannelName | undefined;
   /** Rises with each tap of the route. A source that is created again gets a new tap, while the old one may still hold messages. */
   readonly generation: number;
+  /** When its route got another source. Only the messages that it had by then are delivered. */
+  readonly endedAt?: number | undefined;
 }
 
-interface Tapped extends Pick<Tap, 'attributesOf'> {
+export interface Tapped extends Pick<TapRecord, 'kind' | 'source' | 'endedAt'> {
   readonly queue: Resource;
 }
+
+/** The copies that can wait for one route. deploy/monitoring alerts at a tenth of this. */
+const TAP_MESSAGES_MAX = 10_000_000;
+
+/** A tap's queue is the broker's own, so it has these settings whatever its protocol gives to a queue. */
+const SETTINGS = {
+  maxLength: TAP_MESSAGES_MAX,
+  maxLengthBytes: 0,
+  overflow: 'reject',
+  messageTtlMs: 0,
+  retentionMs: 0,
+  deadLetter: undefined,
+  expiredLeaseTo: 'origin',
+} as const satisfies Partial<QueueSettings>;
 
 const BY_ROUTE: RegistryIndex = { kind: TAP_KIND, groupOf: ({ value }) => (value as TapRecord).route };
 
@@ -44,12 +62,30 @@ export async function followTaps(
   const current = source && (await openTap(parts, route, source, all.at(-1)));
   const open: TapRecord[] = [];
   for (const old of all.filter(({ name }) => name !== current?.name)) {
-    if (old.queue !== undefined && (await holdsMessages(parts, old.queue))) open.push(old);
+    if (old.queue !== undefined && (await holdsMessages(parts, old.queue, old.endedAt))) open.push(old);
     else await closeTap(parts, old);
   }
+  for (const tap of [...open, current]) if (tap?.queue !== undefined) await applySettings(parts, tap.queue);
   const [oldest = current] = open;
   const queue = oldest?.queue && parts.manager.find(oldest.queue);
-  return oldest && queue && { queue, attributesOf: tapOf(parts, oldest.kind)?.attributesOf };
+  return oldest && queue && { ...oldest, queue };
+}
+
+/** The changes that end a route's taps, because it gets another source. */
+export function endTaps({ broker, clock }: RouteParts, route: string): readonly Change[] {
+  return Array.from(broker.registry.scanGroup<TapRecord>(BY_ROUTE, route), ({ key, value }) => ({
+    do: 'put',
+    kind: TAP_KIND,
+    key,
+    value: { ...value, endedAt: value.endedAt ?? clock.now() },
+  }));
+}
+
+async function applySettings({ broker }: RouteParts, channel: ChannelName): Promise<void> {
+  const current = broker.queueStats(channel)?.settings;
+  if (current === undefined) return;
+  if (Object.entries(SETTINGS).some(([name, value]) => current[name as keyof QueueSettings] !== value))
+    await broker.change([{ do: 'update-queue', channel, settings: SETTINGS }]);
 }
 
 /** Closes the taps of routes that no longer exist, with the messages that they hold. */
@@ -70,12 +106,15 @@ async function openTap(
   const tap = tapOf(parts, kind);
   if (tap === undefined) return undefined;
   const isCurrent =
-    last?.kind === kind && last.source === source && (last.queue === undefined || tap.isOpen(last));
-  if (isCurrent && last.queue !== undefined && last.owner === owner) return last;
+    last?.kind === kind &&
+    (last.source === source || tap.isMovable === true) &&
+    (last.queue === undefined || tap.isOpen(last));
+  if (isCurrent && last.queue !== undefined && last.owner === owner && last.endedAt === undefined)
+    return last;
   const put = (value: TapRecord): Promise<unknown> =>
     parts.broker.change([{ do: 'put', kind: TAP_KIND, key: value.name, value }]);
   const record = isCurrent
-    ? { ...last, owner }
+    ? { ...last, source, owner, endedAt: undefined }
     : { route, kind, source, owner, name: newName(parts), generation: (last?.generation ?? 0) + 1 };
   // Changes are applied in call order, so the record is stored first without delaying the tap.
   const [, queue] = await Promise.all([isCurrent ? undefined : put(record), tap.open(record)]);
@@ -88,10 +127,19 @@ function newName({ ids }: RouteParts): string {
   return TAP_PREFIX + ids.uuid().replaceAll('-', '').slice(-16);
 }
 
-async function holdsMessages({ broker }: RouteParts, queue: ChannelName): Promise<boolean> {
+/** Whether the queue has messages that arrived by `endedAt`. In doubt it does. */
+async function holdsMessages(
+  { broker }: RouteParts,
+  queue: ChannelName,
+  endedAt: number | undefined,
+): Promise<boolean> {
   await broker.refresh([queue]);
   const stats = broker.queueStats(queue);
-  return stats !== undefined && stats.ready + stats.delayed + stats.inFlight > 0;
+  if (stats === undefined || stats.ready + stats.delayed + stats.inFlight === 0) return false;
+  if (endedAt === undefined || stats.delayed + stats.inFlight > 0 || stats.ready > BATCH.messagesMax)
+    return true;
+  const ready = await broker.peek(queue, stats.ready, { maxBytes: BATCH.bytesMax });
+  return ready.length < stats.ready || ready.some(({ enqueuedAt }) => enqueuedAt <= endedAt);
 }
 
 /** The record stays while the connector is disabled, so that the tap is closed when it runs again. */

@@ -5,7 +5,7 @@ import type { ConsumerName, Message, ProducerName } from './wire.js';
  * the rules for foreign messages).
  *
  * - SQS and SNS write attributes as tags `sqs_attr_{name}` = `{type}|{value}`, which only SQS reads back as attributes.
- * - AMQP keeps headers in its metadata envelope, which other protocols see as native metadata only; they see its properties.
+ * - AMQP keeps headers in its metadata envelope, so a native consumer has only its properties as tags. The others see the headers.
  * - Pub/Sub attributes and native tags are tags as they are.
  */
 export function expectedAttribute(
@@ -20,7 +20,7 @@ export function expectedAttribute(
         ? attribute
         : { name: `sqs_attr_${attribute.name}`, value: `String|${attribute.value}` };
     case 'AMQP':
-      return consumer === 'AMQP' ? attribute : { name: 'amqp.content-type', value: 'text/plain' };
+      return consumer !== 'native' ? attribute : { name: 'amqp.content-type', value: 'text/plain' };
     case 'Pub/Sub':
     case 'native':
       return attribute;

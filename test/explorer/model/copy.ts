@@ -42,6 +42,8 @@ export interface Copy
       deliveries: number;
       /** The AMQP queues that have dead-lettered it since its last rejection. */
       diedIn: readonly string[];
+      /** The topics between which routes have copied it, with nothing else in between. */
+      copiedBetween: readonly string[];
       /** Service Bus's forwards since the last route. */
       forwards: number;
       /** The headers that it had in Kafka, which it gets back there. */

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
@@ -16,7 +17,7 @@ type Reachable = Pick<RunningBroker, 'address'>;
 
 const apiOf = (broker: Reachable): AdminApi => new AdminApi(broker as RunningBroker);
 
-/** Sends numbered messages through three routes, and checks that every confirmed one arrives in the order of its key. */
+/** Sends numbered messages through three routes, and checks that every confirmed one arrives once, in the order of its key. */
 export class RouteLedger {
   readonly #confirmed = new Map<string, number>();
 
@@ -53,6 +54,7 @@ export class RouteLedger {
           const number = this.#confirmed.get(`${to} ${key}`) ?? 0;
           await apiOf(broker).call('POST', `${pathOf(kind, definition.name)}/publish`, {
             body: String(number),
+            attributes: { send: randomUUID() },
             ...(kind === 'kafka-topic' ? { properties: { key } } : { groupId: key }),
             ...(kind === 'sqs-queue' && { deduplicationId: `${key}${number}` }),
           });
@@ -63,10 +65,11 @@ export class RouteLedger {
     return Promise.allSettled(senders);
   }
 
-  /** Duplicates are allowed, but no message may come before the earlier ones of its key have come. */
+  /** No send may arrive twice, or before the earlier ones of its key. A number repeats if its sender got no answer and tried again. */
   async expectAll({ broker }: RunningBroker): Promise<void> {
     const arrived = new Map<string, number>();
     const early: string[] = [];
+    const sends: (string | undefined)[] = [];
     const missing = async (): Promise<readonly string[]> => {
       for (const { to } of SOURCES) {
         const request = {
@@ -80,6 +83,7 @@ export class RouteLedger {
             `${to} ${message.tags.get('polymq-key')}`,
             Number(Buffer.from(message.body)),
           ];
+          sends.push(message.tags.get('send'));
           const next = arrived.get(lane) ?? 0;
           if (number > next) early.push(`${lane} ${number}`);
           arrived.set(lane, Math.max(next, number + 1));
@@ -90,6 +94,7 @@ export class RouteLedger {
       );
     };
     await expect.poll(missing, { timeout: 60_000, interval: 20 }).toEqual([]);
+    expect(sends.length - new Set(sends).size, 'repeated messages').toBe(0);
     expect(early).toEqual([]);
     expect(arrived.size).toBe(SOURCES.length * KEYS.length);
   }

@@ -54,6 +54,7 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqMemoryAlarm', { 'polymq_memory_alarm{}': '1+0x30' }],
   ['PolymqSlowCommits', { 'polymq_journal_commit_duration_seconds_bucket{le="0.1"}': '0+90x30' }],
   ['PolymqStoreFailure', { 'polymq_store_unavailable{}': '1+0x30' }],
+  ['PolymqRouteBacklog', { 'polymq_route_backlog_messages{route="r"}': '2000000+0x30' }],
   ['PolymqMessagesDropped', { 'polymq_messages_dropped_total{reason="target-missing"}': '0+1x30' }],
   ['PolymqDamagedMessages', { 'polymq_damaged_messages_total{}': '1+0x30' }],
   ['PolymqClusterWithoutLeader', { 'polymq_partitions_without_leader{}': '1+0x30' }],

@@ -78,6 +78,27 @@ function endColumn(title: string, relation: string, end: 'from' | 'to'): Column<
   };
 }
 
+/** Only routes and shovels have a backlog. */
+const STATE: Column<Resource> = {
+  title: 'State',
+  look: 'text',
+  show: ({ definition, waiting, stats: { backlog } }) =>
+    backlog !== undefined && (
+      <>
+        {definition['paused'] === true ? (
+          <span class="badge warning">paused</span>
+        ) : waiting === undefined ? (
+          <span class="badge">running</span>
+        ) : (
+          <span class="badge error">blocked</span>
+        )}{' '}
+        <small>
+          {waiting} {backlog > 0 && `${count(backlog)} waiting`}
+        </small>
+      </>
+    ),
+};
+
 const FILTER: Column<Resource> = {
   title: 'Filter',
   look: 'text',
@@ -132,7 +153,14 @@ export const LISTS: readonly List[] = [
     page: 'routing',
     title: 'Routing',
     about: 'Routes between protocols, subscriptions, bindings, schedules, and aliases that share a queue.',
-    columns: [NAME, TYPE, endColumn('From', 'source', 'from'), endColumn('To', 'target', 'to'), FILTER],
+    columns: [
+      NAME,
+      TYPE,
+      endColumn('From', 'source', 'from'),
+      endColumn('To', 'target', 'to'),
+      FILTER,
+      STATE,
+    ],
   },
 ];
 

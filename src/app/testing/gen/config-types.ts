@@ -108,9 +108,14 @@ export interface TestBrokerConfig {
           | {
               readonly attributes?: Readonly<Record<string, unknown>> | undefined;
               readonly key?: unknown;
+              readonly body?: unknown;
             }
           | undefined;
         readonly key?: string | undefined;
+        readonly start?: string | undefined;
+        readonly paused?: boolean | undefined;
+        readonly keepTypes?: boolean | undefined;
+        readonly encode?: boolean | undefined;
         readonly fromKind?: string | undefined;
         readonly toKind?: string | undefined;
       }[]

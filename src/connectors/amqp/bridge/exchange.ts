@@ -94,6 +94,7 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
       body: message.body,
       id: send.id,
       clientId: send.clientId,
+      note: send.note,
       provenance: send.provenance,
       origin: encodeOrigin(encodeRoute(this.#name, key), bytes),
       policy: expirationMs === undefined ? undefined : { expirationMs },

@@ -11,6 +11,7 @@ import type { AmqpChannel } from './amqp-channel.js';
 import { isReplyName } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import type { Transaction } from './transaction.js';
+import { EVERY_MESSAGE } from '../topology/binding-table.js';
 
 /** Resolves `""` to the last queue declared on this channel. Throws 404 if there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {
@@ -147,7 +148,8 @@ export function existingExchange(channel: AmqpChannel, name: string): Exchange {
 export function checkBinding(source: Exchange, binding: Pick<Binding, 'routingKey' | 'arguments'>): void {
   const type = routingTypeOf(source);
   if (type === 'headers') matchMode(binding.arguments);
-  else if (type === 'x-consistent-hash') weightOf(binding.routingKey);
+  else if (type === 'x-consistent-hash' && !binding.arguments.has(EVERY_MESSAGE))
+    weightOf(binding.routingKey);
 }
 
 /** Throws 403 for the default exchange, which cannot be declared, deleted or bound. */

@@ -8,7 +8,7 @@ import { routingTypeOf, type Binding, type Exchange, type Queue } from '../topol
 import { encodeProperties, type Properties } from '../wire/properties.js';
 
 /** Routes a message with the checks of basic.publish, and stores nothing. */
-export function routeOnly(
+function routeOnly(
   client: InProcessClient,
   exchange: string,
   routingKey: string,

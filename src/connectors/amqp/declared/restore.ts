@@ -24,7 +24,7 @@ export function propertyListOf(message: TopicMessage, newId?: string): Buffer {
 
 /** A message that was saved from another protocol is mapped as for an AMQP consumer. */
 function untypedProperties(
-  { tags, metadata, saved, moveId, properties: given }: TopicMessage,
+  { tags, metadata, saved, properties: given }: TopicMessage,
   newId?: string,
 ): Uint8Array {
   if (saved?.protocol !== undefined && saved.protocol !== 'amqp') {
@@ -39,12 +39,7 @@ function untypedProperties(
     );
     return editedProperties(bytes, headersOf(bytes), { ...Object.fromEntries(mapped), ...given });
   }
-  // A routed message has left its source for good, so it must survive a crash, and its trace needs an id.
-  const routed = moveId !== undefined && {
-    'delivery-mode': '2',
-    'message-id': saved?.properties['message-id'] ?? moveId,
-  };
-  const properties = { ...saved?.properties, ...routed, ...given };
+  const properties = { ...saved?.properties, ...given };
   if (saved?.encodedProperties !== undefined)
     return editedProperties(Buffer.from(saved.encodedProperties, 'base64'), tags, properties);
   const id = saved === undefined && newId !== undefined && { 'message-id': newId };

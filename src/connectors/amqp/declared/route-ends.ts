@@ -8,10 +8,12 @@ import { EXCHANGE_KIND } from '../topology/records.js';
 /** A route reads an exchange through a queue whose binding takes every message, and passes its key to one as the routing key. */
 export function withAmqpRouteEnds(
   resources: ConnectorResources,
-  queuesReached: NonNullable<RouteEnd['queuesReached']>,
+  writer: NonNullable<RouteEnd['writer']>,
 ): ConnectorResources {
   const exchanges = resources.collections.find(({ kind }) => kind === 'amqp-exchange');
+  const reader = async () => (await import('../portable/read.js')).readPortable;
   return withRouteEnds(resources, {
+    'amqp-queue': { reader, writer },
     'amqp-exchange': {
       find(channel) {
         // A channel ends with its exchange's name, which may be percent-encoded. The virtual host may contain dots.
@@ -23,8 +25,8 @@ export function withAmqpRouteEnds(
         }
         return undefined;
       },
-      queuesReached,
-      withKey: (routingKey) => ({ routingKey }),
+      reader,
+      writer,
       tap: {
         registryKinds: [EXCHANGE_KIND],
         partsOf({ source: id, name }) {

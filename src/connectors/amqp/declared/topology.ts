@@ -1,5 +1,4 @@
 import * as v from 'valibot';
-import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
 import {
@@ -11,7 +10,6 @@ import {
   type Definition,
   type Preview,
   type Publish,
-  type PublishRequest,
   type TopicMessage,
   type Resource,
   type ResourceOperations,
@@ -29,7 +27,7 @@ import { bindingKey, resourceKey } from '../topology/records.js';
 import type { Binding } from '../topology/types.js';
 import type { FieldTable } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
-import { previewPublish, routeOnly } from './preview.js';
+import { previewPublish } from './preview.js';
 import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
 import { bindingDefinition, exchangeDefinition, queueDefinition } from './schema.js';
 import { withAmqpRouteEnds } from './route-ends.js';
@@ -77,7 +75,10 @@ export function runningResources(context: ConnectionContext): ConnectorResources
     },
   );
   return withShovels(
-    withAmqpRouteEnds(running, (request) => queuesReached(context, request)),
+    withAmqpRouteEnds(running, async (request) => {
+      const { portableWriter } = await import('../portable/write.js');
+      return portableWriter(await clientOf(context, request, vhostOf(request.resource)), request);
+    }),
     context.broker.registry,
     context,
   );
@@ -190,20 +191,6 @@ function previewerOf(context: ConnectionContext): Preview {
       throw brokerErrorOf(caught);
     }
   };
-}
-
-async function queuesReached(context: ConnectionContext, request: PublishRequest): Promise<ChannelName[][]> {
-  const client = await clientOf(context, request, vhostOf(request.resource));
-  return request.messages.map((message) => {
-    try {
-      const { exchange, key, headers } = checked(context, request.resource, message);
-      const properties = hasOwnProperties(message) ? readable(propertyListOf(message)) : { headers };
-      return routeOnly(client, exchange, key, properties).queues.map(({ channel }) => channel);
-    } catch {
-      // The publish fails in the same way, and reports the error.
-      return [];
-    }
-  });
 }
 
 /** The exchange, routing key and headers of a message. Throws `invalid-argument` if AMQP cannot carry it. */

@@ -98,7 +98,7 @@ async function store(
   { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
 ): Promise<void> {
   const { broker, events } = context;
-  const { id, body, origin, clientId } = delivery.message;
+  const { id, body, origin, clientId, note } = delivery.message;
   const provenance = events.isObserved ? { source: delivery.channel, parentId: id, publication } : undefined;
   const copyFor = ({ channel }: Queue): OutgoingMessage => ({
     channel,
@@ -106,6 +106,7 @@ async function store(
     body,
     origin,
     clientId,
+    note,
     policy,
     priority,
     provenance,

@@ -19,13 +19,14 @@ import type { PublisherHost } from '../connection/publisher.js';
 import { encodeRoute } from '../mapping/message-origin.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
-import { FrameWriter } from '../wire/frame-writer.js';
+import { FrameWriter, type Content } from '../wire/frame-writer.js';
 import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
 import type { Properties } from '../wire/properties.js';
 import { encodeProperties } from '../wire/properties.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Clients } from '../../kit/access/clients.js';
+import type { Queue } from '../topology/types.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -124,6 +125,11 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     const outcome = { stored: await stored, routed: this.#publisher.returned === returned };
     this.writer.take();
     return outcome;
+  }
+
+  /** Tells the firehose of a publish whose copies the caller stores itself. */
+  trace(content: Content, queues: readonly Queue[]): void {
+    this.vhost.tracer?.published(this.#channel, content, queues);
   }
 
   settle(token: LeaseToken, how: SettleHow): void {

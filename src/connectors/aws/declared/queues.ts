@@ -122,7 +122,6 @@ function inputFor(
   const input = sendInput(message);
   const queue = services.queues.find(id);
   if (queue?.fifo !== true) return input;
-  if (message.moveId !== undefined) return { ...input, MessageDeduplicationId: message.moveId };
   if (message.saved === undefined) return input;
   const fresh = { ...input, MessageDeduplicationId: message.deduplicationId ?? services.ids.uuid() };
   const savedId = message.saved.properties['MessageDeduplicationId'];

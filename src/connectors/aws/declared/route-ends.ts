@@ -1,10 +1,7 @@
-import { tryParseObject } from '../../../base/json.js';
-import type { Tags } from '../../../core/message.js';
 import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { keyAsGroup, withRouteEnds } from '../../kit/resources/resource-tap.js';
-import type { ConnectorResources, Resource } from '../../kit/resources/resources.js';
-import { isTable } from '../../kit/schemas/read.js';
-import type { AwsConfig } from '../config.js';
+import { withRouteEnds } from '../../kit/resources/resource-tap.js';
+import type { ConnectorResources } from '../../kit/resources/resources.js';
+import type { AwsServices } from '../operation.js';
 import { BUS_KIND } from '../events/records.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { namespaceOf } from '../namespaces/namespaces.js';
@@ -16,21 +13,22 @@ const RETENTION = { MessageRetentionPeriod: '1209600' };
 const FIFO = { DeduplicationScope: 'messageGroup' };
 const EVERY_EVENT = { source: [{ exists: true }] };
 
-const GROUPS = {
-  withKey: keyAsGroup((key) => /^[!-~]{1,128}$/.test(key)),
-  needsKey: ({ name }: Resource) => name.endsWith(FIFO_SUFFIX),
-};
+const reader = async () => (await import('../portable/read.js')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
-export function withAwsRouteEnds(resources: ConnectorResources, config: AwsConfig): ConnectorResources {
+export function withAwsRouteEnds(resources: ConnectorResources, services: AwsServices): ConnectorResources {
   const queueFor = (source: string, name: string, attributes: object) => ({
     kind: 'sqs-queue',
-    definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(config, source)), attributes },
+    definition: { name, ...(prefixOfKey(source) !== '' && namespaceOf(services.config, source)), attributes },
   });
   return withRouteEnds(resources, {
-    'sqs-queue': GROUPS,
+    'sqs-queue': {
+      reader,
+      writer: async (request) => (await import('../portable/queue-writer.js')).queueWriter(services, request),
+    },
     'sns-topic': {
-      ...GROUPS,
+      reader,
+      writer: async (request) => (await import('../portable/topic-writer.js')).topicWriter(services, request),
       tap: {
         registryKinds: [TOPIC_KIND],
         partsOf({ source: topic, name }) {
@@ -45,9 +43,10 @@ export function withAwsRouteEnds(resources: ConnectorResources, config: AwsConfi
       },
     },
     'eventbridge-bus': {
+      reader: async () => (await import('../portable/read.js')).readEvent,
+      writer: async (request) => (await import('../portable/bus-writer.js')).busWriter(services, request),
       tap: {
         registryKinds: [BUS_KIND],
-        attributesOf: attributesOfEvent,
         partsOf: ({ source: bus, name }) => ({
           queue: queueFor(bus, name, RETENTION),
           join: {
@@ -58,11 +57,4 @@ export function withAwsRouteEnds(resources: ConnectorResources, config: AwsConfi
       },
     },
   });
-}
-
-/** An event's source and type, and the attributes that a message of another protocol has brought to the bus. */
-function attributesOfEvent(body: Uint8Array): Tags {
-  const { source, 'detail-type': type, attributes } = tryParseObject(Buffer.from(body).toString()) ?? {};
-  const all = Object.entries({ source, 'detail-type': type, ...(isTable(attributes) && attributes) });
-  return new Map(all.filter((entry): entry is [string, string] => typeof entry[1] === 'string'));
 }

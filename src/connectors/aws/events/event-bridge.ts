@@ -163,6 +163,7 @@ export class EventBridge implements RunningService {
       bus,
       event,
       senderId: message.clientId,
+      note: message.note,
       parent: { resource: queue, id: message.id },
     });
     return result.kind === 'failure' ? drop(result.reason) : result;
@@ -187,6 +188,7 @@ export class EventBridge implements RunningService {
       bus: key,
       event,
       senderId,
+      note: handOver.note,
       buses,
       parent: { resource: queue, id },
     });

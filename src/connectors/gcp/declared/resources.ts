@@ -32,10 +32,8 @@ import type { GcpServices } from '../services.js';
 import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { subscriptionDefinition, topicDefinition } from './schema.js';
-import { keyAsGroup, withRouteEnds } from '../../kit/resources/resource-tap.js';
+import { withRouteEnds } from '../../kit/resources/resource-tap.js';
 import { TOPIC_KIND } from '../registry/records.js';
-
-const ORDERING_KEY_BYTES_MAX = 1_024;
 
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string; readonly project?: string };
 type ServicesOf = (client: Client | undefined) => GcpServices;
@@ -88,9 +86,13 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
     'pubsub-subscription': { operations: operationsOf(servicesOf, SUBSCRIPTIONS) },
   });
   const { defaultProject } = servicesOf(undefined).config;
+  const portable = () => import('../messages/portable.js');
+  const reader = async () => (await portable()).readPortable;
   return withRouteEnds(running, {
+    'pubsub-subscription': { reader },
     'pubsub-topic': {
-      withKey: keyAsGroup((key) => Buffer.byteLength(key) <= ORDERING_KEY_BYTES_MAX),
+      reader,
+      writer: async (request) => (await portable()).portableWriter(servicesOf(request.client), request),
       tap: {
         registryKinds: [TOPIC_KIND],
         partsOf({ source, name }) {

@@ -11,6 +11,9 @@ import {
   writeMessageFields,
 } from '../wire/message-fields.js';
 import type { AttributeView, PublishedMessage } from '../wire/publish.js';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
+import { GCP_LIMITS } from '../config.js';
+import { isValidAttribute } from '../publisher/publish-checks.js';
 
 /**
  * A PubsubMessage as a broker message and back. The data is the body; everything else travels as origin bytes (an encoded
@@ -82,7 +85,7 @@ export function messageFields(message: StoredMessage, enqueuedAt: number, channe
     messageId: tags.get(MESSAGE_ID_TAG) ?? message.id,
     publishTime: Number.isNaN(stamped) ? enqueuedAt : stamped,
     orderingKey: tags.get(ORDERING_KEY_TAG) ?? channelKey,
-    attributes: new Map([...tags].filter(([key]) => !RESERVED_TAGS.has(key))),
+    attributes: new Map([...foreignAttributes(message)].filter(([key]) => !RESERVED_TAGS.has(key))),
   });
 }
 
@@ -107,7 +110,16 @@ export function messageOrderingKey(message: StoredMessage): string {
 /** The attributes of a message as filters see them. */
 export function messageAttributes(message: StoredMessage): ReadonlyMap<string, string> {
   const { origin } = message;
-  return origin?.protocol === GCP_PROTOCOL ? decodeMessageFields(origin.bytes).attributes : message.tags;
+  return origin?.protocol === GCP_PROTOCOL
+    ? decodeMessageFields(origin.bytes).attributes
+    : foreignAttributes(message);
+}
+
+function foreignAttributes(message: StoredMessage): ReadonlyMap<string, string> {
+  return tagsWithHeaders(
+    message,
+    (header, count) => count < GCP_LIMITS.attributesMax && isValidAttribute(...header),
+  );
 }
 
 function attributeBytes(attributes: readonly AttributeView[]): number {

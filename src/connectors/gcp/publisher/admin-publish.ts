@@ -13,7 +13,7 @@ import { publish } from './operations/publish.js';
 /** Most body bytes that are put into one Publish request. A larger message gets its own request. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 /** Attributes that the server adds on a topic with a schema. Those of a moved or saved message describe its old topic. */
-const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
+export const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
 
 /** Publishes the admin API's messages through the Publish operation. `services` are those of the request's client. */
 export async function publishForAdmin(

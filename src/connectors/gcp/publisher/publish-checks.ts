@@ -62,6 +62,12 @@ export function checkMessage({ data, attributes, orderingKey }: PublishedMessage
   }
 }
 
+export function isValidAttribute(name: string, value: string): boolean {
+  const key = Buffer.from(name);
+  const isValidKey = key.length > 0 && key.length <= GCP_LIMITS.attributeKeyBytesMax && !isReserved(key);
+  return isValidKey && Buffer.byteLength(value) <= GCP_LIMITS.attributeValueBytesMax;
+}
+
 const RESERVED = Buffer.from('goog');
 // Google's own clients send tracing context under this prefix.
 const CLIENT_PREFIX = Buffer.from('googclient_');

@@ -6,7 +6,7 @@ import type { KafkaConfig } from '../config.js';
 import { topicOfChannel } from '../topics/names.js';
 import { topicRulesOf, type TopicRules } from '../topics/topic-config.js';
 import { findTopic } from '../topics/topics.js';
-import { buildBatch } from '../wire/batch/build.js';
+import { singleBatchBytes } from '../wire/batch/build.js';
 import { KEY_TAG } from './tags.js';
 import { recordOfMessage, translator, type RecordContent } from './translator.js';
 
@@ -17,7 +17,7 @@ export function admittedBytes(topic: string, rules: TopicRules, record: RecordCo
       'invalid-argument',
       `Kafka topic '${topic}' is compacted, so every record needs a key. Set the key, or the attribute ${KEY_TAG}.`,
     );
-  const { length } = buildBatch([record]);
+  const length = singleBatchBytes(record);
   if (length <= rules.batchBytesMax) return length;
   throw new BrokerError(
     'invalid-argument',

@@ -1,9 +1,9 @@
 // A record's key and headers as the text tags that other protocols have. docs/cross-protocol.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
-import { keepingNumbers, stringifyMember } from '../../../base/exact-json.js';
 import { tryParseJson } from '../../../base/json.js';
 import type { RecordHeader } from '../wire/batch/record-cursor.js';
 import { asBuffer } from '../wire/bytes.js';
+import { headersInMetadata } from '../../kit/portable/metadata-headers.js';
 
 /** The tag that carries a record's key in other protocols. */
 export const KEY_TAG = 'kafka_key';
@@ -12,13 +12,11 @@ export const BINARY_KEY_TAG = 'kafka_key_base64';
 /** `true` for a record whose value is null. */
 export const TOMBSTONE_TAG = 'kafka_tombstone';
 /** All headers as JSON pairs of a name and a Base64 value or null. Present only if one tag for each header would lose something. */
-const HEADERS_TAG = 'kafka_headers';
+export const HEADERS_TAG = 'kafka_headers';
 const RESERVED: ReadonlySet<string> = new Set([KEY_TAG, BINARY_KEY_TAG, TOMBSTONE_TAG, HEADERS_TAG]);
 
 /** The header that carries a native message's metadata. AMQP's clients get the same one. */
 const METADATA_HEADER = 'x-kubemq-metadata';
-/** The metadata of a message from AMQP is a JSON object with its headers under this name. */
-const AMQP_HEADERS = 'amqp_headers';
 
 type Pairs = Iterable<readonly [string, string]>;
 
@@ -104,18 +102,5 @@ function exactHeaders(text: string): RecordHeader[] | undefined {
 /** AMQP's headers become headers, with JSON for a value that is not text. */
 function metadataTags(metadata: string): Pairs {
   if (metadata === '') return [];
-  const envelope = metadata.startsWith(`{"${AMQP_HEADERS}":{`)
-    ? keepingNumbers(tryParseJson(metadata) as object | undefined, metadata)
-    : undefined;
-  const [headers, ...others] = Object.values(envelope ?? {}) as unknown[];
-  try {
-    if (typeof headers === 'object' && headers !== null && others.length === 0)
-      return Object.entries(headers).map(([name, value]) => [
-        name,
-        typeof value === 'string' ? value : stringifyMember(headers, name),
-      ]);
-  } catch {
-    // A value is nested too deeply to be written again, so the text stays as it is.
-  }
-  return [[METADATA_HEADER, metadata]];
+  return headersInMetadata(metadata) ?? [[METADATA_HEADER, metadata]];
 }

@@ -8,7 +8,7 @@ import type {
   UnpackedRecord,
 } from '../../../core/message.js';
 import { recordIdOf, topicOfChannel } from '../topics/names.js';
-import { buildBatch } from '../wire/batch/build.js';
+import { buildBatch, type BatchOptions } from '../wire/batch/build.js';
 import { readBatchHeader } from '../wire/batch/header.js';
 import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
 import { partsOfTags, tagsOfParts } from './tags.js';
@@ -21,13 +21,11 @@ const NO_BYTES = new Uint8Array(0);
 export type RecordContent = Omit<KafkaRecord, 'offset'>;
 
 /** The origin is a batch of the one record, with an empty value in place of one that is not null. */
-export function messageOfRecord({
-  key,
-  value,
-  headers,
-  timestamp,
-}: RecordContent): Pick<OutgoingMessage, 'body' | 'origin'> {
-  const bytes = buildBatch([{ key, value: value && NO_BYTES, headers, timestamp }]);
+export function messageOfRecord(
+  { key, value, headers, timestamp }: RecordContent,
+  options?: BatchOptions,
+): Pick<OutgoingMessage, 'body' | 'origin'> {
+  const bytes = buildBatch([{ key, value: value && NO_BYTES, headers, timestamp }], options);
   return { body: value ?? NO_BYTES, origin: { protocol: FORMAT, bytes } };
 }
 

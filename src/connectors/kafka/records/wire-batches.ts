@@ -1,8 +1,8 @@
 import { NO_PRODUCER, type BatchPage, type StoredBatch } from '../../../core/batch-types.js';
 import { buildBatch } from '../wire/batch/build.js';
 import { buildControlBatch } from '../wire/batch/control.js';
-import { AT, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.js';
-import { recordOfMessage } from './translator.js';
+import { AT, readBatchHeader, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.js';
+import { FORMAT, recordOfMessage } from './translator.js';
 
 /** A log is never truncated when its leader changes, so clients need not tell leaders apart. */
 export const LEADER_EPOCH = 0;
@@ -24,7 +24,15 @@ const ABORT_MARKER: Omit<StoredBatch, 'producerId' | 'offset'> = {
 export function wireBatchOf(batch: StoredBatch): Uint8Array {
   const { kind, offset: baseOffset, body, message, storedAt } = batch;
   const place = { baseOffset, partitionLeaderEpoch: LEADER_EPOCH };
-  if (message !== undefined) return buildBatch([recordOfMessage(message, body, storedAt)], place);
+  if (message !== undefined) {
+    const record = recordOfMessage(message, body, storedAt);
+    const isLogAppendTime =
+      message.origin?.protocol === FORMAT && readBatchHeader(message.origin.bytes).isLogAppendTime;
+    return buildBatch(
+      [record],
+      isLogAppendTime ? { ...place, isLogAppendTime, maxTimestamp: record.timestamp } : place,
+    );
+  }
   if (kind === 'commit' || kind === 'abort') {
     const { producerId, producerEpoch } = batch;
     return buildControlBatch({ outcome: kind, producerId, producerEpoch, timestamp: storedAt, ...place });

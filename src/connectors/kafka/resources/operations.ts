@@ -15,10 +15,11 @@ import { storedResources } from './collections.js';
 import { brokerErrorOf } from './errors.js';
 import { groupActions } from './groups.js';
 import { publishing } from './publish.js';
+import { portableWriter, readPortable } from '../records/portable.js';
 
 /** The resources with the operations that change them. The configuration acts without a client, through `own`. */
 export function runningResources(
-  { ownBroker: own, clock }: ServerContext,
+  { ownBroker: own, clock, ids }: ServerContext,
   shared: Shared,
 ): ConnectorResources {
   const { topics, groups, config } = shared;
@@ -60,11 +61,15 @@ export function runningResources(
       return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
     },
   };
+  let turn = 0;
   return withOperations(storedResources(own.registry), brokerErrorOf, {
     'kafka-topic': {
       operations,
       ...publishing(shared, clock),
-      routeEnd: { withKey: (key) => ({ properties: { key } }) },
+      routeEnd: {
+        reader: async () => readPortable,
+        writer: async (request) => portableWriter(shared, { clock, ids }, request, turn++),
+      },
     },
     'kafka-group': groupActions(groups),
   });

@@ -88,11 +88,16 @@ export class ResourceManager {
     );
   }
 
-  /** Whether one connector has both kinds. */
-  haveOneConnector(...kinds: readonly [string, string]): boolean {
-    return this.#connectors.some(({ collections }) =>
-      kinds.every((kind) => collections.some((one) => one.kind === kind)),
+  get patterns(): ConnectorResources['patterns'] {
+    return this.#connectors.find(({ patterns }) => patterns !== undefined)?.patterns;
+  }
+
+  /** Converts what a kind's connector has thrown. */
+  brokerErrorOf(kind: string, caught: unknown): BrokerError {
+    const connector = this.#connectors.find(({ collections }) =>
+      collections.some((one) => one.kind === kind),
     );
+    return connector?.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
   }
 
   /** The resource that a channel name stands for, whoever may see it. Aliases are not followed. */
@@ -194,7 +199,6 @@ export class ResourceManager {
       const text = 'Resources can be changed only on the node that leads the controller partition.';
       throw new BrokerError('unavailable', text);
     }
-    const connector = this.#connectors.find(({ collections }) => collections.includes(collection));
     if (collection.operations === undefined) {
       if (!this.isRunning(kind)) throw notRunning();
       const text = `Resources of the kind ${kind} cannot be created, changed or deleted on their own.`;
@@ -203,7 +207,7 @@ export class ResourceManager {
     try {
       return await change(collection.operations);
     } catch (caught) {
-      throw connector?.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
+      throw this.brokerErrorOf(kind, caught);
     }
   }
 }

@@ -1,8 +1,7 @@
-import { createHash } from 'node:crypto';
 import * as v from 'valibot';
 import { BrokerError } from '../../../core/errors.js';
 import type { Actor, ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
-import type { KeyFields, RouteEnd, Tap, TapKey } from './route-ends.js';
+import type { RouteEnd, Tap, TapKey } from './route-ends.js';
 
 const ROUTES: Actor = { client: undefined, senderId: 'route' };
 
@@ -13,7 +12,7 @@ interface TapPart {
 }
 
 /** A tap that consists of the protocol's own resources. */
-export interface TapPlan extends Pick<Tap, 'registryKinds' | 'attributesOf'> {
+export interface TapPlan extends Pick<Tap, 'registryKinds'> {
   /** The queue, and what joins it to the source unless it is a subscription itself. It must work without the source. */
   partsOf(key: TapKey): { readonly queue: TapPart; readonly join?: TapPart };
 }
@@ -32,11 +31,6 @@ export function withRouteEnds(
     return { ...collection, routeEnd: { ...routeEnd, ...(tap && { tap: tapOf(resources, tap) }) } };
   });
   return { ...resources, collections };
-}
-
-/** Passes a key on as a group. One that the protocol does not allow is replaced by its hash, which keeps its order. */
-export function keyAsGroup(isAllowed: (key: string) => boolean): (key: string) => KeyFields {
-  return (key) => ({ groupId: isAllowed(key) ? key : createHash('sha256').update(key).digest('hex') });
 }
 
 function tapOf(resources: ConnectorResources, plan: TapPlan): Tap {
@@ -67,7 +61,6 @@ function tapOf(resources: ConnectorResources, plan: TapPlan): Tap {
   };
   return {
     registryKinds: plan.registryKinds,
-    attributesOf: plan.attributesOf,
     async open(key) {
       const { queue, join } = plan.partsOf(key);
       const { channel } = await create(queue);

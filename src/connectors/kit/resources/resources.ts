@@ -10,7 +10,7 @@ import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/r
 import { readPage } from './listing.js';
 import { nameOfKey } from '../access/namespaces.js';
 import type { KindDescription } from './resource-kinds.js';
-import type { RouteEnd } from './route-ends.js';
+import type { PatternCompiler, RouteEnd } from './route-ends.js';
 
 /** How many registry entries `each` reads at a time. */
 const ENTRIES_PER_READ = 200;
@@ -22,6 +22,8 @@ export interface ConnectorResources {
   find(channel: ChannelName): Resource | undefined;
   /** Decode the protocol's envelopes and schemas for display, search and waits. They need no running connector. */
   readonly decoders?: readonly BodyDecoder[];
+  /** Imports the language in which routes filter bodies. One connector has it, whether or not it runs. */
+  readonly patterns?: () => Promise<PatternCompiler>;
   /** Converts what the protocol's operations throw. Absent: they throw BrokerError. */
   readonly brokerErrorOf?: ((caught: unknown) => BrokerError) | undefined;
 }
@@ -60,7 +62,7 @@ export interface ResourceCollection {
   readonly records?: RecordFormat;
   /** Of a kind with the role `reader`. Absent while the connector is not running on this node. */
   readonly readers?: ReaderOperations | undefined;
-  /** Absent: a route reads its queue or logs, and passes a key to it as an attribute. */
+  /** Absent: a route reads and writes its queue or log as a native one. */
   readonly routeEnd?: RouteEnd | undefined;
 }
 
@@ -95,6 +97,7 @@ export interface Resource {
     readonly channels: readonly ChannelName[];
     backlog(): number;
     problem(): string | undefined;
+    readonly isPaused?: boolean;
   };
   /** Of a resource that sends by itself at set times: the next few after `now`, in Unix ms. */
   readonly nextTimes?: (now: number) => readonly number[];

@@ -1,36 +1,49 @@
-// What routes need from a kind of resource besides `publish` and `format`. See docs/adr/0057-routes.md.
+// What routes need from a kind of resource. See docs/adr/0061-routes-transfer.md.
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { PublishRequest, Resource, TopicMessage } from './resources.js';
-import type { Tags } from '../../../core/message.js';
+import type { StoredMessage } from '../../../core/message.js';
+import type { PortableMessage } from '../portable/message.js';
+import type { PortableWriter, WriterRequest } from '../portable/writer.js';
+import type { Resource } from './resources.js';
+
+/** Begins the names of the queues and subscriptions that taps create. */
+export const TAP_PREFIX = 'polymq-route-';
+const TAP_NAME = new RegExp(`${TAP_PREFIX}[\\da-f]{16}`);
+
+/** Whether a name, key or channel is that of a tap's queue, to which no policy or limit of a user applies. */
+export function isTapName(name: string): boolean {
+  return TAP_NAME.test(name);
+}
+
+/** Reads a message as the clients of `resource` see it. `channel` is the queue, message group or log that holds it. */
+export type PortableReader = (
+  message: StoredMessage,
+  place: { readonly resource: Resource; readonly channel: ChannelName; readonly storedAt: number },
+) => PortableMessage;
+
+/** Compiles a pattern for JSON bodies, or throws `invalid-argument`. The result says why a body does not match, or gives undefined. */
+export type PatternCompiler = (pattern: string) => (body: Uint8Array) => string | undefined;
 
 export interface RouteEnd {
   /** Finds a resource by its name in access rules where `ConnectorResources.find` does not, such as an exchange. */
   readonly find?: (channel: ChannelName) => Resource | undefined;
   /** The id that a resource of this kind would have under this name, if that is not the name without the protocol's prefix. */
   readonly idOf?: (channel: ChannelName) => string | undefined;
-  /**
-   * For a target that stores a message in its other queues although one refuses it: the queues that each message would reach. A route
-   * waits for room in them, because every retry would repeat the message in the others.
-   */
-  readonly queuesReached?: (request: PublishRequest) => Promise<readonly (readonly ChannelName[])[]>;
   /** Why a name of this kind can never be a route's source or target, as the end of a sentence. Undefined for any other name. */
   readonly nameProblem?: (channel: ChannelName, side: 'source' | 'target') => string | undefined;
   /** For a source whose messages are not stored in a queue or in logs that a route can read. */
   readonly tap?: Tap;
-  /** The fields that carry a message's key to this target. Absent, or undefined as the result: the key becomes an attribute. */
-  readonly withKey?: (key: string, target: Resource) => KeyFields | undefined;
-  /** Whether the target refuses a message without a key. */
-  readonly needsKey?: (target: Resource) => boolean;
+  /** Imports the reader of its messages, or of those in its tap. Absent: they are read as native ones. */
+  readonly reader?: () => Promise<PortableReader>;
+  /** Absent: messages are stored in its queue or log as native ones. */
+  readonly writer?: (request: WriterRequest) => Promise<PortableWriter>;
 }
-
-export type KeyFields = Pick<TopicMessage, 'groupId' | 'routingKey' | 'properties'>;
 
 /** Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader, and checks no access. */
 export interface Tap {
   /** The registry kinds whose changes can create or delete a source. */
   readonly registryKinds: readonly string[];
-  /** For a source whose messages have their attributes in the body. Absent: the queue's format shows them. */
-  readonly attributesOf?: ((body: Uint8Array) => Tags) | undefined;
+  /** `open` can give an open tap another source. */
+  readonly isMovable?: boolean;
   /** Creates what is missing, and resolves with the queue once every later message reaches it. */
   open(key: TapKey): Promise<ChannelName>;
   /** Whether the source's messages still reach the queue. */

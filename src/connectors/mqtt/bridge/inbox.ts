@@ -157,6 +157,7 @@ export class Inbox {
       this.#publisher.publish({
         message: messageFrom(bridged, expiresAt),
         clientId: stored.clientId,
+        note: stored.note,
         id: stored.hasOwnId ? stored.id : undefined,
         toExchange: 'never',
         fromInbox: delivery,

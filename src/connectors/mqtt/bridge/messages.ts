@@ -12,7 +12,7 @@ export function isTopic(text: string): boolean {
 
 /** The copies of a message for the exchange's queues. Of two user properties with one name, the first counts, as in RabbitMQ. */
 export function exchangeCopiesOf(exchange: BridgedExchange, source: CopySource): BridgedCopies {
-  const { message, clientId, id, provenance, now } = source;
+  const { message, clientId, note, id, provenance, now } = source;
   const { contentType, correlationData, responseTopic, user = [] } = readForwarded(message.forwarded);
   const attributes = new Map<string, string>();
   for (const [name, value] of user) if (!attributes.has(name)) attributes.set(name, value);
@@ -20,7 +20,7 @@ export function exchangeCopiesOf(exchange: BridgedExchange, source: CopySource):
   const seconds = secondsLeft(message, now);
   return exchange.route(
     { topic, body, isDurable: qos > 0, contentType, correlationData, responseTopic, attributes },
-    { clientId, id, provenance, expirationMs: seconds === undefined ? undefined : seconds * 1000 },
+    { clientId, note, id, provenance, expirationMs: seconds === undefined ? undefined : seconds * 1000 },
   );
 }
 

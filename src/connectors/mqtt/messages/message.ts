@@ -1,5 +1,5 @@
 /** An application message, and how its copies are stored in queues. */
-import type { Origin, StoredMessage, Tags } from '../../../core/message.js';
+import type { Origin, StoredMessage } from '../../../core/message.js';
 import { topicProblem, textProblem } from '../topics/filters.js';
 import { FIELD_BYTES_MAX, Fields, withValidCharacters } from '../wire/fields.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';
@@ -109,7 +109,7 @@ export function copyOf(stored: StoredMessage, topic: string): Copy {
 }
 
 /** Makes each name and value a string that every client accepts, by replacing control characters and cutting what is too long. */
-export function userPropertiesOf(tags: Tags): readonly UserProperty[] {
+export function userPropertiesOf(tags: Iterable<readonly [string, string]>): readonly UserProperty[] {
   return Array.from(tags, ([name, value]) => [fitted(name), fitted(value)]);
 }
 

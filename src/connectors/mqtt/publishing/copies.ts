@@ -8,6 +8,7 @@ import type { Subscriber } from './subscriber.js';
 export interface CopySource {
   readonly message: Message;
   readonly clientId: string;
+  readonly note?: string | undefined;
   readonly id: string | undefined;
   readonly provenance: Provenance | undefined;
   readonly now: number;
@@ -18,13 +19,14 @@ export function queuedCopy(
   subscriber: Subscriber,
   options: CopyOptions,
 ): OutgoingMessage {
-  const { message, clientId, id, provenance, now } = source;
+  const { message, clientId, note, id, provenance, now } = source;
   const expires = message.expiresAt > 0 && subscriber.expiresInQueue(options.qos);
   return {
     channel: subscriber.channel,
     body: message.payload,
     id,
     clientId,
+    note,
     origin: originOf(message, options),
     policy: expires ? { expirationMs: Math.max(message.expiresAt - now, 0) } : undefined,
     transient: options.qos === 0,

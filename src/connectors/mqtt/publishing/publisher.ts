@@ -15,11 +15,14 @@ import { topicChannel } from '../topics/names.js';
 import { DirectCopy, queuedCopy, QueuedCopies, type CopySource } from './copies.js';
 import { optionsFor, qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
 import { PublishTrace } from './trace.js';
+import type { Writer } from '../store/writer.js';
 
 export interface Publication {
   readonly message: Message;
   /** Who publishes, in traces and in the stored copies. */
   readonly clientId: string;
+  /** See `OutgoingMessage.note`. */
+  readonly note?: string | undefined;
   /** Its subscriptions with No Local do not get the message. */
   readonly sender?: Subscriber | undefined;
   /** Absent: the message gets an id only if it is traced. */
@@ -74,13 +77,13 @@ export class Publisher {
       });
   }
 
-  publish(publication: Publication): void {
-    const { context, retained, recent, writer, counters } = this.#parts;
-    const { message, clientId, state, fromInbox } = publication;
+  publish(publication: Publication, writer: Pick<Writer, 'write'> = this.#parts.writer): void {
+    const { context, retained, recent, counters } = this.#parts;
+    const { message, clientId, note, state, fromInbox } = publication;
     const now = context.clock.now();
     const id = publication.id ?? (context.events.isObserved ? context.ids.uuid() : undefined);
     const trace = this.#traceOf(message, id, now);
-    const source = { message, clientId, id, provenance: trace?.provenance, now };
+    const source = { message, clientId, note, id, provenance: trace?.provenance, now };
     let bridged: BridgedCopies | undefined;
     let change: RetainedChange | undefined;
     try {
@@ -163,6 +166,15 @@ export class Publisher {
     }
   }
 
+  /** The queues of the bridged exchange that a message would reach. */
+  exchangeQueuesOf(message: Message): readonly ChannelName[] {
+    const { bridge, clock } = this.#parts.context;
+    if (bridge?.exchange === undefined) return [];
+    const source = { message, clientId: '', id: undefined, provenance: undefined, now: clock.now() };
+    const { messages, appends } = exchangeCopiesOf(bridge.exchange, source);
+    return [...messages, ...appends].map(({ channel }) => channel);
+  }
+
   /** Where a message would go. */
   preview(message: Message): readonly Destination[] {
     const may = this.#readersOf(message.topic);
@@ -174,14 +186,8 @@ export class Publisher {
         refusalOf(subscription, undefined, may) ?? (isReached ? undefined : NOT_CONNECTED.reason);
       return { channel: subscriber.channel, via: filter, reason };
     });
-    const { exchange, plan } = context.bridge ?? {};
-    if (exchange === undefined) return subscribers;
-    const source = { message, clientId: '', id: undefined, provenance: undefined, now: context.clock.now() };
-    const { messages, appends } = exchangeCopiesOf(exchange, source);
-    return [
-      ...subscribers,
-      ...[...messages, ...appends].map(({ channel }) => ({ channel, via: plan?.exchange })),
-    ];
+    const via = context.bridge?.plan?.exchange;
+    return [...subscribers, ...this.exchangeQueuesOf(message).map((channel) => ({ channel, via }))];
   }
 
   /** Sends a new subscription its retained messages, no faster than the client reads them. */

@@ -11,9 +11,10 @@ interface TapRecord {
   readonly owner: string | undefined;
 }
 
-/** The queues into which routes have a filter's messages copied. They follow the registry, and have no limit and no expiry. */
+/** The queues into which routes have a filter's messages copied. They follow the registry, and their messages do not expire. */
 export class Taps implements Tap {
   readonly registryKinds = [];
+  readonly isMovable = true;
   readonly #parts: Parts;
   readonly #active = new Map<ChannelName, Subscription>();
 

@@ -41,6 +41,8 @@ function basicsOf(kind: Kind, id: string, channel: ChannelName) {
   return { kind, id, name: id, channel, type, role, usesLog: false };
 }
 
+const reader = async () => (await import('./portable.js')).readPortable;
+
 /** A topic or a filter. In the topology, a topic leads to the filters with wildcards that match it. */
 function topicResource(name: string, services: Services | undefined): Resource {
   const links = (): readonly ResourceLink[] =>
@@ -221,8 +223,8 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
         routeEnd: isEnabled ? { nameProblem } : {},
       },
       collection(RETAINED, retainedTopics, (id) => services?.parts.retained.get(id), retainedResource),
-      { ...sessions, routeEnd: { idOf: sessionIdOf } },
-      { ...shares, routeEnd: { idOf: sharedSubscriptionIdOf } },
+      { ...sessions, routeEnd: { idOf: sessionIdOf, reader } },
+      { ...shares, routeEnd: { idOf: sharedSubscriptionIdOf, reader } },
     ],
     find(channel) {
       const topic = topicOfChannel(channel);

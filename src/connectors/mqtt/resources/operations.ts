@@ -27,6 +27,7 @@ import { readResources } from './collections.js';
 import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
 import { messageOf, previewOf, publishAs, publisherOf } from './publish.js';
 import { nameProblem } from './route-names.js';
+import { portableWriter, readPortable } from './portable.js';
 
 export function runningResources(services: Services): ConnectorResources {
   const stored = readResources(services.parts.context.ownBroker, true, services);
@@ -39,7 +40,12 @@ export function runningResources(services: Services): ConnectorResources {
     [TOPIC]: {
       publish: publisherOf(services),
       preview: previewOf(services),
-      routeEnd: { tap: services.taps, nameProblem },
+      routeEnd: {
+        tap: services.taps,
+        nameProblem,
+        reader: async () => readPortable,
+        writer: async (request) => portableWriter(services, request),
+      },
     },
     [RETAINED]: { operations: retainedOperations(services, current) },
     [SESSION]: { operations: sessionOperations(services) },

@@ -20,7 +20,21 @@ function invalid(text: string): BrokerError {
   return new BrokerError('invalid-argument', text);
 }
 
-/** Checks a message of the admin API or of a route as a client's would be checked. Throws `invalid-argument`. */
+export function checkUserProperties(pairs: readonly (readonly [string, string])[]): void {
+  if (pairs.flat().some((text) => Buffer.byteLength(text) > FIELD_BYTES_MAX))
+    throw invalid(
+      `The name and the value of a user property can each have at most ${FIELD_BYTES_MAX} bytes.`,
+    );
+}
+
+export function checkPacketSize(bytes: number, bytesMax: number): void {
+  if (bytes > bytesMax)
+    throw invalid(
+      `The message exceeds ${bytesMax} bytes (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES).`,
+    );
+}
+
+/** Checks a message of the admin API as a client's would be checked. Throws `invalid-argument`. */
 export function messageOf({ parts }: Services, topic: string, given: TopicMessage): Message {
   const { capabilities } = parts.config;
   const {
@@ -49,10 +63,7 @@ export function messageOf({ parts }: Services, topic: string, given: TopicMessag
     (correlation.toString('base64') !== correlationData || correlation.length > FIELD_BYTES_MAX)
   )
     throw invalid(`correlationData must be at most ${FIELD_BYTES_MAX} bytes in Base64.`);
-  if ([...given.tags].flat().some((text) => Buffer.byteLength(text) > FIELD_BYTES_MAX))
-    throw invalid(
-      `The name and the value of a user property can each have at most ${FIELD_BYTES_MAX} bytes.`,
-    );
+  checkUserProperties([...given.tags]);
   const tags = new Map([...given.tags].filter(([name]) => name !== TOPIC_TAG));
   const forwarded = encodeProperties({
     contentType,
@@ -60,10 +71,10 @@ export function messageOf({ parts }: Services, topic: string, given: TopicMessag
     correlationData: correlation,
     user: userPropertiesOf(tags),
   });
-  if (given.body.length + forwarded.length + Buffer.byteLength(topic) > capabilities.maxPacketSizeBytes)
-    throw invalid(
-      `The message exceeds ${capabilities.maxPacketSizeBytes} bytes (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES).`,
-    );
+  checkPacketSize(
+    given.body.length + forwarded.length + Buffer.byteLength(topic),
+    capabilities.maxPacketSizeBytes,
+  );
   const seconds = expiry === undefined ? undefined : Number(expiry);
   const expiresAt = expiryOf(seconds, capabilities.maxMessageExpirySeconds, parts.context.clock.now());
   return {

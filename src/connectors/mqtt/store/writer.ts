@@ -37,7 +37,7 @@ function bytesOf({ body, origin }: OutgoingMessage): number {
 export class Writer {
   readonly #broker: Broker;
   readonly #state: StateMap;
-  readonly #onRefusedCopy: (error: BrokerError) => void;
+  readonly onRefusedCopy: (error: BrokerError) => void;
   #waiting: Write[] = [];
   /** Of the batch that is under way. */
   readonly #refused = new Set<OutgoingMessage>();
@@ -46,7 +46,7 @@ export class Writer {
   constructor(broker: Broker, state: StateMap, onRefusedCopy: (error: BrokerError) => void) {
     this.#broker = broker;
     this.#state = state;
-    this.#onRefusedCopy = onRefusedCopy;
+    this.onRefusedCopy = onRefusedCopy;
   }
 
   write(write: Write): void {
@@ -132,7 +132,7 @@ export class Writer {
       if (outcome.ok) {
         if (isState) this.#state.stored(message, outcome);
       } else if (!isState && (outcome.error.kind === 'limit' || outcome.error.kind === 'not-found')) {
-        this.#onRefusedCopy(outcome.error);
+        this.onRefusedCopy(outcome.error);
         if (outcome.error.kind === 'limit') this.#refused.add(message);
       } else failure = outcome.error;
     }

@@ -94,13 +94,13 @@ export async function prepareSettlement(
       'amqp:link:message-size-exceeded',
       `The changed properties would take ${changed.propertyBytes} bytes, and the limit is ${CHANGED_PROPERTY_BYTES_MAX}.`,
     );
-  const { clientId, policy, priority } = held.message;
+  const { clientId, note, policy, priority } = held.message;
   const reason =
     outcome === 'reject' ? as.text(properties.get(DEAD_LETTER_REASON))?.slice(0, 200) : undefined;
   return {
     token,
     outcome,
-    replacement: { ...changed.content, clientId, policy, priority },
+    replacement: { ...changed.content, clientId, note, policy, priority },
     report: { reason },
   };
 }

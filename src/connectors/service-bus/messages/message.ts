@@ -12,6 +12,7 @@ import { bufferOf, encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionL
 import type { BrokerFacts, OtherSections } from './origin.js';
 import { changedEnvelope, changedFields, encodeEnvelope, readEnvelope } from './system-properties.js';
 import { systemPropertiesOf, type Envelope, type SystemProperties } from './system-properties.js';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
 
 /** In each part, an entry that is present is set, or removed if its value is undefined. */
 export interface MessageChanges {
@@ -69,9 +70,9 @@ export class ServiceBusMessage {
     return message;
   }
 
-  /** `channel` is the queue or message group that holds it. A message of another protocol gets its tags as application properties. */
+  /** `channel` is the queue or message group that holds it. A message of another protocol gets its tags and headers as application properties. */
   static fromStored(
-    stored: Pick<StoredMessage, 'id' | 'body' | 'origin' | 'tags'>,
+    stored: Pick<StoredMessage, 'id' | 'body' | 'origin' | 'tags'> & { readonly metadata?: string },
     channel: string,
   ): ServiceBusMessage {
     const { id, origin } = stored;
@@ -83,7 +84,7 @@ export class ServiceBusMessage {
       message = new ServiceBusMessage({ id, body: { form, bytes }, sections, facts });
     } else {
       const applicationProperties = Array.from(
-        stored.tags,
+        tagsWithHeaders(stored),
         ([name, value]) => [name, of.string(value)] as const,
       );
       message = ServiceBusMessage.#ofData(id, bytes).with({ applicationProperties });

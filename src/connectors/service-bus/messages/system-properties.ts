@@ -16,6 +16,7 @@ export interface SystemProperties {
   readonly sessionId?: string | undefined;
   readonly replyToSessionId?: string | undefined;
   readonly contentType?: string | undefined;
+  readonly contentEncoding?: string | undefined;
   readonly partitionKey?: string | undefined;
   readonly viaPartitionKey?: string | undefined;
   /** Undefined: unlimited. */
@@ -91,6 +92,7 @@ export function systemPropertiesOf(envelope: Envelope): SystemProperties {
     sessionId: properties.groupId,
     replyToSessionId: properties.replyToGroupId,
     contentType: properties.contentType,
+    contentEncoding: properties.contentEncoding,
     partitionKey: as.text(annotations.get(PARTITION_KEY)),
     viaPartitionKey: as.text(annotations.get(VIA_PARTITION_KEY)),
     timeToLiveMs: timeToLiveOf(envelope),
@@ -122,6 +124,7 @@ export function changedEnvelope(envelope: Envelope, changes: SystemProperties): 
   };
   set('messageId', { messageId: text(changes.messageId) });
   set('correlationId', { correlationId: text(changes.correlationId) });
+  set('contentEncoding', { contentEncoding: changes.contentEncoding });
   set('to', { to: changes.to });
   set('replyTo', { replyTo: changes.replyTo });
   set('label', { subject: changes.label });

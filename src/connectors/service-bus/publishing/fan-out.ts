@@ -5,6 +5,7 @@ import { deadLetteredFor } from '../messages/dead-letters.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { matchRules, type RuleMiss } from '../rules/match.js';
 import { channelFor, deadLetterTo, outgoingTo, type Sending } from './outgoing.js';
+import { isTapName } from '../../kit/resources/route-ends.js';
 
 /** How many of a subscription's rules a reason names. */
 const EXPLAINED_RULES_MAX = 5;
@@ -43,6 +44,10 @@ export function fanOut(given: ServiceBusMessage, request: FanOutRequest): FanOut
     const { status, deadLetteringOnFilterEvaluationExceptions: keepsFailures } = subscription.settings;
     if (status === 'Disabled' || status === 'SendDisabled') {
       copies.miss(subscription, 'inactive-subscriber', `the subscription's status is ${status}`);
+      continue;
+    }
+    if (isCapped && isTapName(subscription.channel)) {
+      copies.add(subscription, given);
       continue;
     }
     const match = matchRules(subscription.rules, view, { ids, explain });

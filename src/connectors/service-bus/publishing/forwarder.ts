@@ -37,7 +37,8 @@ export class Forwarder {
     const { context, router } = this.#parts;
     const message = ServiceBusMessage.fromStored(delivery.message, delivery.channel);
     const provenance = context.events.isObserved ? { source: queue, parentId: message.messageId } : undefined;
-    const sending = { clientId: delivery.message.clientId, now: context.clock.now(), provenance };
+    const { clientId, note } = delivery.message;
+    const sending = { clientId, note, now: context.clock.now(), provenance };
     if (source.kind === 'topic') {
       await this.#replace(
         delivery,

@@ -7,6 +7,7 @@ import type { ServiceBusMessage } from '../messages/message.js';
 /** Who stores a message, and when. */
 export interface Sending {
   readonly clientId: string;
+  readonly note?: string | undefined;
   readonly now: number;
   readonly provenance?: Provenance | undefined;
 }
@@ -30,7 +31,7 @@ function duplicateKeyOf({ settings }: Entity, { content, system }: ServiceBusMes
 export function outgoingTo(
   entity: Entity,
   message: ServiceBusMessage,
-  { clientId, now, provenance }: Sending,
+  { clientId, note, now, provenance }: Sending,
 ): OutgoingMessage {
   const { id, body, origin } = message.content;
   const delayMs = delayOf(message, now);
@@ -41,6 +42,7 @@ export function outgoingTo(
     body,
     origin,
     clientId,
+    note,
     policy:
       delayMs === 0 && expirationMs === undefined
         ? undefined
@@ -54,9 +56,9 @@ export function outgoingTo(
 export function deadLetterTo(
   channel: ChannelName,
   message: ServiceBusMessage,
-  { clientId, provenance }: Sending,
+  { clientId, note, provenance }: Sending,
 ): OutgoingMessage {
-  return { channel, ...message.content, clientId, provenance };
+  return { channel, ...message.content, clientId, note, provenance };
 }
 
 /** The limits of one journal entry, which are well below the core's. */

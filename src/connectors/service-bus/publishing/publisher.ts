@@ -108,6 +108,12 @@ export class Publisher {
     }
   }
 
+  /** Like `publish`, but the caller stores the copies. */
+  copiesOf({ clientId }: Sender, { entity, messages }: Prepared, note: string): readonly OutgoingMessage[] {
+    this.#onSent(entity, messages.length);
+    return this.#router.route(entity, messages, { clientId, note, now: this.#context.clock.now() }).sends;
+  }
+
   /** Stores the messages together with `rest`, or nothing. */
   async commit(
     client: Sender,

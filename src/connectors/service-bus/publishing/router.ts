@@ -66,6 +66,7 @@ export class Router {
       ids,
       explains,
       clientId,
+      note: given.note,
       now,
       provenance,
       sequenceNumber: given.sequenceNumber,

@@ -26,6 +26,7 @@ import { QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
 import { previewing, publishing } from './publish.js';
 import { ruleOf } from './rule-definitions.js';
 import { withServiceBusRouteEnds } from './route-ends.js';
+import { portableWriter } from './portable.js';
 
 interface EntityDefinition extends Definition {
   readonly name: string;
@@ -68,7 +69,7 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     [SUBSCRIPTION]: { operations: operationsOf('subscription', subscriptionDefinition) },
     [RULE]: { operations: ruleOperations(context, shared) },
   });
-  return withServiceBusRouteEnds(running, context.ownBroker.registry);
+  return withServiceBusRouteEnds(running, async (request) => portableWriter(context, shared, request));
 }
 
 function ruleOperations(

@@ -35,7 +35,7 @@ export function publishing(context: ServerContext, { publisher }: Shared): Publi
 }
 
 /** A message that is too large is invalid, which tells it from a full queue. */
-function brokerErrorOf(caught: unknown): BrokerError {
+export function brokerErrorOf(caught: unknown): BrokerError {
   const isTooLarge =
     caught instanceof ServiceBusError && caught.condition === 'amqp:link:message-size-exceeded';
   return isTooLarge

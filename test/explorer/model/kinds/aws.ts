@@ -13,7 +13,7 @@ import {
 } from '../copy.js';
 import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
 
-export const SQS_ATTRIBUTES_MAX = 10;
+const SQS_ATTRIBUTES_MAX = 10;
 const SNS_BYTES_MAX = MIB / 4;
 
 const PATTERNS: Readonly<Record<Filter, object>> = {

@@ -5,7 +5,7 @@ import { amqpRefuses } from './amqp.js';
 import { sqsRefuses } from './aws.js';
 import { nativeRefuses } from './native.js';
 
-export const HOPS_MAX = 16;
+const HOPS_MAX = 16;
 
 const canBeEnd = (kind: Kind): boolean =>
   kind.role !== 'alias' && kind.channel !== undefined && (kind.define !== undefined || kind.role === 'topic');
@@ -27,12 +27,21 @@ function move(route: Resource, copy: Copy, model: Model): void {
     !copy.hasAddedAttributes || protocol !== 'aws',
     'attributes that the model does not list do not decide',
   );
+  const isCopied = model.kind(route.from!).role !== 'queue';
+  const isDirect = copy.copiedBetween?.at(-1) === route.from && copy.diedIn === undefined;
+  const topics = isDirect ? copy.copiedBetween! : [route.from!];
+  // The target has had this message, so it would be an echo.
+  if (isCopied && topics.includes(target.name)) return;
   const key = route.key ?? copy.key;
-  const subscriptions = model.all('servicebus-subscription').filter(({ from }) => from === target.name);
-  const needsKey = [target, ...subscriptions].some(({ isGrouped }) => isGrouped);
+  const hasSessions = model
+    .all('servicebus-subscription')
+    .some((one) => one.from === target.name && one.isGrouped);
   const moved: Copy = {
     ...through(through(convert(copy, protocol), route.name), copy.key),
-    key: needsKey ? key || route.name : key,
+    key: target.isGrouped || hasSessions ? key || route.name : key,
+    // A FIFO target gets a deduplication id of the route's own.
+    ...(protocol === 'aws' && { id: undefined }),
+    copiedBetween: isCopied ? [...topics, target.name] : undefined,
     hops: copy.hops + 1,
     diedIn: undefined,
     forwards: undefined,

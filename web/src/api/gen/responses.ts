@@ -578,6 +578,7 @@ export type ResourceDetail = {
   readonly protocol: string;
   /** The role `route` is that of a route, an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   readonly stats: ResourceStats;
+  /** Of a route that is not paused and cannot go on: the reason. */ readonly waiting?: string;
   /** Of a schedule: the next five times at which it fires, in Unix ms. */ readonly nextTimes?: ReadonlyArray<number>;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
   readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
@@ -729,6 +730,7 @@ export type ResourceSummary = {
   readonly protocol: string;
   /** The role `route` is that of a route, an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   readonly stats: ResourceStats;
+  /** Of a route that is not paused and cannot go on: the reason. */ readonly waiting?: string;
   /** Of a schedule: the next five times at which it fires, in Unix ms. */ readonly nextTimes?: ReadonlyArray<number>;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
 };

@@ -63,6 +63,7 @@ export function modified(
     );
   return {
     ...keptFields(held),
+    note: message.note,
     ...foreignFields(message, new Map()),
     origin: withSections(
       encodeOrigin(parts.route, encodeProperties({ ...properties, headers }), parts.bcc),

@@ -22,6 +22,7 @@ import {
 } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
+import { isTapName } from '../../../kit/resources/route-ends.js';
 
 type Args = MethodArgs<'queue.declare'>;
 
@@ -83,7 +84,8 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   }
   const exclusiveTo = args.exclusive ? host.connectionId : undefined;
   const queue = await topology.createQueue(vhost, { name, exclusiveTo }, (queues) => {
-    host.limits.requireQueue(vhost.name, queues, name);
+    // A client on the network cannot avoid the limit by its choice of a name.
+    if (host.connectionId !== 0 || !isTapName(name)) host.limits.requireQueue(vhost.name, queues, name);
     return definitionOf(channel, name, args);
   });
   // Another connection may have created the queue first.

@@ -11,11 +11,12 @@ import { filterBudget } from '../../sns/filters/filter-values.js';
 import { archiveChannel, busChannel, isDefaultBus, partsOfRuleKey, ruleArn, ruleKey } from '../names.js';
 import { EventFields } from '../patterns/event-fields.js';
 import { BUS_KIND, RULE_KIND, type RuleRecord } from '../records.js';
-import { handOver, type HandOverOptions } from '../targets/hand-over.js';
+import { handOver, handOverCopies, type HandOverOptions } from '../targets/hand-over.js';
 import type { HandOver } from '../targets/target.js';
 import type { BusEvent } from './event.js';
 import { RuleSet, type Rule } from './rule-set.js';
 import { TargetInputs } from './target-input.js';
+import type { Copies } from '../../../kit/portable/writer.js';
 
 /** A trace keeps the text of an event up to this size, to explain its misses when asked. Those of a larger one are explained at once. */
 const KEPT_EVENT_CHARS_MAX = 8_192;
@@ -27,6 +28,8 @@ export interface Arrival {
   readonly event: BusEvent;
   /** Who sent it, for the trace. */
   readonly senderId: string;
+  /** See `OutgoingMessage.note`. */
+  readonly note?: string | undefined;
   /** The message that it continues in the trace. */
   readonly parent?: { readonly resource: ChannelName; readonly id: string } | undefined;
   /** The keys of the buses that it has passed before. */
@@ -96,17 +99,33 @@ export class Router {
   }
 
   async store(routes: readonly Route[], options: HandOverOptions = {}): Promise<void> {
-    const services = this.#services;
-    const append: OutgoingMessage[] = [...(options.append ?? [])];
+    const append = this.#announce(routes, [...(options.append ?? [])]);
+    const handOvers =
+      routes.length === 1 ? (routes[0] as Route).handOvers : routes.flatMap((route) => route.handOvers);
+    await handOver(this.#services, handOvers, { ...options, append });
+    this.#count(routes);
+  }
+
+  /** Like `store` for the events of one bus, but the caller stores the copies. */
+  copiesOf(routes: readonly Route[]): Copies {
+    const appends = this.#announce(routes, []);
+    this.#count(routes);
+    const handOvers = routes.flatMap((route) => route.handOvers);
+    return { ...handOverCopies(this.#services, handOvers), appends };
+  }
+
+  /** Reports the events, and adds their copies for archives to `append`. */
+  #announce(routes: readonly Route[], append: OutgoingMessage[]): readonly OutgoingMessage[] {
     for (const route of routes) {
-      if (services.events.isObserved) this.#report(route);
+      if (this.#services.events.isObserved) this.#report(route);
       this.#reportDrops(route);
       for (const { record } of route.rules)
         if (record.archive !== undefined) append.push(...this.#archived(record.archive, route.arrival));
     }
-    const handOvers =
-      routes.length === 1 ? (routes[0] as Route).handOvers : routes.flatMap((route) => route.handOvers);
-    await handOver(services, handOvers, { ...options, append });
+    return append;
+  }
+
+  #count(routes: readonly Route[]): void {
     for (const { arrival, ruleSet, rules } of routes) {
       this.counters.accepted++;
       if (rules.length === 0) this.counters.unmatched++;
@@ -154,6 +173,7 @@ export class Router {
           deadLetterAttributes: { RULE_ARN: arn },
           traceHeader: event.traceHeader,
           buses,
+          note: arrival.note,
           once: once && `${once} ${target.Id}`,
         });
       }

@@ -54,7 +54,8 @@ async function publishToTopic({ services, delivery, handOver }: Job, key: string
   const { target, parameters, payload } = handOver;
   const input = { MessageGroupId: target.SqsParameters?.MessageGroupId, ...parameters, Message: payload };
   try {
-    const [published] = await deliver(call, topic, [readPublication(call, topic, input)]);
+    const publication = { ...readPublication(call, topic, input), note: handOver.note };
+    const [published] = await deliver(call, topic, [publication]);
     const copyIds = { [delivery.sequence]: published?.MessageId ?? '' };
     return {
       kind: 'done',

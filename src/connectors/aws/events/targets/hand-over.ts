@@ -5,6 +5,7 @@ import type { AwsServices } from '../../operation.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
 import { queueMessage, type LastBody } from './queue-message.js';
 import { destinationOf, type HandOver } from './target.js';
+import type { Copies } from '../../../kit/portable/writer.js';
 
 /** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
 const ENTRY_MESSAGES_MAX = 10_000;
@@ -55,6 +56,23 @@ export async function handOver(
     bytes += planned.message.body.length;
   }
   await store(services, entry, options);
+}
+
+/** Like `handOver` for the targets of one bus, but the caller stores the copies. */
+export function handOverCopies(services: AwsServices, handOvers: readonly HandOver[]): Copies {
+  const { broker } = services;
+  const last: LastBody = {};
+  const planned = handOvers.flatMap((one) => plan(services, one, last) ?? []);
+  const queue = planned.some(({ direct }) => direct === undefined) ? handOvers[0]?.queue : undefined;
+  return {
+    sends: planned.map(({ message }) => message),
+    ready:
+      queue === undefined || hasDeliveryQueue(broker, queue) ? undefined : ensureDeliveryQueue(broker, queue),
+    async stored(outcomes) {
+      const refused = planned.filter((_, i) => outcomes[i]?.ok === false);
+      if (refused.length > 0) await store(services, refused, {});
+    },
+  };
 }
 
 function plan(services: AwsServices, one: HandOver, last: LastBody): Planned | undefined {

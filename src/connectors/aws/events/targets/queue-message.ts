@@ -36,8 +36,9 @@ export function queueMessage(
     const checked = checkMessage(call, queue, { ...input, MessageBody: payload }, known?.body);
     const { message, bodyMd5: md5 } = prepareMessage(call, checked, known?.md5);
     last.known = known ?? { payload, body: checked.body, md5 };
-    if (!services.events.isObserved) return message;
-    return { ...message, provenance: { source: handOver.queue, parentId: handOver.id } };
+    const { note } = handOver;
+    if (!services.events.isObserved) return note === undefined ? message : { ...message, note };
+    return { ...message, note, provenance: { source: handOver.queue, parentId: handOver.id } };
   } catch (error) {
     if (!(error instanceof AwsError)) throw error;
     return permanentFailure(

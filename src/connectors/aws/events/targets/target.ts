@@ -41,6 +41,8 @@ export interface Pending {
   readonly parameters?: Input | undefined;
   /** The X-Ray trace header. */
   readonly traceHeader?: string | undefined;
+  /** See `OutgoingMessage.note`. */
+  readonly note?: string | undefined;
   /** The keys of the buses that the event has passed. */
   readonly buses?: readonly string[] | undefined;
   /** Why the target's input could not be built. The payload is then the event, which is dead-lettered or dropped. */

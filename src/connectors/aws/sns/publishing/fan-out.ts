@@ -30,6 +30,8 @@ import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
 import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
+import { isTapName } from '../../../kit/resources/route-ends.js';
+import type { Copies } from '../../../kit/portable/writer.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
@@ -78,6 +80,24 @@ export async function deliver(
   await store(call.services, written(call.services, planned));
   for (const copy of captured) captureCopy(call.services, copy);
   return publications.map(({ messageId }) => ({ MessageId: messageId, SequenceNumber: undefined }));
+}
+
+/** Like `deliver` for a standard topic, but the caller stores the copies. */
+export function copiesOf(services: AwsServices, topic: Topic, publication: Publication): Copies {
+  const { published } = services.counters;
+  published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
+  const planned: Planned[] = [];
+  const captured: CapturedCopy[] = [];
+  addCopies(services, topic, publication, { planned, captured });
+  const copies = written(services, planned);
+  return {
+    sends: copies.map(({ message }) => message),
+    ready: captured.length > 0 ? services.signing.ready() : undefined,
+    stored(outcomes) {
+      for (const copy of captured) captureCopy(services, copy);
+      return handleRefused(services, copies, outcomes);
+    },
+  };
 }
 
 /** Publishes to an archived topic. Waits while a replay is switching to live messages. */
@@ -276,6 +296,7 @@ function contentOf(publication: Publication, text: string): Content {
     dedupId,
     traceHeader,
     sequenceNumber: number,
+    note: publication.note,
   };
 }
 
@@ -301,7 +322,7 @@ function draftFor(
   const queue = services.queues.find(queueName);
   if (queue === undefined)
     return { dropReason: 'target-missing', reason: `the subscribed queue '${queueName}' does not exist` };
-  if (raw && content.attributes.length > ATTRIBUTES_MAX)
+  if (raw && content.attributes.length > ATTRIBUTES_MAX && !isTapName(queueName))
     return {
       dropReason: 'undeliverable',
       reason: `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`,

@@ -35,6 +35,8 @@ export interface Content {
   readonly sequenceNumber: string | undefined;
   /** True if the message is replayed from the archive. */
   readonly replayed?: boolean;
+  /** See `OutgoingMessage.note`. */
+  readonly note?: string | undefined;
 }
 
 /** A validated message to publish. */
@@ -91,10 +93,14 @@ export function readPublication(call: Call, topic: Target, input: Input, positio
   };
 }
 
+export function isSubject(text: string): boolean {
+  return text !== '' && text.length < SUBJECT_CHARS_MAX && !NOT_SUBJECT.test(text);
+}
+
 function readSubject(input: Input): string | undefined {
   const subject = optionalText(input, 'Subject');
   if (subject === undefined) return undefined;
-  if (subject === '' || subject.length >= SUBJECT_CHARS_MAX || NOT_SUBJECT.test(subject)) {
+  if (!isSubject(subject)) {
     throw invalidSnsParameter('Subject');
   }
   return subject;

@@ -132,6 +132,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     body,
     id,
     clientId: content.senderId,
+    note: content.note,
     tags: tagsOf(draft),
     origin: { protocol: 'aws', bytes: origin },
     policy: queue.delayMs === 0 ? undefined : { delayMs: queue.delayMs },

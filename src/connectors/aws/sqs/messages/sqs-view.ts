@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { StoredMessage, Tags } from '../../../../core/message.js';
+import type { StoredMessage } from '../../../../core/message.js';
 import { escapeJson } from '../../wire/json-text.js';
 import { md5Hex } from '../../wire/md5.js';
 import { decodeAttributes } from '../../wire/message-attributes.js';
@@ -9,6 +9,7 @@ import type { SqsOrigin } from '../../wire/origin.js';
 import { isLegalText } from '../../wire/text.js';
 import { ATTRIBUTES_MAX, isAttributeName } from './message-attributes.js';
 import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from './message-tags.js';
+import { headersInMetadata } from '../../../kit/portable/metadata-headers.js';
 
 /** Marks a body from another protocol that was not valid SQS text and is therefore base64-encoded. */
 export const ENCODING_ATTRIBUTE: MessageAttribute = {
@@ -115,7 +116,7 @@ function foreignView(message: StoredMessage): SqsView {
   const text = isUtf8(message.body) ? textOf(message.body) : undefined;
   const legal = text !== undefined && isLegalText(text);
   const body = legal ? text : Buffer.from(message.body).toString('base64');
-  const attributes = foreignAttributes(tags, !legal);
+  const attributes = foreignAttributes(message, !legal);
   return {
     messageId: tags.get(SYSTEM_TAGS.messageId) ?? message.id,
     body,
@@ -138,8 +139,9 @@ function foreignView(message: StoredMessage): SqsView {
 /**
  * Converts tags to at most ten attributes: the body's encoding first, then the rest by name. `sqs_attr_*`
  * tags keep their type. Other tags with valid names become String, or Binary if they are not valid text.
+ * AMQP's headers take the room that is left.
  */
-function foreignAttributes(tags: Tags, encoded: boolean): readonly MessageAttribute[] {
+function foreignAttributes({ tags, metadata }: StoredMessage, encoded: boolean): readonly MessageAttribute[] {
   const found = new Map<string, MessageAttribute>();
   for (const [tag, value] of tags) {
     const typed = tag.startsWith(ATTRIBUTE_TAG)
@@ -151,6 +153,9 @@ function foreignAttributes(tags: Tags, encoded: boolean): readonly MessageAttrib
   }
   if (encoded) found.delete(ENCODING_ATTRIBUTE.name);
   const sorted = [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  for (const [name, value] of headersInMetadata(metadata) ?? [])
+    if (value !== '' && isAttributeName(name) && !found.has(name) && name !== ENCODING_ATTRIBUTE.name)
+      sorted.push(plainAttribute(name, value));
   return encoded ? [ENCODING_ATTRIBUTE, ...sorted].slice(0, ATTRIBUTES_MAX) : sorted.slice(0, ATTRIBUTES_MAX);
 }
 

@@ -7,6 +7,7 @@ import { queueKeyOfUrl } from '../../urls.js';
 import type { Call } from '../../operation.js';
 import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
+import { isTapName } from '../../../kit/resources/route-ends.js';
 
 export const QUEUE_KIND = 'aws.queue';
 /** The most messages that one receive returns. */
@@ -95,7 +96,7 @@ function readOut(name: string, record: QueueRecord, version: number): Queue {
     fifo,
     contentBasedDedup: attributes['ContentBasedDeduplication'] === 'true',
     dedupPerGroup: effectiveAttribute(attributes, 'DeduplicationScope', fifo) === 'messageGroup',
-    messageBytesMax: numericAttribute(attributes, 'MaximumMessageSize', fifo),
+    messageBytesMax: isTapName(name) ? Infinity : numericAttribute(attributes, 'MaximumMessageSize', fifo),
     delayMs: numericAttribute(attributes, 'DelaySeconds', fifo) * 1000,
     visibilityTimeoutMs: numericAttribute(attributes, 'VisibilityTimeout', fifo) * 1000,
     receiveWaitMs: numericAttribute(attributes, 'ReceiveMessageWaitTimeSeconds', fifo) * 1000,

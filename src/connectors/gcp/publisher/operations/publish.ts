@@ -39,7 +39,7 @@ function append(services: GcpServices, batch: PublishBatch): Promise<unknown> {
   return faults.calls.run({ operation: 'send', subjects }, () => broker.append(events));
 }
 
-function hasPublishSteps({ resource }: TopicInfo): boolean {
+export function hasPublishSteps({ resource }: TopicInfo): boolean {
   return resource.schemaSettings !== undefined || resource.messageTransforms.length > 0;
 }
 

@@ -92,6 +92,14 @@ function writeOptions(batch: Buffer, options: BatchOptions): void {
   batch.writeInt32BE(options.baseSequence ?? -1, AT.baseSequence);
 }
 
+/** The size of a batch of this record alone. */
+export function singleBatchBytes(record: NewRecord): number {
+  const counter = new RecordWriter(BATCH_HEADER_BYTES);
+  counter.body(record, 0, 0);
+  counter.varint(counter.at - BATCH_HEADER_BYTES);
+  return counter.at;
+}
+
 /** Builds an uncompressed batch. Offsets must rise and may have gaps. Without records, the batch only holds its offsets. */
 export function buildBatch(records: readonly NewRecord[], options: BatchOptions = {}): Buffer {
   const baseOffset = options.baseOffset ?? records[0]?.offset ?? 0;

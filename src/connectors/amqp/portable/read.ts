@@ -1,0 +1,53 @@
+import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../../kit/portable/message.js';
+import type { PortableReader } from '../../kit/resources/route-ends.js';
+import { readable } from '../mapping/edited-properties.js';
+import { foreignParts } from '../mapping/foreign-message.js';
+import { fieldToJson } from '../mapping/json-headers.js';
+import { decodeRoute, encodeOrigin, partsOf } from '../mapping/message-origin.js';
+import type { FieldValue } from '../wire/field-table.js';
+
+const FRAME_BYTES = 131_072;
+
+export const readPortable: PortableReader = (message, { resource }) => {
+  const own = partsOf(message);
+  const parts = own ?? foreignParts(message, resource.name, FRAME_BYTES);
+  const properties = readable(parts.properties);
+  const { routingKey } = decodeRoute(parts.route);
+  const attributes: Attribute[] = [];
+  for (const [name, field] of properties.headers ?? []) {
+    const value = formatField(field);
+    attributes.push({ name, value, type: typeOf(field, value) });
+  }
+  return {
+    body: message.body,
+    // A message that was sent straight to a queue has the queue's name as its routing key.
+    key: routingKey === resource.name ? undefined : encodeKey(routingKey),
+    attributes,
+    properties: {
+      id: properties.messageId,
+      'content-type': properties.contentType,
+      'content-encoding': properties.contentEncoding,
+      'correlation-id': properties.correlationId,
+      'reply-to': properties.replyTo,
+      subject: properties.type,
+      priority: properties.priority ? String(properties.priority) : undefined,
+      expiry: properties.expiration,
+    },
+    time: properties.timestamp === undefined ? undefined : Number(properties.timestamp) * 1_000,
+    own: own === undefined ? encodeOrigin(parts.route, parts.properties) : message.origin,
+  };
+};
+
+/** A header's value, as JSON unless it is text. */
+export function formatField(field: FieldValue): string {
+  const value = fieldToJson(field);
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+function typeOf({ tag }: FieldValue, text: string): AttributeType | undefined {
+  if (tag === 't') return 'boolean';
+  if (tag === 'x') return 'binary';
+  if ('SFAV'.includes(tag)) return undefined;
+  const type = numberTypeOf(text);
+  return type !== undefined && 'fdD'.includes(tag) ? 'number' : type;
+}

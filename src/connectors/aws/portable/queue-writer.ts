@@ -1,0 +1,48 @@
+import type { PortableMessage } from '../../kit/portable/message.js';
+import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
+import { queueDoesNotExist } from '../errors.js';
+import type { AwsServices } from '../operation.js';
+import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
+import { checkMessage, prepareMessage } from '../sqs/messages/outgoing-message.js';
+import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.js';
+import { decodeOrigin } from '../wire/origin.js';
+import { attributesInput, decodeBody, groupIdOf, RULES } from './input.js';
+
+/** Makes the checks of SendMessage. */
+export function queueWriter(services: AwsServices, { resource, senderId }: WriterRequest): PortableWriter {
+  const queue = services.queues.find(resource.id);
+  if (queue === undefined) throw queueDoesNotExist();
+  const call = inProcessCall(servicesOfKey(services, resource.id), senderId, {});
+  return {
+    ...RULES,
+    needsKey: queue.fifo,
+    holds: (name) => name === 'trace-context',
+    prepare(given, { note, moveId }) {
+      const message = asRawDelivery(given);
+      const trace = message.properties['trace-context'];
+      const checked = checkMessage(call, queue, {
+        MessageBody: decodeBody(message),
+        MessageAttributes: attributesInput(message),
+        MessageSystemAttributes: trace
+          ? { AWSTraceHeader: { DataType: 'String', StringValue: trace } }
+          : undefined,
+        MessageGroupId: groupIdOf(message),
+        MessageDeduplicationId: queue.fifo ? moveId() : undefined,
+      });
+      const copy = Object.assign(prepareMessage(call, checked).message, { note });
+      return { id: copy.id ?? '', publish: () => ({ sends: [copy] }) };
+    },
+  };
+}
+
+/** SNS allows characters that SQS does not. A subscribed queue shows such a body in Base64, and so does this one. */
+function asRawDelivery(message: PortableMessage): PortableMessage {
+  const { own, body, attributes } = message;
+  if (!own || !body || decodeOrigin(own.bytes)?.topicArn === undefined || RULES.takesBody(body))
+    return message;
+  return {
+    ...message,
+    body: Buffer.from(Buffer.from(body).toString('base64')),
+    attributes: [...attributes, { name: ENCODING_ATTRIBUTE.name, value: 'base64' }],
+  };
+}

@@ -1,0 +1,58 @@
+import { BrokerError } from '../../../core/errors.js';
+import type { Copies, PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
+import type { AwsServices, Call } from '../operation.js';
+import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
+import { copiesOf, deliver } from '../sns/publishing/fan-out.js';
+import { isSubject, readPublication, type Publication } from '../sns/publishing/publication.js';
+import type { Topic } from '../sns/topics/topic-registry.js';
+import { attributesInput, decodeBody, groupIdOf, RULES } from './input.js';
+
+/** The most copies that one publish to a FIFO topic stores. */
+const FIFO_COPIES_MAX = 1_000;
+
+/** Makes the checks and the fan-out of Publish. It runs on the controller's leader. */
+export async function topicWriter(
+  services: AwsServices,
+  { resource, senderId }: WriterRequest,
+): Promise<PortableWriter> {
+  if (services.config.signQueueDeliveries) await services.signing.ready();
+  const topic = services.topics.find(resource.name);
+  if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${resource.name}' does not exist.`);
+  const call = inProcessCall(servicesOfKey(services, resource.name), senderId, {});
+  const publish = topic.fifo
+    ? inOrder(call, topic)
+    : (one: Publication) => copiesOf(call.services, topic, one);
+  return {
+    ...RULES,
+    needsKey: topic.fifo,
+    toleratesRefusals: true,
+    holds: (name, value) => name === 'trace-context' || (name === 'subject' && isSubject(value)),
+    prepare(message, { note, moveId }) {
+      const checked = readPublication(call, topic, {
+        Message: decodeBody(message),
+        Subject: message.properties.subject,
+        MessageAttributes: attributesInput(message),
+        MessageGroupId: groupIdOf(message),
+        MessageDeduplicationId: topic.fifo ? moveId() : undefined,
+      });
+      const publication = { ...checked, note, traceHeader: message.properties['trace-context'] };
+      return { id: publication.messageId, publish: () => publish(publication) };
+    },
+  };
+}
+
+/** A FIFO topic numbers its messages in the controller partition, so it stores them itself. Its deduplication drops a repeat. */
+function inOrder(call: Call, topic: Topic): (publication: Publication) => Copies {
+  const subscriptions = [...call.services.topics.subscriptionsOf(topic.name)].length;
+  const step = Math.ceil(FIFO_COPIES_MAX / (subscriptions + 1));
+  const waiting: Publication[] = [];
+  let ready: Promise<void> | undefined;
+  const flush = async (): Promise<void> => {
+    ready = undefined;
+    while (waiting.length > 0) await deliver(call, topic, waiting.splice(0, step));
+  };
+  return (publication) => {
+    waiting.push(publication);
+    return { ready: (ready ??= Promise.resolve().then(flush)) };
+  };
+}

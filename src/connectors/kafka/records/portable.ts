@@ -1,0 +1,93 @@
+import { isUtf8 } from 'node:buffer';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { attributeTags, NO_BODY, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
+import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
+import type { PortableReader } from '../../kit/resources/route-ends.js';
+import { requireTopic } from '../session/rights.js';
+import type { Shared } from '../shared.js';
+import { timestampRangeOf, topicRulesOf } from '../topics/topic-config.js';
+import { partitionLog } from '../topics/topics.js';
+import type { RecordHeader } from '../wire/batch/record-cursor.js';
+import { admittedBytes } from './admission.js';
+import { partitionOfKey } from './partitioner.js';
+import { HEADERS_TAG, partsOfTags, tagsOfHeaders, TOMBSTONE_TAG } from './tags.js';
+import { FORMAT, messageOfRecord, recordOfMessage } from './translator.js';
+
+export const readPortable: PortableReader = (message, { storedAt }) => {
+  const { origin, body } = message;
+  // The tags of a record would be derived from its origin, and then not be used.
+  const { metadata, tags } = origin?.protocol === FORMAT ? { metadata: '', tags: [] } : message;
+  const { key, value, headers, timestamp } = recordOfMessage(
+    { id: '', metadata, tags: [...tags], origin },
+    body,
+    storedAt,
+  );
+  const attributes: Attribute[] = [];
+  if (value === null) attributes.push({ name: TOMBSTONE_TAG, value: 'true', isOptional: true });
+  if (headers.length > 0) {
+    const last = new Map(headers.map((one) => [one.name, one.value ?? NO_BODY]));
+    for (const [name, text] of tagsOfHeaders(headers)) {
+      const isOptional = name === HEADERS_TAG;
+      const type = isOptional || isUtf8(last.get(name) ?? NO_BODY) ? undefined : 'binary';
+      attributes.push({ name, value: text, type, isOptional });
+    }
+  }
+  return { body: value, key: key ?? undefined, attributes, properties: {}, time: timestamp };
+};
+
+/** Appends each message as a single record. Those without a key or a partition go to the partition that `turn` chooses. */
+export function portableWriter(
+  { config, counters }: Shared,
+  { clock, ids }: Pick<ServerContext, 'clock' | 'ids'>,
+  { client, resource, senderId: clientId }: WriterRequest,
+  turn: number,
+): PortableWriter {
+  const topic = requireTopic(client, 'write', resource.id);
+  const rules = topicRulesOf(topic.configs, config);
+  const { usesLogAppendTime: isLogAppendTime } = rules;
+  const { timestampMin = -1, timestampMax = Infinity } = timestampRangeOf(rules, clock);
+  const partitionOf = (key: Uint8Array | null, from: PortableMessage['partition']): number =>
+    key === null || from?.[1] === topic.partitions
+      ? (from?.[0] ?? turn) % topic.partitions
+      : partitionOfKey(key, topic.partitions);
+  return {
+    holdsKey: () => true,
+    prepare(message, { note }) {
+      const { attributes, partition, time = NaN } = message;
+      const parts = partsOfTags(attributeTags(attributes), '', message.body ?? NO_BODY);
+      const key = message.key ?? parts.key;
+      // Only a record keeps its time. Other protocols' senders do not agree on the unit.
+      const keepsTime =
+        partition !== undefined && !isLogAppendTime && time >= timestampMin && time <= timestampMax;
+      const timestamp = keepsTime ? time : clock.now();
+      const headers = withBinaryValues(parts.headers, attributes);
+      const record = { key, value: parts.isTombstone ? null : message.body, headers, timestamp };
+      const bytes = admittedBytes(topic.name, rules, record);
+      const channel = partitionLog(topic, resource.partition ?? partitionOf(key, partition));
+      const { body, origin } = messageOfRecord(record, { isLogAppendTime, maxTimestamp: timestamp });
+      const id = ids.uuid();
+      return {
+        id,
+        publish() {
+          counters.produced_records_total++;
+          counters.produced_bytes_total += bytes;
+          return { appends: [{ channel, id, clientId, note, body, origin }] };
+        },
+      };
+    },
+  };
+}
+
+/** Decodes the headers that were made from the Base64 text of binary attributes. */
+function withBinaryValues(
+  headers: readonly RecordHeader[],
+  attributes: readonly Attribute[],
+): readonly RecordHeader[] {
+  if (!attributes.some(({ type }) => type === 'binary')) return headers;
+  const binary = attributeTags(attributes.filter(({ type }) => type === 'binary'));
+  return headers.map(({ name, value }) => {
+    const text = binary.get(name);
+    const isEncoded = text !== undefined && value !== null && Buffer.from(text).equals(value);
+    return { name, value: isEncoded ? Buffer.from(text, 'base64') : value };
+  });
+}

@@ -1,0 +1,85 @@
+import { createHash } from 'node:crypto';
+import type { IdSource } from '../../../base/ids.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { SendOutcome } from '../../../core/queue-types.js';
+import type { PublishRequest, Resource } from '../resources/resources.js';
+import {
+  attributeTags,
+  NO_BODY,
+  type Attribute,
+  type PortableMessage,
+  type PropertyName,
+} from './message.js';
+
+export type WriterRequest = Omit<PublishRequest, 'messages'>;
+
+/**
+ * Turns portable messages into what a client's publish to one resource would store. The caller stores that, so it can add the
+ * acknowledgements of the messages' source to the same journal entry. A writer serves one batch.
+ */
+export interface PortableWriter {
+  /** The protocol whose own form it reads. It gets no other. */
+  readonly protocol?: string;
+  /** The most attributes with which a message reaches all receivers. Absent: there is no limit. */
+  readonly attributesMax?: number;
+  /** The target refuses a message without a key. */
+  readonly needsKey?: boolean;
+  /** A queue behind the target may refuse its copy without failing the publish. `Copies.stored` then deals with that. */
+  readonly toleratesRefusals?: boolean;
+  /** Whether a field of the target shows this key unchanged. Absent: it has no such field. */
+  holdsKey?(key: string): boolean;
+  /** Whether a field of the target, or the own form, takes this property. `prepare` gets no others. */
+  holds?(name: PropertyName, value: string, message: PortableMessage): boolean;
+  /** Absent: it takes any. */
+  takesAttribute?(attribute: Attribute): boolean;
+  takesBody?(body: Uint8Array): boolean;
+  /** Checks a message, without any effect. Throws `invalid-argument` if the target can never take it. */
+  prepare(message: PortableMessage, sending: Sending): Prepared | Promise<Prepared>;
+}
+
+export interface Sending {
+  /** The writer's resource. If that `isImplicit`, it may be another of its kind. */
+  readonly resource: Resource;
+  /** For each copy. */
+  readonly note: string;
+  /** Unique to the message, and the same in every attempt. */
+  readonly moveId: () => string;
+}
+
+export interface Prepared {
+  /** The message's id at the target, for traces. */
+  readonly id: string;
+  /** The queues behind the target that must have room for it. */
+  readonly queues?: readonly ChannelName[];
+  /** Publishes the message, apart from storing it. It is called in the order of the messages, and again only if it has thrown. */
+  publish(): Copies;
+}
+
+/** What one publish stores. */
+export interface Copies {
+  readonly sends?: readonly OutgoingMessage[];
+  readonly appends?: readonly OutgoingMessage[];
+  /** Work of the writer that must succeed first. It is done again after a crash, so it must be idempotent. */
+  readonly ready?: Promise<unknown> | undefined;
+  /** Called when the copies are durable, with the outcomes of `sends`. */
+  readonly stored?: (outcomes: readonly SendOutcome[]) => Promise<void> | void;
+}
+
+/** A key as a message group. One that the protocol does not allow is replaced by its hash, which keeps its order. */
+export function groupOfKey(key: string | undefined, isAllowed: (key: string) => boolean): string | undefined {
+  return key === undefined || isAllowed(key) ? key : createHash('sha256').update(key).digest('hex');
+}
+
+/** Writes to a native queue or log, or to a kind that has no form of its own. */
+export function plainWriter({ resource, senderId: clientId }: WriterRequest, ids: IdSource): PortableWriter {
+  const { channel, usesLog } = resource;
+  return {
+    holds: (name) => name === 'metadata' || name === 'id',
+    prepare({ body, attributes, properties: { id = ids.uuid(), metadata } }, { note }) {
+      const tags = attributeTags(attributes);
+      const copies = [{ channel, id, clientId, note, body: body ?? NO_BODY, tags, metadata }];
+      return { id, publish: () => (usesLog ? { appends: copies } : { sends: copies }) };
+    },
+  };
+}

@@ -1,0 +1,133 @@
+import type { IdSource } from '../../../base/ids.js';
+import { NO_TAGS } from '../../../core/message.js';
+import type { Value } from '../../kit/amqp10/types/value.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import {
+  attributeTags,
+  encodeKey,
+  formatBytes,
+  NO_BODY,
+  numberTypeOf,
+  type Attribute,
+  type PortableMessage,
+  type PropertyName,
+} from '../../kit/portable/message.js';
+import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
+import { changesOf } from '../../kit/resources/message-format.js';
+import type { PortableReader } from '../../kit/resources/route-ends.js';
+import { requireEntity, subscriptionsOf } from '../entities/entity.js';
+import { ServiceBusMessage } from '../messages/message.js';
+import { ORIGIN_PROTOCOL } from '../messages/origin.js';
+import type { SystemProperties } from '../messages/system-properties.js';
+import { textOf } from '../messages/text.js';
+import type { Shared } from '../shared.js';
+import { attributesOf } from '../tracing/view.js';
+import { FORGOTTEN_FACTS } from './message-format.js';
+import { brokerErrorOf } from './publish.js';
+import { propertyTypeOf, propertyValueOf } from './typed-properties.js';
+
+const ID_CHARS_MAX = 128;
+const TYPES = { integer: 'long', number: 'double', boolean: 'boolean', binary: 'binary' } as const;
+
+const isId = (text: string): boolean => text !== '' && text.length <= ID_CHARS_MAX;
+
+export const readPortable: PortableReader = (stored, { channel }) => {
+  const message = ServiceBusMessage.fromStored(stored, channel);
+  const { system } = message;
+  return {
+    body: message.body.bytes,
+    key: encodeKey(system.sessionId),
+    attributes: Array.from(message.applicationProperties, ([name, value]) => readAttribute(name, value)),
+    properties: {
+      id: message.messageId,
+      'content-type': system.contentType,
+      'content-encoding': system.contentEncoding,
+      'correlation-id': system.correlationId,
+      'reply-to': system.replyTo,
+      subject: system.label,
+      expiry: system.timeToLiveMs?.toString(),
+    },
+    own: message.content.origin,
+  };
+};
+
+function readAttribute(name: string, typed: Value): Attribute {
+  const value = textOf(typed);
+  const type = propertyTypeOf(typed);
+  if (type === 'boolean' || type === 'binary') return { name, value, type };
+  if (type === 'double') return { name, value, type: numberTypeOf(value) && 'number' };
+  return { name, value, type: ['int', 'long', 'decimal'].includes(type) ? numberTypeOf(value) : undefined };
+}
+
+/** Makes the checks and the fan-out of a client's send. */
+export function portableWriter(
+  { ownBroker: { registry }, ids }: ServerContext,
+  { publisher }: Shared,
+  { client, resource }: WriterRequest,
+): PortableWriter {
+  const entity = requireEntity(registry, resource.id);
+  return {
+    protocol: ORIGIN_PROTOCOL,
+    needsKey: [entity, ...subscriptionsOf(registry, entity)].some(({ settings }) => settings.requiresSession),
+    holdsKey: isId,
+    holds,
+    prepare(given, { note, moveId }) {
+      try {
+        const message = convert(given, given.properties.id ?? moveId(), ids);
+        const prepared = publisher.prepare(client, entity, [message]);
+        return {
+          id: message.messageId,
+          publish: () => ({ sends: publisher.copiesOf(client, prepared, note) }),
+        };
+      } catch (caught) {
+        throw brokerErrorOf(caught);
+      }
+    },
+  };
+}
+
+function holds(name: PropertyName, value: string, { own }: PortableMessage): boolean {
+  if (name === 'id') return isId(value);
+  if (name === 'expiry') return own !== undefined;
+  // These two are symbols, which have only ASCII.
+  if (name === 'content-type' || name === 'content-encoding')
+    return own !== undefined || /^[ -~]*$/.test(value);
+  return name === 'correlation-id' || name === 'reply-to' || name === 'subject';
+}
+
+/** Only what differs from the own form is set, so the rest keeps its exact type. */
+function convert(
+  { body: given, key, attributes, properties, own }: PortableMessage,
+  id: string,
+  ids: IdSource,
+): ServiceBusMessage {
+  const body = given ?? NO_BODY;
+  const wanted = {
+    messageId: id,
+    sessionId: groupOfKey(key && formatBytes(key), isId),
+    contentType: properties['content-type'],
+    contentEncoding: properties['content-encoding'],
+    correlationId: properties['correlation-id'],
+    replyTo: properties['reply-to'],
+    label: properties.subject,
+    scheduledAt: undefined,
+  };
+  const before =
+    own === undefined
+      ? ServiceBusMessage.fromFields({ body, system: wanted }, ids)
+      : ServiceBusMessage.fromStored({ id, body, origin: own, tags: NO_TAGS }, '');
+  const changed = Object.entries(wanted).filter(
+    ([name, value]) =>
+      before.system[name as keyof SystemProperties] !== value ||
+      (name === 'messageId' && properties.id === undefined),
+  );
+  const types = new Map(attributes.map(({ name, type }) => [name, type && TYPES[type]]));
+  return before.with({
+    system: own && Object.fromEntries(changed),
+    facts: FORGOTTEN_FACTS,
+    applicationProperties: Array.from(
+      changesOf(attributesOf(before), attributeTags(attributes)),
+      ([name, text]) => [name, text === undefined ? undefined : propertyValueOf(name, text, types.get(name))],
+    ),
+  });
+}

@@ -1,0 +1,99 @@
+import type { Copies } from '../../connectors/kit/portable/writer.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import type { SendOptions, SendOutcome } from '../../core/queue-types.js';
+import type { RouteBatch } from './ends.js';
+import type { Step } from './planner.js';
+
+/** An entry takes no further message once it has this much. */
+const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;
+/** The most that one send takes. Only a single message's fan-out can exceed it. */
+const SEND = { copies: 10_000, bytes: 192 * 2 ** 20 } as const;
+
+const bytesOf = ({ body, origin }: OutgoingMessage): number => body.length + (origin?.bytes.length ?? 0);
+
+/** The journal entry that stores the copies of consecutive messages, and finishes those messages in their source. */
+export class Entry {
+  readonly steps: Step[] = [];
+  readonly #copies: Copies[] = [];
+  readonly #sends: OutgoingMessage[] = [];
+  readonly #appends: OutgoingMessage[] = [];
+  #bytes = 0;
+  #event: Step['result']['event'] | undefined;
+
+  get hasDeadLetters(): boolean {
+    return this.#event === 'dead-lettered';
+  }
+
+  /** Dead letters have entries of their own, because their queue is created on demand and may never refuse one. */
+  takes({ prepared, result }: Step): boolean {
+    if (this.#sends.length + this.#appends.length >= FULL.copies || this.#bytes >= FULL.bytes) return false;
+    return prepared === undefined || (this.#event ?? result.event) === result.event;
+  }
+
+  /** Adds nothing if it throws. */
+  add(step: Step): void {
+    const copies = step.prepared?.publish();
+    this.steps.push(step);
+    if (copies === undefined) return;
+    this.#event = step.result.event;
+    this.#copies.push(copies);
+    if (copies.sends !== undefined) this.#collect(copies.sends, this.#sends);
+    if (copies.appends !== undefined) this.#collect(copies.appends, this.#appends);
+  }
+
+  async store(
+    broker: Broker,
+    batch: RouteBatch,
+    toleratesRefusals: boolean,
+  ): Promise<readonly SendOutcome[]> {
+    await Promise.all(this.#copies.flatMap(({ ready }) => ready ?? []));
+    const createMissing = this.hasDeadLetters;
+    const allOrNothing = createMissing || !toleratesRefusals;
+    const send = async (sends: readonly OutgoingMessage[], options?: SendOptions) => {
+      const outcomes = await broker.send(sends, { ...options, createMissing, allOrNothing });
+      if (allOrNothing) for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
+      return outcomes;
+    };
+    const parts = split(this.#sends);
+    const last = parts.pop() ?? [];
+    const outcomes: (readonly SendOutcome[])[] = [];
+    for (const part of parts) outcomes.push(await send(part));
+    const results = this.steps.map(({ result }) => result);
+    const rest = await batch.finish(results, (source) => send(last, { ...source, append: this.#appends }));
+    return outcomes.flat().concat(rest);
+  }
+
+  /** Tells the target what `store` has returned. */
+  async confirm(outcomes: readonly SendOutcome[]): Promise<void> {
+    const pending: Promise<void>[] = [];
+    let end = 0;
+    for (const { sends, stored } of this.#copies) {
+      const start = end;
+      end += sends?.length ?? 0;
+      if (stored !== undefined) pending.push(Promise.resolve(stored(outcomes.slice(start, end))));
+    }
+    await Promise.all(pending);
+  }
+
+  #collect(copies: readonly OutgoingMessage[], into: OutgoingMessage[]): void {
+    for (const copy of copies) {
+      into.push(copy);
+      this.#bytes += bytesOf(copy);
+    }
+  }
+}
+
+function split(sends: readonly OutgoingMessage[]): (readonly OutgoingMessage[])[] {
+  const parts: (readonly OutgoingMessage[])[] = [];
+  let start = 0;
+  let bytes = 0;
+  sends.forEach((copy, i) => {
+    bytes += bytesOf(copy);
+    if (i === start || (i - start < SEND.copies && bytes <= SEND.bytes)) return;
+    parts.push(sends.slice(start, i));
+    start = i;
+    bytes = bytesOf(copy);
+  });
+  return [...parts, sends.slice(start)];
+}

@@ -1,0 +1,112 @@
+// Fits a message to a target. What the target has no field for becomes an attribute, or is left out if there is no room for that.
+import { isUtf8 } from 'node:buffer';
+import {
+  formatBytes,
+  PROPERTY_NAMES,
+  type Attribute,
+  type PortableMessage,
+  type PropertyName,
+} from '../../connectors/kit/portable/message.js';
+import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
+import type { RouteDefinition } from './definition.js';
+import { encodeRefused } from './encoding.js';
+import type { Taken } from './ends.js';
+import { fillKey } from './key-template.js';
+import { ADDED, ADDED_PREFIX, writeNote } from './note.js';
+
+export interface Fitting {
+  readonly definition: RouteDefinition & { readonly name: string };
+  readonly writer: PortableWriter;
+  readonly showsHops: boolean;
+}
+
+export interface Fitted {
+  readonly message: PortableMessage;
+  readonly note: string;
+  /** What its receivers will not see. */
+  readonly omitted: readonly string[];
+}
+
+/** The attributes of a message, which takes further ones while there is room. */
+class Additions {
+  readonly attributes: Attribute[];
+  readonly omitted: string[] = [];
+  readonly #writer: PortableWriter;
+  readonly #max: number;
+
+  constructor(writer: PortableWriter, own: readonly Attribute[], isBare: boolean) {
+    const { attributesMax = Infinity } = writer;
+    this.attributes = [...own];
+    this.#writer = writer;
+    // Once the sender's attributes exceed the limit, further ones cost no receiver.
+    this.#max = isBare ? 0 : own.length > attributesMax ? Infinity : attributesMax;
+  }
+
+  add(name: string, value: string): boolean {
+    const attribute = { name, value };
+    const fits = this.attributes.length < this.#max && this.#writer.takesAttribute?.(attribute) !== false;
+    if (fits) this.attributes.push(attribute);
+    return fits;
+  }
+
+  /** Returns whether the message now shows the exact key. */
+  addKey(key: Uint8Array): boolean {
+    const text = formatBytes(key);
+    if (this.#writer.holdsKey?.(text) === true || this.add(ADDED.key, text))
+      return text !== '' && isUtf8(key);
+    if (!this.add(ADDED.binaryKey, Buffer.from(key).toString('base64'))) this.omitted.push('key');
+    return false;
+  }
+}
+
+/** With `isBare`, nothing is added that the message can do without, for a second attempt with one that was too large. */
+export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, isBare: boolean): Fitted {
+  const { message: given, seen } = taken;
+  const hops = taken.hops + 1;
+  const own = given.own?.protocol === writer.protocol ? given.own : undefined;
+  const required = given.attributes.filter(({ isOptional }) => isOptional !== true);
+  const plain = {
+    body: given.body,
+    attributes: own ? required : crossing(required, definition.keepTypes === true),
+  };
+  const { body, attributes } = definition.encode === true ? encodeRefused(plain, writer) : plain;
+  const additions = new Additions(writer, attributes, isBare);
+  const { omitted } = additions;
+  if (plain.attributes.length < required.length) omitted.push('repeated attributes');
+  const key = definition.key
+    ? Buffer.from(fillKey(definition.key, given.key))
+    : (given.key ?? (writer.needsKey === true ? Buffer.from(definition.name) : undefined));
+  const showsKey = key === undefined || additions.addKey(key);
+  if (showsHops) additions.add(ADDED.hops, String(hops));
+  for (const { name, value, isOptional } of given.attributes)
+    if (isOptional === true && !additions.add(name, value)) omitted.push(name);
+  const properties: Partial<Record<PropertyName, string>> = {};
+  // A new key chooses the partition again, as it does for a topic with another number of partitions.
+  const partition = definition.key && given.partition ? ([0, 0] as const) : given.partition;
+  const message = {
+    body,
+    key,
+    attributes: additions.attributes,
+    properties,
+    time: given.time,
+    partition,
+    own,
+  };
+  for (const name of PROPERTY_NAMES) {
+    const value = given.properties[name];
+    if (!value) continue;
+    if ((!isBare || own) && writer.holds?.(name, value, message) === true) properties[name] = value;
+    else if (!additions.add(ADDED_PREFIX + name, value)) omitted.push(name);
+  }
+  const noted = body === given.body ? message : { ...message, body: given.body };
+  return { message, omitted, note: writeNote(noted, { hops, seen }, showsKey ? 'nothing' : 'key') };
+}
+
+/** In another protocol, the last value of a name counts. */
+function crossing(attributes: readonly Attribute[], keepsTypes: boolean): readonly Attribute[] {
+  if (attributes.length === 0) return attributes;
+  const byName = new Map<string, Attribute>();
+  for (const { name, value, type } of attributes)
+    byName.set(name, { name, value, type: keepsTypes ? type : undefined });
+  return [...byName.values()];
+}

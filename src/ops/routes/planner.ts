@@ -1,0 +1,158 @@
+import { hash } from 'node:crypto';
+import { attributeTags, formatBytes, NO_BODY } from '../../connectors/kit/portable/message.js';
+import type { Prepared } from '../../connectors/kit/portable/writer.js';
+import { cannotPublish } from '../../connectors/kit/resources/resource-manager.js';
+import type { Resource } from '../../connectors/kit/resources/resources.js';
+import type { BrokerError } from '../../core/errors.js';
+import { Admission } from './admission.js';
+import type { Result, Taken } from './ends.js';
+import { compileFilter } from './filter.js';
+import { fit } from './fit.js';
+import type { OpenTarget } from './local-target.js';
+import { placeName, tracedAs } from './message.js';
+import { ADDED, writeNote } from './note.js';
+import type { RouteParts } from './parts.js';
+import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
+
+/** A message passes at most this many routes. The next one dead-letters it. */
+const HOPS_MAX = 16;
+/** Dead-letter queues can be routed in a circle too. A message that has made this many hops is dropped. */
+const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
+const REASON_CHARS_MAX = 500;
+
+/** What a route is going to do with one message. */
+export interface Step {
+  readonly taken: Taken;
+  readonly result: Result;
+  /** Absent if nothing is stored. */
+  readonly prepared?: Prepared;
+  readonly omitted?: readonly string[];
+}
+
+/** Decides what happens to each message of a batch, without any effect. */
+export class Planner {
+  readonly #parts: RouteParts;
+  readonly #record: RouteRecord;
+  readonly #label: string;
+  readonly #whyFiltered: ReturnType<typeof compileFilter>;
+
+  constructor(parts: RouteParts, record: RouteRecord) {
+    this.#parts = parts;
+    this.#record = record;
+    this.#label = routeLabel(record);
+    this.#whyFiltered = compileFilter(record.definition.filter, parts.compilePattern);
+  }
+
+  /** The steps end before the first message that has to wait, and `obstacle` says why. */
+  async plan(
+    messages: readonly Taken[],
+    target: OpenTarget,
+  ): Promise<{ readonly steps: Step[]; readonly obstacle?: BrokerError }> {
+    const { broker, manager } = this.#parts;
+    const { resource } = target;
+    const channel = broker.resolve(resource.channel);
+    const admission = new Admission(broker, channel, resource.role === 'queue');
+    const own = resource.role === 'queue' ? [channel] : [];
+    const steps: Step[] = [];
+    for (const taken of messages) {
+      try {
+        const step = this.#stop(taken) ?? (await this.#move(taken, target));
+        if (step.result.event === 'moved') {
+          const queues = step.prepared?.queues ?? own;
+          if (!admission.knows(queues)) await admission.measure(queues);
+          admission.take(queues, taken.message.body ?? NO_BODY);
+        }
+        steps.push(step);
+      } catch (caught) {
+        const error = manager.brokerErrorOf(resource.kind, caught);
+        // Converting a message depends on nothing else, so an internal error would block the route for ever.
+        if (error.kind !== 'invalid-argument' && error.kind !== 'internal') return { steps, obstacle: error };
+        steps.push(this.deadLetter(taken, cannotPublish(resource, error).message));
+      }
+    }
+    return { steps };
+  }
+
+  deadLetter(taken: Taken, why: string): Step {
+    const { message } = taken;
+    const hops = taken.hops + 1;
+    const reason = why.slice(0, REASON_CHARS_MAX);
+    const channel = deadLetterQueueOf(this.#record.definition.name);
+    const tags = new Map(attributeTags(message.attributes))
+      .set(ADDED.reason, reason)
+      .set(ADDED.hops, String(hops));
+    if (message.key !== undefined) tags.set(ADDED.key, formatBytes(message.key));
+    const letter = {
+      channel,
+      body: message.body ?? NO_BODY,
+      tags,
+      metadata: message.properties.metadata,
+      note: writeNote(message, { hops, seen: [] }, 'everything'),
+      provenance: tracedAs(this.#parts, taken.stored),
+    };
+    return {
+      taken,
+      result: { event: 'dead-lettered', reason: `${this.#label}: ${reason}`, target: channel },
+      prepared: { id: '', publish: () => ({ sends: [letter] }) },
+    };
+  }
+
+  /** The step of a message that goes to no target. */
+  #stop(taken: Taken): Step | undefined {
+    const label = this.#label;
+    if (taken.isLate) return filtered(taken, `${label} had another source by then`);
+    const mismatch = this.#whyFiltered(taken.message);
+    if (mismatch !== undefined) return filtered(taken, `the filter of ${label} ${mismatch}`);
+    if (taken.hops < HOPS_MAX) return undefined;
+    if (taken.hops < DEAD_LETTER_HOPS_MAX)
+      return this.deadLetter(
+        taken,
+        `The message has passed ${HOPS_MAX} routes, which is the limit. They probably form a loop.`,
+      );
+    const reason = `${label} found it in a loop of dead-letter queues`;
+    return { taken, result: { event: 'dropped', dropReason: 'loop', reason } };
+  }
+
+  async #move(given: Taken, target: OpenTarget): Promise<Step> {
+    const { key, filter } = this.#record.definition;
+    const resource = target.resourceFor(given.message.key);
+    const place = given.seen.length === 0 || resource.role === 'queue' ? '' : placeName(resource);
+    // Such a route turns one key into another, so its message is new to every topic.
+    const isNew = Boolean(key) && (Boolean(filter?.key) || given.seen.at(-1) === place);
+    const taken =
+      given.seen.length === 0
+        ? given
+        : { ...given, seen: isNew || place === '' ? [] : [...given.seen, place] };
+    if (!isNew && given.seen.includes(place))
+      return filtered(taken, `${this.#label} would echo it to '${resource.channel}', where it came from`);
+    try {
+      return await this.#prepare(taken, target, resource, false);
+    } catch (caught) {
+      if (this.#parts.manager.brokerErrorOf(resource.kind, caught).kind !== 'invalid-argument') throw caught;
+      // What the route has added must not cost the message.
+      return this.#prepare(taken, target, resource, true);
+    }
+  }
+
+  async #prepare(taken: Taken, target: OpenTarget, resource: Resource, isBare: boolean): Promise<Step> {
+    const { message, note, omitted } = fit(target, taken, isBare);
+    const { channel, sequence, storedAt } = taken.stored;
+    const moveId = (): string =>
+      hash('sha256', `${this.#record.id} ${channel} ${sequence} ${storedAt}`).slice(0, 32);
+    const prepared = await target.writer.prepare(message, { resource, note, moveId });
+    const loss =
+      omitted.length === 0 ? '' : `, without what the target has no room for: ${omitted.join(', ')}`;
+    const result = {
+      event: 'moved',
+      reason: `by ${this.#label}${loss}`,
+      target: this.#parts.broker.resolve(resource.channel),
+      targetKind: resource.usesLog ? 'log' : undefined,
+      copyId: prepared.id,
+    } as const;
+    return { taken, result, prepared, omitted };
+  }
+}
+
+function filtered(taken: Taken, reason: string): Step {
+  return { taken, result: { event: 'filtered', reason } };
+}

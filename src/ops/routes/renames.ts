@@ -1,0 +1,62 @@
+// A declared route without a `name` is named after its ends, so editing one of those renames it.
+import type { Broker } from '../../core/broker-api.js';
+import type { RouteDefinition } from './definition.js';
+import { BATCH } from './ends.js';
+import { findEnd, nameOf, sourceName } from './names.js';
+import type { RouteParts } from './parts.js';
+import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
+
+/** The stored route that has left the configuration, and of which a new `definition` is an edit. `all` is the whole configuration. */
+export function findPredecessor(
+  parts: RouteParts,
+  definition: RouteDefinition,
+  all: readonly RouteDefinition[],
+): RouteRecord | undefined {
+  const { registry } = parts.broker;
+  const isNew = (one: RouteDefinition): boolean => registry.get(ROUTE_KIND, nameOf(one)) === undefined;
+  if (!isNew(definition)) return undefined;
+  const names = new Set(all.map(nameOf));
+  const gone = registry
+    .list<RouteRecord>(ROUTE_KIND)
+    .flatMap(({ key, value }) => (value.isDeclared === true && !names.has(key) ? value : []));
+  const sameSource = gone.filter((one) => hasSameSource(one.definition, definition));
+  // A queue has only one route, whatever its name.
+  if (sameSource.length > 0 && findEnd(parts, sourceName(definition))?.role === 'queue') return sameSource[0];
+  const sameTarget = gone.filter(
+    ({ definition: old }) =>
+      old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),
+  );
+  const candidates = (sameSource.length > 0 ? sameSource : sameTarget).filter(
+    ({ definition: { name, from, to } }) => name === nameOf({ from, to }),
+  );
+  // A wrong guess would give one route's backlog to another's target.
+  return candidates.length === 1 ? candidates[0] : undefined;
+}
+
+function hasSameSource(a: RouteDefinition, b: RouteDefinition): boolean {
+  return a.from === b.from && a.fromKind === b.fromKind;
+}
+
+/** Each move is atomic, so the next start finishes what a crash has interrupted. */
+export async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: string): Promise<void> {
+  const channel = deadLetterQueueOf(fromRoute);
+  const target = deadLetterQueueOf(toRoute);
+  if (broker.queueStats(channel) === undefined) return;
+  await broker.change([{ do: 'create-queue', channel: target, settings: {}, ifMissing: true }]);
+  for (;;) {
+    const tokens = await broker.receive({
+      channel,
+      max: BATCH.messagesMax,
+      maxBytes: BATCH.bytesMax,
+      waitMs: 0,
+      dispatchMode: { kind: 'lease', leaseMs: 0 },
+      isIntermediary: true,
+    });
+    if (tokens.length === 0) break;
+    await broker.settle({ tokens, settlement: { kind: 'move', channel: target }, durable: true });
+  }
+  await broker.refresh([channel]);
+  const left = broker.queueStats(channel);
+  if (left !== undefined && left.ready + left.delayed + left.inFlight === 0)
+    await broker.change([{ do: 'delete-queue', channel }]);
+}
