@@ -11,6 +11,7 @@ import {
   type Operation,
   type Schema,
 } from './schema.js';
+import { SECURITY } from './security.js';
 import { CAPTURES, TESTING } from './testing.js';
 import { TRACES } from './traces.js';
 
@@ -22,6 +23,7 @@ const TOPICS = [
   LOGS,
   ALIASES,
   CONNECTIONS,
+  SECURITY,
   TRACES,
   BACKUPS,
   CAPTURES,
@@ -45,6 +47,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   channel: 'A channel name or an alias, such as `sqs.orders`.',
   'events/channel': 'A live channel. To watch, it may be a pattern.',
   alias: 'The alias.',
+  'users/name': "The user's name.",
   kind: 'A kind from `GET /api/v1/resource-kinds`, such as `sqs-queue`.',
   id: 'The `id` that the API returned. Percent-encode it, because it may contain `/`.',
   ref: 'The `ref` of a browsed message.',

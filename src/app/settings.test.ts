@@ -175,6 +175,11 @@ describe('reading the configuration', () => {
       : (lists[setting.kind] ?? 'hunter2');
     // A key needs its certificate.
     const environment = { SECURITY_CERT_DATA: 'x', SECURITY_KEY_DATA: 'x', [setting.environment]: given };
+    if (setting.environment === 'AUTHENTICATION_USERS')
+      Object.assign(environment, {
+        AUTHENTICATION_ENABLE: 'true',
+        AUTHENTICATION_USERS: '[{ "name": "a", "password": "hunter22" }]',
+      });
     const { config, origins } = await readConfig({ ...none, environment });
     expect(JSON.stringify(config)).toContain('hunter2');
     expect(showConfig(SETTINGS, config, origins)).not.toContain('hunter2');

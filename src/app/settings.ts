@@ -12,7 +12,12 @@ import {
 import { hasInitScripts, initScriptsSettings } from '../ops/config/init-scripts.js';
 import { natsSettings } from '../ops/config/nats.js';
 import { requestSettings } from '../ops/config/requests.js';
-import { authenticationSettings, authorizationSettings, securitySettings } from '../ops/config/security.js';
+import {
+  authenticationSettings,
+  authorizationSettings,
+  securitySettings,
+  authenticationProblems,
+} from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
 import { testApiSettings } from '../ops/config/test-api.js';
 import { otelSettings, traceSettings } from '../ops/config/trace.js';
@@ -146,12 +151,7 @@ function securityProblems({ security, authentication, authorization }: Config): 
       'SECURITY_CA_FILENAME: client certificates can only be checked over TLS. Set SECURITY_CERT_FILENAME and SECURITY_KEY_FILENAME too',
     );
   }
-  const { key, filePath } = authentication.jwtConfig;
-  if (authentication.enable && !given(key, filePath)) {
-    problems.push(
-      'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH',
-    );
-  }
+  problems.push(...authenticationProblems(authentication));
   if (authorization.enable && !given(authorization.policyData, authorization.filePath)) {
     problems.push(
       'AUTHORIZATION_FILE_PATH: authorization is enabled, but there is no access policy. Set this or AUTHORIZATION_POLICY_DATA',

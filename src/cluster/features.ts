@@ -14,6 +14,7 @@ const NODE_FEATURES = [
   'take',
   'inspect',
   // Services of the admin API (`Peers`).
+  'ops.audit',
   'ops.backup',
   'ops.connections',
   'ops.history',

@@ -59,11 +59,17 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
     for (const journey of [resources, partitions, queues, messages, logs, operations, testing])
       await journey(api, broker);
 
+    await security(seen);
+
     const successes = [...OPERATIONS].flatMap(([route, { responses }]) =>
       Object.keys(responses).flatMap((status) => (status.startsWith('2') ? [`${route} ${status}`] : [])),
     );
-    // test/system/deploy/monitoring.test.ts has a cluster.
-    expect(successes.filter((one) => !seen.has(one))).toEqual(['GET /api/v1/cluster 200']);
+    // test/system/deploy/monitoring.test.ts has a cluster, and test/interop/security/oidc.test.ts an identity provider.
+    expect(successes.filter((one) => !seen.has(one))).toEqual([
+      'GET /api/v1/cluster 200',
+      'POST /api/v1/sign-in/start 200',
+      'POST /api/v1/sign-in/finish 200',
+    ]);
   });
 
   it('says which operations need a token', async () => {
@@ -73,7 +79,12 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
       CONNECTORS_AWS_CREDENTIALS: 'key=secret',
     });
     for (const [route, { responses }] of OPERATIONS)
-      await callDocumented(url('api'), route, '401' in responses ? 401 : 200, { path: ['a', 'b'] });
+      await callDocumented(
+        url('api'),
+        route,
+        '401' in responses ? 401 : route.startsWith('POST') ? 412 : 200,
+        { path: ['a', 'b'] },
+      );
   });
 });
 
@@ -82,6 +93,27 @@ type Api = <T>(route: string, status: number, call?: Call) => Promise<T>;
 
 const HELLO = { messages: [{ body: 'hello', tags: { a: 'b' } }] };
 const ORDERS = { path: ['sqs.orders'] };
+
+async function security(seen: Set<string>): Promise<void> {
+  const { url } = await startDev({
+    AUTHENTICATION_ENABLE: 'true',
+    AUTHENTICATION_USERS: JSON.stringify([{ name: 'root', password: 'root-secret', admin: true }]),
+  });
+  const api: Api = (route, status, call) => {
+    const whole = route.replace(' ', ' /api/v1');
+    seen.add(`${whole} ${status}`);
+    return callDocumented(url('api'), whole, status, {
+      ...call,
+      path: ['shop'],
+      headers: { authorization: 'Bearer root~root-secret' },
+    });
+  };
+  await api('POST /users', 201, { body: { name: 'shop', write: ['sqs.orders'] } });
+  await api('PATCH /users/{name}', 200, { body: { grant: { read: ['sqs.*'] } } });
+  await api('POST /users/{name}/rotate', 200, { body: { overlapSeconds: 60 } });
+  for (const path of ['users', 'audit', 'security', 'sign-in']) await api(`GET /${path}`, 200);
+  await api('DELETE /users/{name}', 204);
+}
 
 async function partitions(api: Api, { running }: DevBroker): Promise<void> {
   await api('POST /resources/{kind}', 201, {

@@ -1,9 +1,10 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { hasStatus } from './api/client.js';
 import type { Kind, Overview, Protocols } from './api/types.js';
 import { setProtocols } from './lib/protocols.js';
 import { useRoute, type Route } from './lib/route.js';
 import { useApi, type Loaded } from './lib/use-api.js';
+import { AuditPage } from './pages/audit.js';
 import { CapturesPage } from './pages/captures.js';
 import { ChannelPage } from './pages/channel.js';
 import { ClusterPage } from './pages/cluster.js';
@@ -12,6 +13,7 @@ import { DeadLettersPage } from './pages/dead-letters.js';
 import { LivePage } from './pages/live.js';
 import { OverviewPage } from './pages/overview.js';
 import { SignIn } from './pages/sign-in.js';
+import { OpenPorts, UsersPage } from './pages/users.js';
 import { ListPage } from './resources/list-page.js';
 import { listOf, LISTS } from './resources/lists.js';
 import { ResourcePage } from './resources/resource-page.js';
@@ -24,7 +26,13 @@ import { Alert, Failure, Loading, Notices } from './ui/states.js';
 const OVERVIEW_MS = 5_000;
 const KINDS_MS = 10_000;
 
+/** The sign-in replaces the whole console, which then polls no more. */
 export function App() {
+  const [isRefused, setRefused] = useState(false);
+  return isRefused ? <SignIn /> : <Console onRefused={() => setRefused(true)} />;
+}
+
+function Console({ onRefused }: { readonly onRefused: () => void }) {
   const route = useRoute();
   const overview = useApi<Overview>('overview', OVERVIEW_MS);
   const kinds = useApi<{ kinds: readonly Kind[] }>('resource-kinds', KINDS_MS);
@@ -37,7 +45,11 @@ export function App() {
     if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [place]);
-  if (hasStatus(overview.error, 401)) return <SignIn />;
+  const isRefused = hasStatus(overview.error, 401);
+  useEffect(() => {
+    if (isRefused) onRefused();
+  }, [isRefused]);
+  if (isRefused) return null;
   const { data } = overview;
   return (
     <div class="shell">
@@ -47,6 +59,7 @@ export function App() {
         {data?.refuses !== undefined && (
           <Alert tone="error">The broker is rejecting new messages: {data.refuses}</Alert>
         )}
+        {data !== undefined && ['', 'users'].includes(route.page) && <OpenPorts />}
         <Page key={place} route={route} overview={overview} kinds={kinds} protocols={protocols} />
         <Notices />
       </main>
@@ -97,6 +110,10 @@ function Page(props: {
       return <CapturesPage params={params} />;
     case 'live':
       return <LivePage channel={params['channel']} />;
+    case 'users':
+      return <UsersPage params={params} />;
+    case 'audit':
+      return <AuditPage params={params} />;
     case 'connections':
       return <ConnectionsPage id={params['id'] ?? name} params={params} />;
     default:

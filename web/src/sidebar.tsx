@@ -26,6 +26,8 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
     Broker: [
       ['connections', 'Connections', 'plug'],
       ['cluster', 'Cluster', 'cluster'],
+      ['users', 'Users', 'key'],
+      ['audit', 'Audit log', 'shield'],
     ],
   };
 

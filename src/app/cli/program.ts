@@ -43,6 +43,9 @@ const MODULES: readonly CommandModule[] = [
   { names: ['trace'], load: async () => (await import('./trace.js')).traceCommand },
   { names: ['alias'], load: async () => (await import('./alias.js')).aliasCommand },
   { names: ['cluster'], load: async () => (await import('./cluster.js')).clusterCommand },
+  { names: ['secure'], load: async () => (await import('./security/secure.js')).secureCommand },
+  { names: ['users'], load: async () => (await import('./security/users.js')).usersCommand },
+  { names: ['audit'], load: async () => (await import('./security/audit.js')).auditCommand },
   { names: ['mcp'], load: async () => (await import('./mcp/command.js')).mcpCommand },
   {
     names: ['completion', '__complete'],

@@ -5,7 +5,7 @@ import type { PortGuest } from '../../connectors/kit/net/shared-port.js';
 import type { Config } from '../settings.js';
 import { DESCRIPTORS, enabledConnectors } from './connectors.js';
 
-type Context = Pick<ConnectorContext, 'bodies' | 'clock' | 'log' | 'tls' | 'version'>;
+type Context = Pick<ConnectorContext, 'bodies' | 'clock' | 'identity' | 'log' | 'tls' | 'version'>;
 
 /** The enabled connectors that share the port of a listener. One that is not among the `running` yet, or any more, closes its connections. */
 export function portGuests(
@@ -16,6 +16,7 @@ export function portGuests(
 ): readonly PortGuest[] {
   const enabled = enabledConnectors(config);
   const admitTo = (connector: string, name: string) => (socket: Socket) => {
+    context.identity.sharedPort?.sockets.add(socket);
     const found = running.find((one) => one.name === connector);
     if (found === undefined) socket.destroy();
     else found.admit(name, socket);

@@ -35,6 +35,8 @@ import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
 import { withinMemory } from '../process/memory-limit.js';
 import { VERSION } from '../version.js';
+import { ConnectorCredentials } from './credentials.js';
+import type { SecuritySource } from '../../ops/api/security.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -62,6 +64,7 @@ export class Serving {
   readonly #lifetime: Lifetime | undefined;
   readonly #bodies: BodyBudget;
   readonly #bridge: TopicBridge;
+  readonly #credentials: ConnectorCredentials;
   /** Connection handlers by listener name. */
   readonly #doors = new Map<string, (socket: Socket) => void>();
   /** The connectors that have finished starting and have not begun to stop. */
@@ -75,6 +78,11 @@ export class Serving {
   constructor(parts: InstanceParts, lifetime?: Lifetime) {
     this.#lifetime = lifetime;
     this.#parts = parts;
+    this.#credentials = new ConnectorCredentials(
+      parts.config,
+      () => this.#serves().broker.registry,
+      this.addresses,
+    );
     const isTesting = parts.config.testApi.enable;
     this.clock = isTesting ? new MovableClock(parts.clock) : parts.clock;
     this.events = new MessageEvents((error) =>
@@ -114,6 +122,7 @@ export class Serving {
     this.#peers = peers;
     void this.traces.join(peers);
     this.backups.join(peers);
+    this.security.audit.join(peers);
   }
 
   reload(): void {
@@ -126,7 +135,12 @@ export class Serving {
     return {
       name: 'security',
       start: async () => {
-        this.#security = await openSecurity({ config, clock, log: log.child({ component: 'security' }) });
+        this.#security = await openSecurity({
+          config,
+          lists: this.#credentials,
+          clock,
+          log: log.child({ component: 'security' }),
+        });
         this.#security.start();
       },
       stop: async () => {
@@ -180,7 +194,7 @@ export class Serving {
 
   /** Sets the broker to serve. Call before the connectors or the API start. */
   serve(broker: Broker, placement?: Placement): void {
-    this.#served = { broker, gate: this.security.gateOf(broker), ...(placement && { placement }) };
+    this.#served = { broker, gate: this.security.gateOf(broker, placement), ...(placement && { placement }) };
   }
 
   /** Applies the configured aliases. They replace stored aliases of the same name. */
@@ -202,6 +216,7 @@ export class Serving {
   async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
     const { config, ids, log } = this.#parts;
     const { identity, tls } = this.security;
+    this.security.requireUsersEnforced(this.#serves().broker);
     const context = {
       ...this.#serves(),
       events: this.events,
@@ -213,6 +228,7 @@ export class Serving {
       tls,
       guestsOf: (listener: string) =>
         portGuests(config, listener, this.#running, {
+          identity,
           bodies: this.#bodies,
           clock: this.clock,
           log,
@@ -304,6 +320,16 @@ export class Serving {
     };
   }
 
+  #securitySource(): SecuritySource {
+    return {
+      security: this.security,
+      broker: this.#serves().broker,
+      guardsMetrics: this.#parts.config.authentication.metrics,
+      openPorts: () => this.#credentials.openPorts(),
+      clientSettings: (secret, host) => this.#credentials.clientSettings(secret, host),
+    };
+  }
+
   apiStage(sourcesOf: () => ApiSources): Stage {
     const { config, clock, ids, log } = this.#parts;
     let close = async (): Promise<void> => undefined;
@@ -338,6 +364,7 @@ export class Serving {
           connections: administration.connections,
           connectors: this.connectors,
           identity: security.identity,
+          access: this.#securitySource(),
           tls: security.tls,
           bodies: this.#bodies,
           browserOrigins: config.security.browserAllowedOrigins,
@@ -364,6 +391,7 @@ export class Serving {
           await api.stop();
         };
         this.bound([await api.start()]);
+        this.#credentials.warnOfOpenPorts(log);
         this.#doors.set('api', (socket) => api.admit(socket));
       },
       stop: () => close(),

@@ -149,6 +149,16 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       secrets: url,
     };
   },
+  recommended: { 'connectors.amqp.strictNames': false },
+  login: {
+    listed: ({ connectors }) => connectors.amqp.users,
+    channels: ['amqp', 'amqp.*'],
+    storedKind: 'amqp.user',
+    clientSettings: ({ name, password }, urlOf) => ({
+      AMQP: (urlOf('amqps') ?? urlOf('amqp'))?.replace('//', `//${encodeURIComponent(name)}:${password}@`),
+      STOMP: (urlOf('stomp-tls') ?? urlOf('stomp'))?.concat(` login=${name} passcode=${password}`),
+    }),
+  },
   clientExample: {
     tool: 'amqp-tools',
     listener: 'amqp',

@@ -92,7 +92,7 @@ export class AwsConnector implements ListeningConnector {
       ids,
       log,
       config,
-      authentication: new Authentication(config.credentials, clock),
+      authentication: new Authentication(config.credentials, clock, context.identity),
       queues,
       topics: new TopicRegistry(broker),
       attempts: new ReceiveAttempts(),

@@ -105,7 +105,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   settings,
   switches: ['connectors.aws.enable'],
   check: ({ authentication, authorization, store, connectors: { aws }, functions, triggers }) => [
-    ...(authentication.enable && aws.credentials.length === 0
+    ...(authentication.enable && authentication.users.length + aws.credentials.length === 0
       ? [
           'CONNECTORS_AWS_CREDENTIALS: authentication is enabled, but without access keys the AWS port would accept everyone. Add a key, or disable the AWS connector',
         ]
@@ -157,6 +157,14 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       },
       secrets: { ...keys, AWS_SESSION_TOKEN: undefined, AWS_PROFILE: undefined },
     };
+  },
+  login: {
+    listed: ({ connectors }) =>
+      connectors.aws.credentials.map((one) => ({ name: one.accessKeyId, password: one.secretAccessKey })),
+    channels: ['sqs.*', 'sns.*', 'eventbridge.*', 'scheduler.*'],
+    clientSettings: ({ name, signingKey }, urlOf) => ({
+      AWS: `AWS_ACCESS_KEY_ID=${name} AWS_SECRET_ACCESS_KEY=${signingKey} AWS_ENDPOINT_URL=${urlOf('aws') ?? ''}`,
+    }),
   },
   clientExample: {
     tool: 'the AWS CLI',

@@ -81,6 +81,20 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     prefix: 'KAFKA_',
     load: async () => (await import('./images/read-variables.js')).readImageVariables,
   },
+  login: {
+    listed: ({ connectors }) => connectors.kafka.users,
+    channels: ['kafka.*'],
+    unguarded: ({ connectors }) =>
+      listenersOf(connectors.kafka).flatMap(({ name, protocol }) =>
+        protocol === 'PLAINTEXT' || protocol === 'SSL' ? name : [],
+      ),
+    ownChannels: (user) => [`kafka.~group.${user}`, `kafka.~transaction.${user}`],
+    clientSettings: ({ name, password }, urlOf) => ({
+      Kafka:
+        `bootstrap.servers=${urlOf('kafka-tls') ?? urlOf('kafka') ?? ''} security.protocol=${urlOf('kafka-tls') === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} ` +
+        `sasl.mechanism=SCRAM-SHA-512 sasl.username=${name} sasl.password=${password} group.id=${name}`,
+    }),
+  },
   clientExample: {
     tool: 'kcat',
     listener: 'kafka',

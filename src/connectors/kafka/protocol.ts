@@ -13,7 +13,6 @@ import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
 import { lagMetrics } from './resources/metrics.js';
 import { runningResources } from './resources/operations.js';
-import { Users } from './sasl/users.js';
 import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
 import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js';
@@ -24,6 +23,7 @@ import { TransactionCoordinator } from './transactions/coordinator.js';
 import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
 import { RecordTraces } from './tracing/record-traces.js';
+import { Logins } from '../kit/access/logins.js';
 
 const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
@@ -52,7 +52,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
   const shared: Shared = {
     config,
     counters: newCounters(),
-    users: new Users(config.users),
+    users: new Logins(context.identity, config.users),
     brokers: new Brokers(config, context.nodes),
     topics: new Topics(config, context),
     groups: groupService.operations,

@@ -1,12 +1,12 @@
 import type { KafkaConfig } from './config.js';
 import type { GroupOperations } from './groups/operations.js';
 import type { Brokers } from './network/brokers.js';
-import type { Users } from './sasl/users.js';
 import type { InjectedFaults } from './testing/injected-faults.js';
 import type { Resets } from './testing/resets.js';
 import type { Topics } from './topics/topics.js';
 import type { TransactionOperations } from './transactions/operations.js';
 import type { RecordTraces } from './tracing/record-traces.js';
+import type { Logins } from '../kit/access/logins.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -14,7 +14,7 @@ export interface Shared {
   readonly counters: Counters;
   readonly brokers: Brokers;
   readonly topics: Topics;
-  readonly users: Users;
+  readonly users: Logins;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
   readonly traces: RecordTraces;

@@ -15,6 +15,7 @@ import type { ImportSupport } from './importer.js';
 import type { ClientExample, ProtocolDescription } from './presentation.js';
 import type { ConnectorResources } from './resources/resources.js';
 import type { BridgePlan } from './topic-bridge.js';
+import type { ListedUser } from './access/secrets.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -39,7 +40,7 @@ export interface ConnectorDescriptor<
   /** Errors in the combination of settings, one line each. Called only when the connector is enabled. */
   check?(
     settings: Settings & {
-      readonly authentication: { readonly enable: boolean };
+      readonly authentication: { readonly enable: boolean; readonly users: readonly unknown[] };
       readonly authorization: { readonly enable: boolean };
       readonly store: { readonly engine: string };
       readonly security: {
@@ -56,6 +57,10 @@ export interface ConnectorDescriptor<
     environment: Environment,
   ): ClientSetup;
   readonly clientExample: ClientExample;
+  /** Settings by key that suit a new installation better than their defaults. `polymq secure` writes them. */
+  readonly recommended?: Readonly<Record<string, unknown>>;
+  /** Absent: its clients send a bearer token. */
+  readonly login?: LoginDescription<Settings>;
   /** Variables that keep its clients from looking for a cloud. The test kit gives them even when the connector is disabled. */
   readonly testVariables?: Environment;
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */
@@ -65,7 +70,10 @@ export interface ConnectorDescriptor<
   /** The ports of other connectors on which it takes connections too. Only for a connector that is loaded on use. */
   readonly sharedListeners?: readonly SharedListener[];
   /** Its dialect on the ports that several dialects share, if that is on. `version` is the broker's. */
-  dialect?(settings: Settings, version: string): DialectDescription | undefined;
+  dialect?(
+    settings: Settings & { readonly authentication: { readonly users: readonly unknown[] } },
+    version: string,
+  ): DialectDescription | undefined;
   /** The name of the dialect that gets the addresses which several could mean. One connector has this setting for all. */
   defaultDialect?(settings: Settings): string;
   /** The exchange of another connector that its topics are joined with, if the settings name one. */
@@ -83,6 +91,25 @@ export interface ConnectorDescriptor<
   /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix, or one of them. */
   readonly foreignVariables?: { readonly prefix: string | readonly string[]; load(): Promise<ForeignReader> };
   readonly importer?: ImportSupport;
+}
+
+/** How a connector's clients log in. */
+interface LoginDescription<Settings> {
+  /** The connector's own list of credentials. An entry with `isLimited` is never valid in another dialect. */
+  listed(settings: Settings): readonly (ListedUser & { readonly isLimited?: boolean })[];
+  /** The channels that the list's entries may use beside the broker's users, as patterns with `*`. */
+  readonly channels: readonly string[];
+  /** The registry kind of the users that it stores itself. */
+  readonly storedKind?: string;
+  /** The listeners that its list does not guard. */
+  unguarded?(settings: Settings): readonly string[];
+  /** The channels that belong to a user who has a right to any channel of the connector. */
+  ownChannels?(user: string): readonly string[];
+  /** What a user's client needs, by label. `urlOf` gives undefined for a listener that is not open. */
+  clientSettings(
+    user: ListedUser & { readonly signingKey: string },
+    urlOf: (listener: string) => string | undefined,
+  ): Environment;
 }
 
 /** The kit opens the connector's ports, and imports its code when that is first needed. */

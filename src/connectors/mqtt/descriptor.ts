@@ -101,6 +101,13 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       variables: { MQTT_URL: plain ?? tls },
     };
   },
+  login: {
+    listed: ({ connectors }) => connectors.mqtt.users,
+    channels: ['mqtt.*'],
+    clientSettings: ({ name, password }, urlOf) => ({
+      MQTT: (urlOf('mqtts') ?? urlOf('mqtt'))?.replace('//', `//${encodeURIComponent(name)}:${password}@`),
+    }),
+  },
   clientExample: {
     tool: "Mosquitto's clients",
     listener: 'mqtt',

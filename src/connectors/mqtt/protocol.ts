@@ -2,7 +2,6 @@ import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { MqttConfig } from './config.js';
 import { Connection } from './connection/connection.js';
-import { Users } from './connection/users.js';
 import { WebSockets } from './connection/web-sockets.js';
 import { TRANSLATORS, VIEW } from './messages/view.js';
 import { createParts } from './parts.js';
@@ -11,6 +10,7 @@ import { declarationsOf, restoreDeclaredRetained, runningResources } from './res
 import { Services } from './services.js';
 import type { Shared } from './shared.js';
 import { PREFIX } from './topics/names.js';
+import { Logins } from '../kit/access/logins.js';
 
 export function loadProtocol(config: MqttConfig): HostedProtocol<Shared> {
   return {
@@ -38,7 +38,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
     declarations: declarationsOf(config),
     shared: {
       ...{ config, counters, writer, mapping, publisher, wills, subscriptions, sessions },
-      users: new Users(config.users),
+      users: new Logins(context.identity, config.users),
       webSockets: new WebSockets(context, config.capabilities.maxPacketSizeBytes),
       hasRules: context.clients.hasRules,
     },

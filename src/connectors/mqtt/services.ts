@@ -29,12 +29,13 @@ export class Services {
   /** What `restore` has found, and only the leader may act on. */
   #restored: { sessions: Session[]; wills: Will[]; staleKeys: string[] } | undefined;
   #stopTaps: (() => void) | undefined;
+  #stopWatchingUsers: (() => void) | undefined;
 
   constructor(parts: Parts) {
     this.parts = parts;
     this.mapping = parts.config.mapping === 'kubemq' ? new KubeMqMapping(parts) : undefined;
     this.publisher = new Publisher(parts);
-    this.wills = new Wills(parts, this.publisher, (will) => this.mapping?.publishWill(will));
+    this.wills = new Wills(parts, this.publisher, this.mapping);
     this.shares = new Shares(parts);
     this.subscriptions = new Subscriptions(parts, this.shares, this.mapping);
     this.sessions = new Sessions(parts, this.subscriptions, this.wills);
@@ -72,6 +73,9 @@ export class Services {
   async lead(): Promise<void> {
     const { sessions = [], wills = [], staleKeys = [] } = this.#restored ?? {};
     this.#restored = undefined;
+    this.#stopWatchingUsers ??= this.parts.context.identity.users?.onRemoved((name) => {
+      for (const session of this.sessions.list()) if (session.user === name) void this.sessions.end(session);
+    });
     for (const will of wills) this.wills.publish(will);
     if (staleKeys.length > 0)
       this.parts.writer.write({ messages: staleKeys.map(deleteState), done: () => undefined });
@@ -106,6 +110,7 @@ export class Services {
     const { writer, queues, state, retained } = this.parts;
     await this.#inbox.stop();
     this.#stopTaps?.();
+    this.#stopWatchingUsers?.();
     for (const session of this.sessions.list()) session.link?.fail(undefined);
     this.wills.endRetries();
     await writer.whenIdle();

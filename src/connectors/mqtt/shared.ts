@@ -1,9 +1,9 @@
 import type { MqttConfig } from './config.js';
-import type { Users } from './connection/users.js';
 import type { WebSockets } from './connection/web-sockets.js';
 import type { Counters } from './counters.js';
 import type { Services } from './services.js';
 import type { Writer } from './store/writer.js';
+import type { Logins } from '../kit/access/logins.js';
 
 /** What all connections have in common. */
 export interface Shared extends Pick<
@@ -13,7 +13,7 @@ export interface Shared extends Pick<
   readonly config: MqttConfig;
   readonly counters: Counters;
   readonly writer: Writer;
-  readonly users: Users;
+  readonly users: Logins;
   readonly webSockets: WebSockets;
   readonly hasRules: boolean;
 }

@@ -27,7 +27,7 @@ const serviceBus = v.object({
   keys: listSetting(
     sharedAccessKey,
     'Shared access keys of the namespace, each with `name`, `key` and `rights` (default: Send, Listen and Manage). If there is one, every ' +
-      'Service Bus client must show a valid token. They do not protect the other ports; that needs AUTHENTICATION_ENABLE.',
+      'client of Service Bus and of the AMQP port must log in. They do not protect the other ports; that needs AUTHENTICATION_ENABLE.',
     { secret: true },
   ),
   maxConnections: wholeSetting([1], 5_000, 'Open connections on each port. Further ones are closed.'),

@@ -56,13 +56,13 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
       firstBytes: FIRST_BYTES,
     },
   ],
-  dialect: ({ connectors }) => ({
+  dialect: ({ connectors, authentication }) => ({
     name: 'service-bus',
     listeners: { amqp: 'service-bus-amqp', amqps: 'service-bus-amqps' },
     claims: ({ address }) => OWN_ADDRESS.test(address),
     tokens: {
       mechanism: 'MSSBCBS',
-      hasKeys: connectors.serviceBus.keys.length > 0,
+      hasKeys: connectors.serviceBus.keys.length + authentication.users.length > 0,
       isNode: (address) => /(?:^|\/)\$cbs$/i.test(address),
     },
   }),
@@ -80,6 +80,18 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
     load: async () => (await import('./emulator-variables.js')).readEmulatorVariables,
   },
   readyLine: () => 'Emulator Service is Successfully Up!',
+  login: {
+    listed: ({ connectors }) =>
+      connectors.serviceBus.keys.map(({ name, key, rights }) => ({
+        name,
+        password: key,
+        isLimited: rights?.includes('Manage') === false,
+      })),
+    channels: [`${PREFIX}*`],
+    clientSettings: ({ name, signingKey }, urlOf) => ({
+      'Service Bus': connectionString(urlOf('service-bus'), { name, key: signingKey }),
+    }),
+  },
   clientExample: {
     tool: "Azure's SDK for JavaScript",
     listener: 'service-bus',

@@ -9,6 +9,9 @@ export const COMMITS = 'commits';
 /** The feature for origins that hold a message's sections beside its properties. An earlier release would deliver it with neither. */
 export const MESSAGE_SECTIONS = 'message-sections';
 
+/** The feature for stored users. An earlier release would ignore them, and might leave every port open. */
+export const USERS = 'users';
+
 /**
  * The features that need journal records which an earlier release cannot read, each with the store format that it requires. The first
  * gets format 4, because the releases read checkpoints up to format 3, and each later one gets the next number. See docs/adr/0049.
@@ -17,6 +20,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [BATCH_LOGS, 4],
   [COMMITS, 5],
   [MESSAGE_SECTIONS, 6],
+  [USERS, 7],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

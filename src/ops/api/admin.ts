@@ -42,6 +42,9 @@ import type { Traces } from '../trace/traces.js';
 import type { Json } from './responses/json.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import { reportRefusedSends } from './refused-sends.js';
+import type { ProbeOptions } from './probes.js';
+import { securityRoutes, type SecuritySource } from './security.js';
+import { userRoutes } from './users.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -72,6 +75,9 @@ export interface AdminOptions extends ApiAccess {
   readonly traces?: Traces | undefined;
   /** Absent: there are no backup routes. */
   readonly backups?: Backups | undefined;
+  /** Absent: there are no routes for users, the audit log and the sign-in. */
+  readonly access?: SecuritySource | undefined;
+  readonly metrics?: ProbeOptions['metrics'];
   /** Absent: there are no test routes. */
   readonly testApi?: TestApi | undefined;
   /** The running connectors. Absent: none. */
@@ -148,9 +154,26 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   if (options.traces !== undefined) traceRoutes(app, clients, { ...options, traces: options.traces });
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);
+  addSecurity(app, clients, options);
   const streams = new EventStreams(clients, options.clock);
   streams.addTo(app, options.resources);
   return { app, streams };
+}
+
+function addSecurity(
+  app: FastifyInstance,
+  clients: ApiClients,
+  { access, clock, metrics }: AdminOptions,
+): void {
+  if (access === undefined) return;
+  securityRoutes(app, clients, access);
+  userRoutes(app, clients, access, clock);
+  if (!access.guardsMetrics || metrics === undefined) return;
+  app.get('/metrics', async (request, reply) => {
+    clients.clientOf(request).require('queue', 'read', channelName('polymq.metrics'));
+    // A standby sends HEAD to learn whether its client may have the standby's own metrics.
+    return reply.type(metrics.contentType).send(request.method === 'HEAD' ? '' : await metrics.render());
+  });
 }
 
 function statusOf(error: FastifyError | BrokerError | Error): number {

@@ -5,6 +5,7 @@ import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { BrokerError } from '../../core/errors.js';
 import { whileConnected } from './connected.js';
+import { originOfSocket } from '../../connectors/kit/net/consumer-connection.js';
 
 export interface ApiAccess {
   readonly gate: Gatekeeper;
@@ -23,22 +24,25 @@ export class ApiClients {
   readonly #access: ApiAccess;
   readonly #clients = new WeakMap<FastifyRequest, Client>();
 
-  /** Adds a hook that identifies the client before any route runs. */
+  /** Adds a hook that identifies the client before any route runs, except one with `isPublic` in its `config`. */
   constructor(app: FastifyInstance, access: ApiAccess) {
     this.#access = access;
     app.addHook('onRequest', (request) => this.#identify(request));
   }
 
   async #identify(request: FastifyRequest): Promise<void> {
+    if ('isPublic' in request.routeOptions.config) return;
     const { gate, identity, tls } = this.#access;
     const { authorization } = request.headers;
+    const origin = originOfSocket(request.raw.socket, 'api');
     const shown = await clientIdOf(identity, {
+      origin,
       authorization,
       peerName: peerNameOf(request.raw.socket, tls),
     });
     const claimed = request.headers[CLIENT_ID_HEADER];
     const clientId = shown ?? (typeof claimed === 'string' && claimed !== '' ? claimed : ANONYMOUS);
-    this.#clients.set(request, gate.clientOf(clientId));
+    this.#clients.set(request, gate.clientOf(clientId, origin));
   }
 
   /** The broker as the sender of a request may use it. */

@@ -4,11 +4,12 @@ import { showsChannel } from '../../connectors/kit/resources/resource-manager.js
 import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ResourceService } from '../resources/resource-service.js';
-import { SORT_KEYS, type ResourceKey, type ResourceRequest } from '../resources/types.js';
+import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../resources/types.js';
 import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import { Resources, type ResourceSource } from './resources.js';
 import type { Json } from './responses/json.js';
+import { originOfSocket } from '../../connectors/kit/net/consumer-connection.js';
 
 /** Most resources in one response. */
 const RESOURCES_PER_ANSWER_MAX = 1000;
@@ -67,13 +68,8 @@ export function resourceRoutes(
   source: ResourceSource | undefined,
   admin: ResourceAdmin | undefined,
 ): void {
-  const run = async (request: FastifyRequest, what: ResourceRequest): Promise<unknown> => {
-    const { clientId } = clients.clientOf(request);
-    return admin?.service.run(
-      { clientId, senderId: clients.senderOf(request), host: request.hostname || 'localhost' },
-      what,
-    );
-  };
+  const run = async (request: FastifyRequest, what: ResourceRequest): Promise<unknown> =>
+    admin?.service.run(callerOf(clients, request), what);
 
   app.get<{ Querystring: Record<string, unknown> }>('/api/v1/resources', async (request) => {
     const { query } = request;
@@ -129,4 +125,13 @@ export function resourceRoutes(
   app.get('/api/v1/topology', (request) =>
     run(request, { do: 'topology', query: readBody(topologyQuery, request.query) }),
   );
+}
+
+function callerOf(clients: ApiClients, request: FastifyRequest): Caller {
+  return {
+    clientId: clients.clientOf(request).clientId,
+    origin: originOfSocket(request.raw.socket, 'api'),
+    senderId: clients.senderOf(request),
+    host: request.hostname || 'localhost',
+  };
 }

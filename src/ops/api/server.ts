@@ -10,7 +10,7 @@ import { answerProbe, type ProbeOptions } from './probes.js';
 /** Most open connections. */
 const CONNECTIONS_MAX = 1_000;
 
-export interface ApiOptions extends AdminOptions, ProbeOptions {
+export interface ApiOptions extends Omit<AdminOptions, 'metrics'>, ProbeOptions {
   readonly host: string;
   readonly port: number;
   /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
@@ -39,7 +39,8 @@ export function createApiServer(options: ApiOptions): ApiServer {
     const path = request.url?.split('?')[0] ?? '';
     const send = (status: number, headers: object, body: string | Buffer): void =>
       void response.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) }).end(body);
-    const probe = isRead ? answerProbe(options, path) : undefined;
+    const isGuarded = path === '/metrics' && options.access?.guardsMetrics === true;
+    const probe = isRead && !isGuarded ? answerProbe(options, path) : undefined;
     if (probe !== undefined)
       void Promise.resolve(probe).then(({ status, type, body }) =>
         send(status, { 'content-type': type }, body),

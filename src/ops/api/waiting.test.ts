@@ -34,7 +34,11 @@ beforeEach(async () => {
     { do: 'create-queue', channel: QUEUE },
     { do: 'create-log', channel: LOG },
   ]);
-  const { jwtConfig } = v.parse(authenticationSettings, { enable: true, jwtConfig: { key: SECRET } });
+  const { jwtConfig } = v.parse(authenticationSettings, {
+    oidc: {},
+    enable: true,
+    jwtConfig: { key: SECRET },
+  });
   gate = new PolicyGate(broker, new AccessPolicy(EVERYTHING));
   api = await buildAdmin({
     gate,

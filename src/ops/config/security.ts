@@ -7,8 +7,11 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
+  listSetting,
 } from '../../connectors/kit/schemas/settings.js';
 import { filledText } from '../../connectors/kit/schemas/shapes.js';
+import { declaredUser } from './users.js';
+import { isLoopbackHost } from '../../connectors/kit/net/loopback.js';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 
@@ -57,6 +60,9 @@ export const securitySettings = v.object({
   autoReload: seconds(
     'Seconds between checks of the certificate and token key files for changes. 0 reloads them only on SIGHUP.',
   ),
+  auditLog: switchSetting(
+    "Also write the audit log to the broker's log, as lines with the message `audit` at the level `info`.",
+  ),
   browserAllowedOrigins: setting(
     writtenAs(
       v.pipe(
@@ -78,9 +84,39 @@ export const securitySettings = v.object({
 /** Settings of who clients are: `AUTHENTICATION_…`. */
 export const authenticationSettings = v.object({
   enable: switchSetting(
-    'Require clients to authenticate with a token (JWT) or a client certificate. AWS clients sign their requests with ' +
-      '`CONNECTORS_AWS_CREDENTIALS` instead.',
+    'Require a login on every port: as a user, with a token (JWT) or with a client certificate.',
   ),
+  users: listSetting(
+    declaredUser,
+    'Users who can log in on every port, each with `name`, `password` or `verifier`, and the rights `read`, `write`, `manage` or `admin`. ' +
+      'With at least one, rights are enforced and `polymq users` can add more. See docs/security.md.',
+    { secret: true, declarations: true },
+  ),
+  metrics: switchSetting('Require a login for `/metrics`, and the right to read `polymq.metrics`.'),
+  jwtAudience: textSetting('', 'Refuse tokens whose `aud` claim lacks this value.'),
+  jwtIssuer: textSetting(
+    '',
+    'Refuse tokens whose `iss` claim differs from this value. It applies to those that the configured key verifies.',
+  ),
+  oidc: v.object({
+    issuer: textSetting(
+      '',
+      'URL of an OpenID Connect provider whose tokens are accepted. Its keys are found by discovery.',
+    ),
+    claim: setting(filledText, 'sub', "The claim of the provider's tokens that holds the user's name."),
+    clientId: textSetting(
+      '',
+      "The console's client id at the provider. Setting it adds single sign-on to the console.",
+    ),
+    clientSecret: textSetting('', "The console's client secret, unless it is a public client.", {
+      secret: true,
+    }),
+    scopes: setting(
+      filledText,
+      'openid profile email',
+      'The scopes that the console asks for, separated by spaces.',
+    ),
+  }),
   jwtConfig: v.object({
     key: textSetting(
       '',
@@ -115,3 +151,46 @@ export const authorizationSettings = v.object({
 export type SecurityConfig = v.InferOutput<typeof securitySettings>;
 export type AuthenticationConfig = v.InferOutput<typeof authenticationSettings>;
 export type AuthorizationConfig = v.InferOutput<typeof authorizationSettings>;
+
+/** Errors in the combination of the authentication settings, one line each. */
+export function authenticationProblems({
+  enable,
+  users,
+  metrics,
+  jwtConfig,
+  jwtAudience,
+  oidc,
+}: AuthenticationConfig): string[] {
+  const problems: string[] = [];
+  const hasProvider = oidc.issuer !== '';
+  const needing = { USERS: users.length > 0, METRICS: metrics, OIDC_ISSUER: hasProvider };
+  for (const [name, isSet] of Object.entries(needing))
+    if (isSet && !enable)
+      problems.push(
+        `AUTHENTICATION_${name}: is set, but every port would stay open. Set AUTHENTICATION_ENABLE=true`,
+      );
+  if (enable && jwtConfig.key + jwtConfig.filePath === '' && users.length === 0 && !hasProvider)
+    problems.push(
+      'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH, or declare users with `polymq secure`',
+    );
+  if (new Set(users.map(({ name }) => name)).size < users.length)
+    problems.push(
+      'AUTHENTICATION_USERS: two users have the same name. For a second password, use previousPassword',
+    );
+  if (hasProvider && !isTrustedUrl(oidc.issuer))
+    problems.push('AUTHENTICATION_OIDC_ISSUER: must be an https:// URL, or an http:// URL on loopback');
+  if (hasProvider && jwtAudience + oidc.clientId === '')
+    problems.push(
+      "AUTHENTICATION_OIDC_ISSUER: the provider's tokens for other services would be accepted. Set AUTHENTICATION_JWT_AUDIENCE or AUTHENTICATION_OIDC_CLIENT_ID",
+    );
+  if (!hasProvider && oidc.clientId !== '')
+    problems.push('AUTHENTICATION_OIDC_CLIENT_ID: needs AUTHENTICATION_OIDC_ISSUER');
+  return problems;
+}
+
+/** Whether nobody on the network can change what this URL answers. */
+export function isTrustedUrl(url: unknown): url is string {
+  if (typeof url !== 'string' || !URL.canParse(url)) return false;
+  const { protocol, hostname } = new URL(url);
+  return protocol === 'https:' || (protocol === 'http:' && isLoopbackHost(hostname));
+}

@@ -47,7 +47,7 @@ export class ResourceService {
   async #runHere(caller: Caller, request: Request): Promise<unknown> {
     if (request.do === 'publish') {
       const { runPublish } = await import('../messages/publish.js');
-      const client = this.#parts.gate.clientOf(caller.clientId);
+      const client = this.#parts.gate.clientOf(caller.clientId, caller.origin);
       return runPublish(this.#parts, { client, senderId: caller.senderId }, request);
     }
     const { runRequest } = await import('./requests.js');

@@ -6,6 +6,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ProtocolCatalog } from '../protocols.js';
+import type { Origin } from '../../core/access/resource.js';
 
 export interface ResourceServiceParts {
   /** Without access checks. */
@@ -21,6 +22,7 @@ export interface ResourceServiceParts {
 
 /** Who sent a request. */
 export interface Caller {
+  readonly origin?: Origin | undefined;
   readonly clientId: string;
   readonly senderId: string;
   /** The host name by which the caller reached the broker. */

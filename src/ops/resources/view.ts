@@ -40,7 +40,7 @@ export class ResourceView {
     this.manager = manager
       .with(aliasResources(parts.broker, manager))
       .with(strayQueues(parts.broker, manager));
-    this.client = parts.gate.clientOf(caller.clientId);
+    this.client = parts.gate.clientOf(caller.clientId, caller.origin);
     this.#host = caller.host;
     this.#ratesOf = ratesOf;
   }

@@ -8,11 +8,18 @@ interface ExposureConfig {
   readonly authentication: AuthenticationConfig;
 }
 
-/** Warns when other machines can reach the broker and need neither a token nor a client certificate. */
-export function warnIfExposed({ host, security, authentication }: ExposureConfig, log: Log): void {
+/** Whether every port needs a login or a client certificate. */
+export function isFullyGuarded({ security, authentication }: ExposureConfig): boolean {
   const hasAuthority = security.caFilename !== '' || security.caData !== '';
-  const needsCertificate = hasAuthority && security.clientCert === 'required' && !security.allowPlain;
-  if (authentication.enable || needsCertificate || isLoopbackHost(host)) return;
+  return (
+    authentication.enable || (hasAuthority && security.clientCert === 'required' && !security.allowPlain)
+  );
+}
+
+/** Warns when other machines can reach the broker and need neither a token nor a client certificate. */
+export function warnIfExposed(config: ExposureConfig, log: Log): void {
+  const { host } = config;
+  if (isFullyGuarded(config) || isLoopbackHost(host)) return;
   log.warn(
     `Polymq listens on ${host} without authentication: anyone who can reach its ports can read and delete all messages. ` +
       'Set AUTHENTICATION_ENABLE=true, or set POLYMQ_HOST=127.0.0.1 to accept only local clients',

@@ -78,7 +78,11 @@ describe('a policy text', () => {
 describe('tokens', () => {
   const clock = new ManualClock();
   const key = createSecretKey(Buffer.from(SECRET));
-  const config = v.parse(authenticationSettings, { enable: true, jwtConfig: { key: SECRET } }).jwtConfig;
+  const config = v.parse(authenticationSettings, {
+    oidc: {},
+    enable: true,
+    jwtConfig: { key: SECRET },
+  }).jwtConfig;
   const sign = (claims: Record<string, unknown>, alg = 'HS256'): Promise<string> =>
     new SignJWT(claims).setProtectedHeader({ alg }).sign(key);
   const seconds = (): number => Math.floor(clock.now() / 1000);
@@ -253,7 +257,7 @@ describe('security', () => {
     const log: Log = { ...silentLog, info: note, error: note };
     const config = {
       security: v.parse(securitySettings, {}),
-      authentication: v.parse(authenticationSettings, { jwtConfig: {} }),
+      authentication: v.parse(authenticationSettings, { oidc: {}, jwtConfig: {} }),
       authorization: v.parse(authorizationSettings, { enable: true, filePath, autoReload: 5 }),
     };
     return { security: await openSecurity({ config, clock, log }), clock, logged };
@@ -293,7 +297,7 @@ describe('security', () => {
         keyFilename: files.key,
         autoReload: 5,
       }),
-      authentication: v.parse(authenticationSettings, { jwtConfig: {} }),
+      authentication: v.parse(authenticationSettings, { oidc: {}, jwtConfig: {} }),
       authorization: v.parse(authorizationSettings, {}),
     };
     const security = await openSecurity({ config, clock, log });

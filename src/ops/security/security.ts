@@ -1,18 +1,41 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import { type Clock, type Timer, SystemClock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { readTextFile } from '../../connectors/kit/files/read-file.js';
-import { NO_IDENTITY, type Identity } from '../../connectors/kit/access/identity.js';
+import {
+  NO_IDENTITY,
+  type Identity,
+  nameInToken,
+  type SharedPortGuard,
+} from '../../connectors/kit/access/identity.js';
 import type { TlsSource } from '../../connectors/kit/net/tls-gate.js';
 import { OpenGate, PolicyGate, type Gatekeeper, type Refusals } from '../../core/access/gatekeeper.js';
-import type { AccessPolicy } from '../../core/access/policy.js';
+import type { AccessPolicy, Policy } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
 import type { readPolicy } from './policy-text.js';
 import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Placement } from '../../core/ports/placement.js';
+import { USER_KIND } from '../config/users.js';
+import { Attempts } from './attempts.js';
+import { AuditLog } from './audit.js';
+import type { OidcProvider } from './oidc.js';
+import { joinTokens } from './tokens.js';
+import type { Directory } from './users/directory.js';
+import type { ConnectorRights } from './users/rights.js';
+
+/** The connectors' own lists of credentials. */
+export interface CredentialLists extends ConnectorRights {
+  readonly sharedPort?: SharedPortGuard;
+  has(name: string): boolean;
+}
+
+const NO_LISTS: CredentialLists = { listed: new Map(), has: () => false, ownChannels: () => [] };
 
 export interface SecurityParts {
+  readonly lists?: CredentialLists;
   readonly config: {
     readonly security: SecurityConfig;
     readonly authentication: AuthenticationConfig;
@@ -24,17 +47,29 @@ export interface SecurityParts {
 
 /** Modules that are imported only when the configuration enables them. */
 interface Loaded {
-  readonly newVerifier: (() => TokenVerifier) | undefined;
+  readonly verifier: TokenVerifier | undefined;
+  readonly provider: OidcProvider | undefined;
+  readonly users: Directory | undefined;
   readonly readPolicy: typeof readPolicy | undefined;
 }
 
 /** Reads the keys, the policy and the TLS files. If one is invalid, rejects with an error that names its setting. */
 export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { authentication, authorization } = parts.config;
-  const tokens = authentication.enable ? await import('./token-verifier.js') : undefined;
+  const { clock, log } = parts;
+  const { enable, jwtConfig, oidc, users } = authentication;
+  const provider =
+    oidc.issuer === '' ? undefined : new (await import('./oidc.js')).OidcProvider(authentication, clock, log);
+  const tokens =
+    enable && jwtConfig.key + jwtConfig.filePath + oidc.issuer !== ''
+      ? await import('./token-verifier.js')
+      : undefined;
+  const directory = users.length > 0 ? await import('./users/directory.js') : undefined;
   const policies = authorization.enable ? await import('./policy-text.js') : undefined;
   return new Security(parts, {
-    newVerifier: tokens && (() => new tokens.TokenVerifier(authentication.jwtConfig, parts.clock)),
+    provider,
+    verifier: tokens && new tokens.TokenVerifier(jwtConfig, clock, { ...authentication, provider }),
+    users: directory && new directory.Directory(users, clock),
     readPolicy: policies?.readPolicy,
   });
 }
@@ -59,6 +94,11 @@ export interface SecurityStats {
 export class Security {
   readonly identity: Identity;
   readonly tls: TlsSource | undefined;
+  readonly audit: AuditLog;
+  /** Undefined unless users are declared. */
+  readonly users: Directory | undefined;
+  readonly provider: OidcProvider | undefined;
+  readonly #lists: CredentialLists;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #parts: Part[] = [];
@@ -66,12 +106,17 @@ export class Security {
   readonly #problems = new Map<Part, string>();
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
-  #verifier: TokenVerifier | undefined;
+  #tokensRefused = 0;
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
   #gate: PolicyGate | undefined;
 
-  constructor({ config, clock, log }: SecurityParts, loaded: Loaded) {
+  constructor({ config, clock, log, lists = NO_LISTS }: SecurityParts, loaded: Loaded) {
+    const { users, verifier } = loaded;
+    this.users = users;
+    this.provider = loaded.provider;
+    this.#lists = lists;
+    this.audit = new AuditLog(clock, config.security.auditLog ? log : undefined);
     this.#clock = clock;
     this.#log = log;
     this.#authorization = config.authorization;
@@ -83,28 +128,17 @@ export class Security {
       this.#parts.push({ name: 'certificates', everySeconds: autoReload, refresh: () => tls.refresh() });
       log.info('TLS is enabled on all listeners', { certificateValidTo: tls.validTo });
     }
-    const verifier = loaded.newVerifier?.();
-    if (verifier !== undefined) {
-      this.identity = {
-        required: verifier.required,
-        known: (token) => verifier.known(token),
-        verify: (token) =>
-          verifier.verify(token).catch((caught: unknown) => {
-            const setting =
-              config.authentication.jwtConfig.key === ''
-                ? 'AUTHENTICATION_JWT_CONFIG_FILE_PATH'
-                : 'AUTHENTICATION_JWT_CONFIG_KEY';
-            logRefusal({ log, clock }, setting, 'the token is expired, malformed or signed with another key');
-            throw caught;
-          }),
-        watch: (token, onInvalid) => verifier.watch(token, onInvalid),
-        onMissingToken: () => logRefusal({ log, clock }, 'AUTHENTICATION_ENABLE', 'the client has no token'),
-      };
-      this.#verifier = verifier;
+    // The delays are network time, which a test's clock must not hold up.
+    const attempts = new Attempts(
+      this.audit,
+      new SystemClock(),
+      (name) => users?.has(name) === true || lists.has(name),
+    );
+    this.identity = config.authentication.enable
+      ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts }
+      : { ...NO_IDENTITY, attempts, sharedPort: lists.sharedPort };
+    if (verifier !== undefined)
       this.#parts.push({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
-    } else {
-      this.identity = NO_IDENTITY;
-    }
     if (this.#readPolicy !== undefined) {
       this.#refreshPolicy();
       const everySeconds = config.authorization.autoReload;
@@ -112,23 +146,79 @@ export class Security {
     }
   }
 
+  #requiredLogin({ jwtConfig, oidc }: AuthenticationConfig, verifier: TokenVerifier | undefined): Identity {
+    const tokens = joinTokens(this.users, verifier);
+    const keySetting =
+      jwtConfig.key === '' ? 'AUTHENTICATION_JWT_CONFIG_FILE_PATH' : 'AUTHENTICATION_JWT_CONFIG_KEY';
+    return {
+      ...tokens,
+      required: true,
+      verify: (token) =>
+        tokens.verify(token).catch((caught: unknown) => {
+          if (BrokerError.from(caught).kind !== 'unauthenticated') throw caught;
+          this.#tokensRefused++;
+          if (verifier === undefined || (this.users !== undefined && nameInToken(token) !== ''))
+            this.#logRefusal('AUTHENTICATION_USERS', 'the user name or the password is wrong');
+          else
+            this.#logRefusal(
+              oidc.issuer === '' ? keySetting : 'AUTHENTICATION_OIDC_ISSUER',
+              'the token is expired, malformed or signed with another key, or has another audience or issuer',
+            );
+          throw caught;
+        }),
+      onMissingToken: () => this.#logRefusal('AUTHENTICATION_ENABLE', 'the client has no token'),
+    };
+  }
+
+  #logRefusal(setting: string, reason: string): void {
+    logRefusal({ log: this.#log, clock: this.#clock }, setting, reason);
+  }
+
   /** Creates the gatekeeper from which connectors get each client's broker. Call it once. */
-  gateOf(broker: Broker): Gatekeeper {
-    if (this.#policy === undefined) return new OpenGate(broker);
-    const setting =
+  gateOf(broker: Broker, placement?: Placement): Gatekeeper {
+    this.users?.follow(broker.registry, placement, () => this.#applyPolicy());
+    const policy = this.#wholePolicy();
+    if (policy === undefined) return new OpenGate(broker);
+    const fileSetting =
       this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
-    this.#gate = new PolicyGate(broker, this.#policy, {
-      refused: ({ message }) => logRefusal({ log: this.#log, clock: this.#clock }, setting, message),
-      changed: () => undefined,
+    this.#gate = new PolicyGate(broker, policy, {
+      refused: ({ message, clientId, requirement: { access, channel } }, origin) => {
+        this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
+        this.audit.record('denied', clientId, origin, `${access} ${channel}`);
+      },
+      changed: ({ clientId, origin }, action, resource) =>
+        this.audit.record('resource', clientId, origin, `${action} ${resource}`),
     });
     return this.#gate;
   }
 
+  /** Throws if the store has users whom this configuration would ignore, as after a start without the configuration file. */
+  requireUsersEnforced({ registry }: Pick<Broker, 'registry'>): void {
+    if (this.users !== undefined || registry.count(USER_KIND) === 0) return;
+    throw new Error(
+      'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
+        'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',
+    );
+  }
+
+  #wholePolicy(): Policy | undefined {
+    return this.users?.policy(this.#lists, this.#policy) ?? this.#policy;
+  }
+
+  #applyPolicy(): void {
+    const policy = this.#wholePolicy();
+    if (policy !== undefined) this.#gate?.replace(policy);
+  }
+
   stats(): SecurityStats {
-    return { tokensRefused: this.#verifier?.refused, refusals: this.#gate?.refusals ?? [] };
+    return {
+      tokensRefused: this.identity.required ? this.#tokensRefused : undefined,
+      refusals: this.#gate?.refusals ?? [],
+    };
   }
 
   start(): void {
+    void this.provider?.refresh();
     for (const part of this.#parts) this.#scheduleRefresh(part);
   }
 
@@ -178,7 +268,7 @@ export class Security {
     if (policy === undefined) return false;
     this.#policyText = text;
     this.#policy = policy;
-    this.#gate?.replace(policy);
+    this.#applyPolicy();
     return true;
   }
 }

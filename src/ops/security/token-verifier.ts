@@ -1,10 +1,11 @@
 import type { KeyObject } from 'node:crypto';
-import { decodeJwt, jwtVerify } from 'jose';
+import { decodeJwt, jwtVerify, type JWTPayload } from 'jose';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Identity } from '../../connectors/kit/access/identity.js';
 import { BrokerError } from '../../core/errors.js';
 import type { AuthenticationConfig } from '../config/security.js';
 import { areSameKeys, readTokenKeys } from './token-keys.js';
+import type { OidcProvider } from './oidc.js';
 
 /** The size of the cache of verified tokens. The oldest entry is evicted first. */
 const KNOWN_TOKENS_MAX = 10_000;
@@ -26,22 +27,31 @@ interface Watch {
   timer?: Timer;
 }
 
-/** Verifies JSON Web Tokens (RFC 7519) with one key and one algorithm. */
+interface Trust {
+  /** The values that the configured key's tokens must have. Empty: any. */
+  readonly jwtAudience?: string;
+  readonly jwtIssuer?: string;
+  readonly provider?: OidcProvider | undefined;
+}
+
+/** Verifies JSON Web Tokens (RFC 7519) with the configured key and algorithm, or with the keys of a provider. */
 export class TokenVerifier implements Identity {
   readonly required = true;
   readonly #config: AuthenticationConfig['jwtConfig'];
   readonly #clock: Clock;
   readonly #known = new Map<string, VerifiedToken>();
   readonly #watches = new Set<Watch>();
-  /** Number of tokens rejected since the start. */
-  refused = 0;
+  readonly #trust: Trust;
   #keys: readonly KeyObject[];
 
   /** Throws an error that names the setting when there is no usable key. */
-  constructor(config: AuthenticationConfig['jwtConfig'], clock: Clock) {
+  constructor(config: AuthenticationConfig['jwtConfig'], clock: Clock, trust: Trust = {}) {
+    this.#trust = trust;
     this.#config = config;
     this.#clock = clock;
-    this.#keys = readTokenKeys(config);
+    this.#keys =
+      trust.provider !== undefined && config.key + config.filePath === '' ? [] : readTokenKeys(config);
+    if (trust.provider !== undefined) trust.provider.onNewKeys = () => this.#replaceKeys([...this.#keys]);
   }
 
   known(token: string): string | undefined {
@@ -56,7 +66,6 @@ export class TokenVerifier implements Identity {
     const keys = this.#keys;
     const known = token.length > TOKEN_CHARS_MAX ? undefined : await this.#read(token, keys);
     if (known === undefined) {
-      this.refused++;
       throw new BrokerError('unauthenticated', 'the token is not valid');
     }
     // If the key was replaced during verification, the result is valid for this call but is not cached.
@@ -84,7 +93,7 @@ export class TokenVerifier implements Identity {
   }
 
   async #verifyAgain(watch: Watch): Promise<void> {
-    if ((await this.#read(watch.token, this.#keys)) === undefined) this.#end(watch);
+    if ((await this.#read(watch.token, this.#keys).catch(() => undefined)) === undefined) this.#end(watch);
   }
 
   #end(watch: Watch): void {
@@ -100,33 +109,47 @@ export class TokenVerifier implements Identity {
 
   /** Reads the key again. If it changed, clears the cache, verifies the watched tokens again and returns true. */
   refresh(): boolean {
+    void this.#trust.provider?.refresh();
+    if (this.#keys.length === 0) return false;
     const keys = readTokenKeys(this.#config);
     if (areSameKeys(keys, this.#keys)) return false;
-    this.#keys = keys;
-    this.#known.clear();
-    for (const watch of this.#watches) void this.#verifyAgain(watch);
+    this.#replaceKeys(keys);
     return true;
   }
 
-  async #read(token: string, keys: readonly KeyObject[]): Promise<VerifiedToken | undefined> {
-    for (const key of keys) {
-      const known = await this.#readWith(token, key);
-      if (known !== undefined) return known;
-    }
-    return undefined;
+  #replaceKeys(keys: readonly KeyObject[]): void {
+    this.#keys = keys;
+    this.#known.clear();
+    for (const watch of this.#watches) void this.#verifyAgain(watch);
   }
 
-  async #readWith(token: string, key: KeyObject): Promise<VerifiedToken | undefined> {
+  async #read(token: string, keys: readonly KeyObject[]): Promise<VerifiedToken | undefined> {
+    const { jwtAudience: audience = '', jwtIssuer: issuer = '', provider } = this.#trust;
+    const time = { clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(this.#clock.now()) };
+    const options = {
+      ...time,
+      algorithms: [this.#config.signatureType],
+      ...(audience !== '' && { audience }),
+      ...(issuer !== '' && { issuer }),
+    };
+    for (const key of keys) {
+      const known = await this.#identify(
+        jwtVerify(token, key, options).then(({ payload }) => payload),
+        this.#config.claim,
+      );
+      if (known !== undefined) return known;
+    }
+    return provider && this.#identify(provider.verify(token, time), provider.config.claim);
+  }
+
+  async #identify(verifying: Promise<JWTPayload>, claim: string): Promise<VerifiedToken | undefined> {
     try {
-      const { payload } = await jwtVerify(token, key, {
-        algorithms: [this.#config.signatureType],
-        clockTolerance: CLOCK_TOLERANCE_SECONDS,
-        currentDate: new Date(this.#clock.now()),
-      });
-      const clientId = payload[this.#config.claim];
+      const payload = await verifying;
+      const clientId = payload[claim];
       if (typeof clientId !== 'string' || clientId === '') return undefined;
       return { clientId, expiresAt: expiryOf(payload.exp) };
-    } catch {
+    } catch (error) {
+      if (error instanceof BrokerError) throw error;
       // The client gets the same error for every kind of invalid token.
       return undefined;
     }

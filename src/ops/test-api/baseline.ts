@@ -6,6 +6,7 @@ import type { LogSettings } from '../../core/log-types.js';
 import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
+import { USER_KIND } from '../config/users.js';
 
 /** A broker's resources without their messages. */
 interface Resources {
@@ -91,6 +92,8 @@ export class Baseline {
     const { current } = values;
     // The journal still holds the records of a feature that has been used.
     if (kind === STORE_FEATURE_KIND) return current;
+    // A reset must not bring back a removed user or an old secret.
+    if (kind === USER_KIND) return current;
     let { saved } = values;
     for (const one of this.#ofConnectors)
       if (one.revise !== undefined) saved = one.revise(kind, key, { saved, current });

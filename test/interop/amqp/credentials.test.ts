@@ -18,7 +18,11 @@ let clock: ManualClock;
 let server: AmqpServer;
 beforeEach(async () => {
   clock = new ManualClock(1_700_000_000_000);
-  const { jwtConfig } = v.parse(authenticationSettings, { enable: true, jwtConfig: { key: SECRET } });
+  const { jwtConfig } = v.parse(authenticationSettings, {
+    oidc: {},
+    enable: true,
+    jwtConfig: { key: SECRET },
+  });
   server = await startAmqpServer({ clock, identity: new TokenVerifier(jwtConfig, clock) });
 });
 afterEach(() => server.stop());

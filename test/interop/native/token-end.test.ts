@@ -24,7 +24,11 @@ let clients: NativeClient[];
 beforeEach(async () => {
   clients = [];
   clock = new ManualClock();
-  const { jwtConfig } = v.parse(authenticationSettings, { enable: true, jwtConfig: { key: SECRET } });
+  const { jwtConfig } = v.parse(authenticationSettings, {
+    oidc: {},
+    enable: true,
+    jwtConfig: { key: SECRET },
+  });
   server = await startNativeServer({ clock, identity: new TokenVerifier(jwtConfig, clock) });
 });
 afterEach(async () => {

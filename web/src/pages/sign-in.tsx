@@ -1,15 +1,33 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { token } from '../api/client.js';
+import type { SignInMethods } from '../api/gen/responses.js';
 import logo from '../icon.svg';
+import { finishSignOn, isBackFromProvider, startSignOn } from '../lib/single-sign-on.js';
+import { useApi } from '../lib/use-api.js';
+import { useTask } from '../lib/use-task.js';
 import { Labelled } from '../ui/inputs.js';
-import { Alert } from '../ui/states.js';
+import { Alert, Failure } from '../ui/states.js';
+
+const METHODS_MS = 60_000;
+
+function signInWith(value: string): void {
+  token.set(value);
+  location.reload();
+}
 
 export function SignIn() {
+  const { password = false, singleSignOn = false } = useApi<SignInMethods>('sign-in', METHODS_MS).data ?? {};
+  const task = useTask();
+  const [wasRefused] = useState(token.get() !== '');
+  const [name, setName] = useState('');
   const [value, setValue] = useState('');
+  useEffect(() => {
+    token.set('');
+    if (isBackFromProvider()) task.run(async () => signInWith(await finishSignOn()));
+  }, []);
   const submit = (event: Event): void => {
     event.preventDefault();
-    token.set(value.trim());
-    location.reload();
+    signInWith(name.trim() === '' || value.includes('~') ? value.trim() : `${name.trim()}~${value.trim()}`);
   };
   return (
     <main class="sign-in">
@@ -17,15 +35,33 @@ export function SignIn() {
         <h1 class="brand">
           <img src={logo} alt="" /> Polymq
         </h1>
+        {singleSignOn && (
+          <button type="button" aria-disabled={task.isBusy} onClick={() => task.run(startSignOn)}>
+            Continue with single sign-on
+          </button>
+        )}
+        {password && (
+          <Labelled label="User">
+            {(control) => (
+              <input
+                {...control}
+                autocomplete="username"
+                pattern="\s*[!-~]*\s*"
+                value={name}
+                onInput={(event) => setName(event.currentTarget.value)}
+              />
+            )}
+          </Labelled>
+        )}
         <Labelled
-          label="Token"
-          help="This broker requires a token (JWT). It is kept until you close this tab."
+          label={password ? 'Password' : 'Token'}
+          help={`${password ? 'Or a token, without a user.' : 'This broker requires a token (JWT).'} It is kept until you close this tab.`}
         >
           {(control) => (
             <input
               {...control}
               type="password"
-              autocomplete="off"
+              autocomplete={password ? 'current-password' : 'off'}
               autofocus
               required
               pattern="\s*[!-~]+\s*"
@@ -34,7 +70,10 @@ export function SignIn() {
             />
           )}
         </Labelled>
-        {token.get() !== '' && <Alert tone="error">This token is invalid or has expired.</Alert>}
+        {wasRefused && (
+          <Alert tone="error">This {password ? 'login' : 'token'} is invalid or has expired.</Alert>
+        )}
+        <Failure error={task.error} />
         <button class="primary">Sign in</button>
       </form>
     </main>

@@ -10,6 +10,8 @@ const PATHS = {
   trace: 'M4 6h8M8 12h9M13 18h7',
   mail: 'M3 6h18v13H3zM3 7l9 7 9-7',
   live: 'M3 12h4l3-7 4 14 3-7h4',
+  key: 'M11 13a4.2 4.2 0 1 0-6 6 4.2 4.2 0 0 0 6-6l9-9M17 7l3 3',
+  shield: 'M12 3l8 3v6c0 4-3 7.5-8 9-5-1.5-8-5-8-9V6zM9 12l2 2 4-4',
   plug: 'M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0zM12 17v4',
   cluster: 'M4 4h16v6H4zM4 14h16v6H4zM8 7h.1M8 17h.1',
   theme: 'M20 14.5A8.5 8.5 0 1 1 9.5 4a7 7 0 0 0 10.5 10.5z',

@@ -69,15 +69,28 @@ export class StandbyApi {
           reasons.push('no node serves at the moment');
         return sendReadiness(reply, phase, reasons);
       });
-    app.get('/metrics', async (_, reply) =>
-      reply.type(this.#metrics.contentType).send(await this.#metrics.render()),
-    );
+    app.get('/metrics', async (request, reply) => {
+      const code = config.authentication.metrics ? await this.#askLeader(request.raw).catch(() => 503) : 200;
+      if (code !== 200) return reply.status(code).send();
+      return reply.type(this.#metrics.contentType).send(await this.#metrics.render());
+    });
     app.get('/api/v1/cluster', (request, reply) => {
       // Only the leader can authenticate clients and look up a channel.
       if (config.authentication.enable || request.url.includes('?'))
         this.#forward(request.raw, reply.hijack().raw);
       else void reply.send(status());
     });
+  }
+
+  /** The status with which the leader, which has the users, would answer a request. */
+  async #askLeader({ socket, url: path, headers }: IncomingMessage): Promise<number> {
+    const way = await this.#way(socket);
+    return new Promise<number>((resolve, reject) => {
+      const options = { method: 'HEAD', path, headers: endToEnd(headers), createConnection: () => way };
+      httpRequest(options, ({ statusCode = 502 }) => resolve(statusCode))
+        .on('error', reject)
+        .end();
+    }).finally(() => way.destroy());
   }
 
   #forward(request: IncomingMessage, response: ServerResponse): void {

@@ -134,12 +134,38 @@ export interface TestBrokerConfig {
         readonly certIdentity?: boolean | undefined;
         readonly allowPlain?: boolean | undefined;
         readonly autoReload?: number | undefined;
+        readonly auditLog?: boolean | undefined;
         readonly browserAllowedOrigins?: string | readonly string[] | undefined;
       }
     | undefined;
   readonly authentication?:
     | {
         readonly enable?: boolean | undefined;
+        readonly users?:
+          | readonly {
+              readonly name?: string | undefined;
+              readonly password?: string | undefined;
+              readonly previousPassword?: string | undefined;
+              readonly verifier?: string | undefined;
+              readonly previousVerifier?: string | undefined;
+              readonly admin?: boolean | undefined;
+              readonly read?: readonly string[] | undefined;
+              readonly write?: readonly string[] | undefined;
+              readonly manage?: readonly string[] | undefined;
+            }[]
+          | undefined;
+        readonly metrics?: boolean | undefined;
+        readonly jwtAudience?: string | undefined;
+        readonly jwtIssuer?: string | undefined;
+        readonly oidc?:
+          | {
+              readonly issuer?: string | undefined;
+              readonly claim?: string | undefined;
+              readonly clientId?: string | undefined;
+              readonly clientSecret?: string | undefined;
+              readonly scopes?: string | undefined;
+            }
+          | undefined;
         readonly jwtConfig?:
           | {
               readonly key?: string | undefined;

@@ -1,13 +1,22 @@
+import type { Origin } from '../../../core/access/resource.js';
+
 /** The authenticated user of a connection. */
 export interface Identity {
   readonly user: string;
   /** RabbitMQ's user tags, e.g. `administrator`. */
   readonly tags: readonly string[];
+  readonly origin?: Origin | undefined;
 }
 
 /** The credentials that a client sent to log in. */
 export type Credentials =
-  | { readonly mechanism: 'PLAIN' | 'AMQPLAIN'; readonly user: string; readonly password: string }
+  | {
+      readonly mechanism: 'PLAIN' | 'AMQPLAIN';
+      readonly user: string;
+      readonly password: string;
+      /** The client has sent none, and these are the default user's. */
+      readonly isDefault?: boolean;
+    }
   /** The name in a client certificate that TLS has verified. */
   | { readonly mechanism: 'EXTERNAL'; readonly user: string };
 
@@ -33,7 +42,7 @@ export interface AccessPolicy {
    */
   readonly asksAlways: boolean;
   /** Returns the user's identity, or undefined when the login is refused. */
-  login(credentials: Credentials): Identity | undefined | Promise<Identity | undefined>;
+  login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined>;
   /** Whether the user's connection may continue with a new secret (connection.update-secret). */
   refresh(identity: Identity, secret: string): boolean | Promise<boolean>;
   /**

@@ -1,11 +1,12 @@
 import type { Clients } from '../../kit/access/clients.js';
-import { ACCESSES } from '../../../core/access/resource.js';
+import { ACCESSES, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Identity as TokenIdentity } from '../../kit/access/identity.js';
+import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { DEFAULT_EXCHANGE } from './access-policy.js';
 import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';
 import type { LocalAccess } from './local-access.js';
+import { checkLogin, isListed } from './login.js';
 
 export interface ConnectorAccessOptions {
   readonly local: LocalAccess;
@@ -41,32 +42,25 @@ export class ConnectorAccess implements AccessPolicy {
     return this.#options.clients.hasRules;
   }
 
-  login(credentials: Credentials): Identity | undefined | Promise<Identity | undefined> {
-    const { identity, local } = this.#options;
-    if (!identity.required) return local.login(credentials);
-    if (credentials.mechanism === 'EXTERNAL') return { user: credentials.user, tags: [] };
-    return this.#verify(credentials.password);
-  }
-
-  async #verify(token: string): Promise<Identity | undefined> {
-    const { identity } = this.#options;
-    try {
-      return { user: identity.known(token) ?? (await identity.verify(token)), tags: [] };
-    } catch {
-      // Every kind of invalid token gets the same answer: the login is refused.
-      return undefined;
-    }
+  login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined> {
+    return checkLogin(this.#options, credentials, origin);
   }
 
   async refresh(current: Identity, secret: string): Promise<boolean> {
     if (!this.#options.identity.required) return this.#options.local.refresh(current);
-    return (await this.#verify(secret))?.user === current.user;
+    const renewed = await this.login(
+      { mechanism: 'PLAIN', user: current.user, password: secret },
+      current.origin,
+    );
+    return renewed?.user === current.user;
   }
 
   watch(current: Identity, secret: string | undefined, over: (reason: string) => void): () => void {
     const { identity, local } = this.#options;
     if (!identity.required) return local.watch(current, over);
-    return secret === undefined ? () => undefined : identity.watch(secret, () => over('credential expired'));
+    if (secret === undefined || isListed(this.#options, current.user, secret)) return () => undefined;
+    const authorization = passwordToken(identity, current.user, secret);
+    return watchShown(identity, { authorization, peerName: undefined }, () => over('credential expired'));
   }
 
   mayOpen(identity: Identity, vhost: string): boolean {

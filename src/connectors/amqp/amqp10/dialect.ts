@@ -20,6 +20,8 @@ import { attachConsumer } from './links/consumer-link.js';
 import { attachPublisher } from './links/publisher-link.js';
 import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.js';
 import { tableOf } from './messages/field-values.js';
+import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { SHARED_PORT } from '../access/login.js';
 
 /** As in RabbitMQ, a client without credentials is this user, with this password. */
 const GUEST = 'guest';
@@ -116,7 +118,9 @@ class RabbitMqDialect implements Dialect {
   }
 
   async #logIn(mechanism: string, credentials: Credentials | undefined): Promise<boolean> {
-    const identity = credentials && (await this.#context.access.login(credentials));
+    const identity =
+      credentials &&
+      (await this.#context.access.login(credentials, originOfSocket(this.#socket, SHARED_PORT)));
     if (credentials === undefined || identity === undefined) return false;
     const secret = credentials.mechanism === 'EXTERNAL' ? undefined : credentials.password;
     this.#login = { identity, secret, mechanism };
@@ -155,7 +159,7 @@ function credentialsOf(
 ): Credentials | undefined {
   if (mechanism === 'EXTERNAL')
     return certificateName === undefined ? undefined : { mechanism, user: certificateName };
-  if (mechanism !== 'PLAIN') return { mechanism: 'PLAIN', user: GUEST, password: GUEST };
+  if (mechanism !== 'PLAIN') return { mechanism: 'PLAIN', user: GUEST, password: GUEST, isDefault: true };
   const plain = readPlain(response);
   if (plain === undefined || !['', plain.user].includes(plain.authorizationId)) return undefined;
   return { mechanism, user: plain.user, password: plain.password };

@@ -29,6 +29,8 @@ import { ProtocolHeader } from './protocol-header.js';
 import { ReadGate } from './read-gate.js';
 import { peerAddress } from '../../kit/net/client-connection.js';
 import type { OversizeContent } from '../wire/command-reader.js';
+import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { SHARED_PORT } from '../access/login.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -87,6 +89,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       access: context.access,
       limits: context.limits,
       certificateName: peerNameOf(transport, context.tls),
+      origin: originOfSocket(transport, socket === transport ? SHARED_PORT : 'amqp-websocket'),
       writer: this.out.writer,
       onTuned: (frameMax, heartbeatSeconds) => this.#onTuned(frameMax, heartbeatSeconds),
       onLoginEnded: (failure) => {

@@ -12,6 +12,7 @@ import type { Method, MethodArgs } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { admitToVhost } from './admission.js';
 import { mechanismsFor, readCredentials, refusedLogin } from './sasl.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 export interface HandshakeContext {
   readonly config: AmqpConfig;
@@ -22,6 +23,7 @@ export interface HandshakeContext {
   readonly limits: Limits;
   /** The name in the peer's verified TLS certificate. */
   readonly certificateName: string | undefined;
+  readonly origin: Origin;
   readonly writer: FrameWriter;
   /** The peer may use frames of this size from now on. */
   readonly onTuned: (frameMax: number, heartbeatSeconds: number) => void;
@@ -107,7 +109,7 @@ export class Handshake {
     const { access, certificateName, onLoginEnded } = this.#context;
     const credentials = readCredentials(args.mechanism, args.response, certificateName);
     this.#secret = credentials.mechanism === 'EXTERNAL' ? undefined : credentials.password;
-    const login = access.login(credentials);
+    const login = access.login(credentials, this.#context.origin);
     if (!(login instanceof Promise)) {
       this.#onLogin(login);
       return;

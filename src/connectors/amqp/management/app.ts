@@ -13,6 +13,7 @@ import type { Api } from './api.js';
 import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
 import { parseBody } from './json-input.js';
 import type { ApiAnswer, ApiCall, Route } from './routes/route.js';
+import { originOfSocket } from '../../kit/net/consumer-connection.js';
 
 /** Definitions files and messages come as one body. */
 const BODY_BYTES_MAX = 128 * 1024 * 1024;
@@ -45,7 +46,7 @@ export function managementApp(api: Api): FastifyInstance {
   app.decorateRequest('login');
   // This runs before the body is read.
   app.addHook('onRequest', async (request) => {
-    request.setDecorator('login', await logIn(api, request.headers.authorization));
+    request.setDecorator('login', await logIn(api, request));
     if (request.is404) throw noRoute(app, request.url);
     // Clients send JSON under any content type, or under none.
     request.headers = { 'content-type': 'application/octet-stream' };
@@ -70,14 +71,17 @@ export function managementApp(api: Api): FastifyInstance {
 }
 
 /** Checks HTTP basic authentication (RFC 7617). While there are no users, credentials are optional and not checked. */
-async function logIn(api: Api, authorization = ''): Promise<Login> {
+async function logIn(api: Api, { raw, headers: { authorization = '' } }: FastifyRequest): Promise<Login> {
   const { access } = api.context;
   const [, encoded = ''] = /^basic +(\S+)$/i.exec(authorization) ?? [];
   const [, user, password = ''] =
     /^([^:]+):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString('utf8')) ?? [];
   if (user === undefined && access.enforced) throw notAuthorised('Login failed');
   const credentials = user === undefined ? DEFAULT_LOGIN : { user, password };
-  const known = await access.login({ mechanism: 'PLAIN', ...credentials });
+  const known = await access.login(
+    { mechanism: 'PLAIN', ...credentials },
+    originOfSocket(raw.socket, 'amqp-management'),
+  );
   const identity = known && api.admitted(known);
   if (identity === undefined) throw notAuthorised('Login failed');
   return { identity, password: credentials.password };

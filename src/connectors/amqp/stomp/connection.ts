@@ -20,6 +20,7 @@ import { refusalOf } from './refusals.js';
 import { StompSession } from './session.js';
 import { FrameParser } from './wire/frame-parser.js';
 import type { Frame } from './wire/frame.js';
+import { originOfSocket } from '../../kit/net/consumer-connection.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -138,7 +139,12 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     const output = this.#output;
     const version = versionOf(headers);
     const heartbeats = heartbeatsOf(headers);
-    const login = await logIn(this.#context, headers, peerNameOf(transport, shared.tls));
+    const login = await logIn(
+      this.#context,
+      headers,
+      peerNameOf(transport, shared.tls),
+      originOfSocket(transport, 'stomp'),
+    );
     if (this.#isClosing) return;
     this.#parser.version = output.version = version;
     this.#parser.limits = { ...STOMP_LIMITS, bodyBytes: shared.config.maxMessageSize };

@@ -10,6 +10,7 @@ import { invalidHeader, StompError } from './errors.js';
 import { shortText } from './header-values.js';
 import type { StompContext } from './ports.js';
 import { VERSIONS, type Headers, type Version } from './wire/frame.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 /** The intervals in whole seconds at which each side sends heartbeats. 0 means none. */
 export interface Heartbeats {
@@ -41,6 +42,7 @@ export async function logIn(
   context: StompContext,
   headers: Headers,
   certificateName: string | undefined,
+  origin: Origin,
 ): Promise<Login> {
   const { amqp, config } = context;
   const user = headers.get('login');
@@ -52,7 +54,7 @@ export async function logIn(
           user: shortText('login', user) ?? config.defaultUser,
           password: headers.get('passcode') ?? config.defaultPassword,
         };
-  const identity = await amqp.access.login(credentials);
+  const identity = await amqp.access.login(credentials, origin);
   if (identity === undefined) {
     logRefusal(amqp, 'CONNECTORS_AMQP_USERS or AUTHENTICATION_ENABLE', 'a STOMP login was refused');
     throw new StompError('Bad CONNECT', `Access refused for user '${credentials.user}'`, true);

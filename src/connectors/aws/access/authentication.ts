@@ -5,6 +5,10 @@ import { isSignedWith, readSignature, timeOf } from '../wire/sigv4.js';
 import type { Signature, SignedHead, SignedRequest } from '../wire/sigv4.js';
 import { signingKey } from '../wire/signing-key.js';
 import type { SigningKey } from '../wire/signing-key.js';
+import type { Origin } from '../../../core/access/resource.js';
+import { Logins } from '../../kit/access/logins.js';
+import type { Secret } from '../../kit/access/secrets.js';
+import { NO_IDENTITY, type Identity } from '../../kit/access/identity.js';
 
 /** How far a request's clock may be from ours. */
 const CLOCK_SKEW_MS = 15 * 60 * 1000;
@@ -18,22 +22,25 @@ export interface Credential {
   readonly secretAccessKey: string;
 }
 
-/** Checks signatures against a fixed set of credentials. Regions are not enforced. */
+/** Checks signatures against the access keys and the broker's users. Regions are not enforced. */
 export class Authentication {
-  readonly #secrets: ReadonlyMap<string, string>;
+  readonly #logins: Logins;
+  readonly #attempts: Identity['attempts'];
   readonly #clock: Clock;
   readonly #keys = new Map<string, SigningKey>();
 
-  constructor(credentials: readonly Credential[], clock: Clock) {
-    this.#secrets = new Map(
-      credentials.map(({ accessKeyId, secretAccessKey }) => [accessKeyId, secretAccessKey]),
+  constructor(credentials: readonly Credential[], clock: Clock, identity: Identity = NO_IDENTITY) {
+    this.#logins = new Logins(
+      identity,
+      credentials.map((one) => ({ name: one.accessKeyId, password: one.secretAccessKey })),
     );
+    this.#attempts = identity.attempts;
     this.#clock = realTime(clock);
   }
 
   /** False when no credentials are configured, so that every request is accepted. */
   get required(): boolean {
-    return this.#secrets.size > 0;
+    return !this.#logins.isEmpty;
   }
 
   /** The number of cached signing keys. */
@@ -43,17 +50,28 @@ export class Authentication {
 
   /**
    * Checks that one of the credentials has signed the request for the service, and throws AWS's errors otherwise.
-   * Without a service, the scope is left for `checkHead` to check once the body has shown the service.
+   * Without a service, the scope is left for `checkHead` to check once the body has shown the service. Returns the access key.
    */
-  check(request: SignedRequest, service: string | undefined): void {
-    const { signature, secret } = this.#read(request, service);
-    if (!isSignedWith(this.#keyOf(signature, secret), request, signature)) {
+  check(request: SignedRequest, service: string | undefined, origin?: Origin): string {
+    const { signature, secrets } = this.#read(request, service);
+    if (
+      !secrets.some((secret) => isSignedWith(this.#keyOf(signature, secret.signingKey), request, signature))
+    ) {
       throw mismatch(
         'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access ' +
           'Key and signing method. Consult the service documentation for details.',
       );
     }
     this.#checkTime(signature);
+    this.#attempts?.succeeded(signature.accessKey, origin);
+    return signature.accessKey;
+  }
+
+  /** Records a request that a check has refused, and resolves when its client may be told. */
+  async reportFailure(request: SignedHead, origin: Origin): Promise<void> {
+    const reading = readSignature(request);
+    if ('signature' in reading) await this.#attempts?.failed(reading.signature.accessKey, origin);
+    else this.#attempts?.missing(origin);
   }
 
   /** Runs the checks that need no body: the signature's format, access key, scope and time. */
@@ -64,7 +82,7 @@ export class Authentication {
   #read(
     request: SignedHead,
     service: string | undefined,
-  ): { readonly signature: Signature; readonly secret: string } {
+  ): { readonly signature: Signature; readonly secrets: readonly Secret[] } {
     const reading = readSignature(request);
     if (reading.kind === 'unsigned') {
       throw new AwsError(COMMON_ERRORS.missingAuthenticationToken, 'Request is missing Authentication Token');
@@ -73,8 +91,8 @@ export class Authentication {
       throw new AwsError(COMMON_ERRORS.incompleteSignature, reading.problem);
     }
     const { signature } = reading;
-    const secret = this.#secrets.get(signature.accessKey);
-    if (secret === undefined) {
+    const secrets = this.#logins.secretsOf(signature.accessKey);
+    if (secrets.length === 0) {
       throw new AwsError(
         COMMON_ERRORS.unrecognizedClient,
         'The security token included in the request is invalid.',
@@ -83,7 +101,7 @@ export class Authentication {
     if (service !== undefined && signature.service !== service) {
       throw mismatch(`Credential should be scoped to correct service: '${service}'.`);
     }
-    return { signature, secret };
+    return { signature, secrets };
   }
 
   #checkTime({ time, expiresSeconds }: Signature): void {
@@ -105,11 +123,11 @@ export class Authentication {
   }
 
   #keyOf(signature: Signature, secret: string): SigningKey {
-    const name = signature.credential;
+    const name = `${secret}\n${signature.credential}`;
     const known = this.#keys.get(name);
     if (known !== undefined) return known;
     const key = signingKey(secret, signature);
-    if (name.length <= SCOPE_CHARS_MAX) {
+    if (signature.credential.length <= SCOPE_CHARS_MAX) {
       if (this.#keys.size >= SIGNING_KEYS_MAX) {
         for (const oldest of this.#keys.keys()) {
           this.#keys.delete(oldest);

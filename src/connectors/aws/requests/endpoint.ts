@@ -4,7 +4,7 @@ import { logRefusal } from '../../../base/refusal-log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import type { HttpExchange } from '../../kit/http/http-listener.js';
 import { Lockstep } from '../../kit/http/lockstep.js';
-import { AccessDenied } from '../../../core/access/resource.js';
+import { AccessDenied, type Origin } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { accessError, requireAccess } from '../access/requirements.js';
 import type { AwsRouting } from '../cluster/routing.js';
@@ -38,6 +38,7 @@ import type { Claim } from '../services/lazy-services.js';
 import type { RunningService } from '../services/service.js';
 import { replyServiceError, serviceError } from '../services/service-errors.js';
 import type { BatchResult } from './batch.js';
+import { originOfConnection, originOfSocket } from '../../kit/net/consumer-connection.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
@@ -58,6 +59,12 @@ const REQUEST_COUNT_DIGITS = 12;
 
 function senderOf(accessKey: string): string {
   return ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
+}
+
+function originOfExchange(exchange: Exchange): Origin | undefined {
+  return 'forwarded' in exchange
+    ? originOfConnection(exchange.forwarded.connection)
+    : originOfSocket(exchange.socket);
 }
 
 /** Closes the connection without an answer, if that is what an injected fault asks for. */
@@ -86,6 +93,7 @@ export class AwsEndpoint implements CallHost {
   /** The services with each client's broker in place of the connector's. */
   readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
   #lastServices: AwsServices | undefined;
+  readonly #signers = new WeakMap<Exchange, string>();
   #draining = false;
   /** Set in a cluster with several partitions. */
   routing: AwsRouting | undefined;
@@ -116,6 +124,7 @@ export class AwsEndpoint implements CallHost {
     if (!authentication.required || exchange.hasBodyArrived) return undefined;
     const refuse = (error: AwsError): void => {
       logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', error.message);
+      void authentication.reportFailure(exchange, originOfSocket(exchange.socket));
       this.#refuse(exchange, error);
     };
     checkSignatureHead(authentication, exchange, refuse, this.#services.lazy.claimOf(exchange)?.api.name);
@@ -149,16 +158,16 @@ export class AwsEndpoint implements CallHost {
     const config = callerConfig(this.#services.config, { exchange });
     let operationName = '';
     try {
-      this.#authenticate(exchange, api.name);
+      if (this.#isChecked(exchange)) await this.#authenticate(exchange, api.name);
       const service: RunningService = await lazy.get(name);
       if (service.read === undefined) throw new TypeError(`The service '${name}' reads no requests`);
       const { operation, input } = service.read(exchange);
       operationName = operation.name;
-      const accessKey = accessKeyOf(exchange.header('authorization'), undefined);
+      const accessKey = this.#accessKeyOf(exchange);
       const senderId = senderOf(accessKey);
       const call = new RequestCall(this, exchange, {
         services: this.#servicesIn(config),
-        client: clients.hasRules ? clients.clientOf(senderId) : undefined,
+        client: clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined,
         input,
         senderId,
         signed: accessKey !== '',
@@ -188,7 +197,7 @@ export class AwsEndpoint implements CallHost {
   async #reserved(exchange: Exchange): Promise<void> {
     try {
       if (!this.#services.config.developerEndpoints) throw unservedPath(exchange.method, exchange.url, false);
-      this.#authenticate(exchange, undefined);
+      if (this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
       const { serveInspectionRoute } = await import('../inspection/routes.js');
       // Every caller may ask who it is. Each route checks the access rules itself.
       await serveInspectionRoute(exchange, this.#requestIdOf(exchange), (parameters) =>
@@ -239,7 +248,7 @@ export class AwsEndpoint implements CallHost {
     const { service, operation: name } = jsonRequest(target);
     let send: SendRequest | undefined;
     try {
-      this.#authenticate(exchange, 'sqs');
+      if (this.#isChecked(exchange)) await this.#authenticate(exchange, 'sqs');
       await this.#lockstep.step();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
       if (operation === undefined) {
@@ -276,7 +285,7 @@ export class AwsEndpoint implements CallHost {
     await this.#lockstep.gathered();
     const isVerifiedFirst = !isSmallForm(exchange);
     try {
-      if (isVerifiedFirst) this.#authenticate(exchange, undefined);
+      if (isVerifiedFirst && this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
     } catch (error) {
       this.#refuse(exchange, this.#toAwsError(exchange, 'sqs', '', error));
       return;
@@ -299,8 +308,8 @@ export class AwsEndpoint implements CallHost {
     }
     let send: SendRequest | undefined;
     try {
-      if (isVerifiedFirst) this.#authenticate(exchange, service, 'checkHead');
-      else if (!mayComeUnsigned(request, exchange)) this.#authenticate(exchange, service);
+      if (this.#isChecked(exchange) && (isVerifiedFirst || !mayComeUnsigned(request, exchange)))
+        await this.#authenticate(exchange, service, isVerifiedFirst);
       await this.#lockstep.step();
       const operation = findOperation(request, exchange);
       send = this.#observedSend(exchange, service, name, request.parameters);
@@ -331,17 +340,39 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  /** Throws AWS's errors if signatures are checked and the request's signature is invalid. */
-  #authenticate(exchange: Exchange, service: string | undefined, how: 'check' | 'checkHead' = 'check'): void {
+  /** A forwarded request was checked by the node that received it. */
+  #isChecked(exchange: Exchange): exchange is HttpExchange {
+    return this.#services.authentication.required && !('forwarded' in exchange);
+  }
+
+  /** Rejects with AWS's errors if the request's signature is invalid. */
+  async #authenticate(
+    exchange: HttpExchange,
+    service: string | undefined,
+    isHeadOnly = false,
+  ): Promise<void> {
     const { authentication } = this.#services;
-    if (!authentication.required || 'forwarded' in exchange) return;
+    const origin = originOfSocket(exchange.socket);
     try {
-      authentication[how](exchange, service);
+      if (isHeadOnly) authentication.checkHead(exchange, service);
+      else this.#signers.set(exchange, authentication.check(exchange, service, origin));
     } catch (caught) {
-      if (caught instanceof AwsError)
-        logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
+      if (!(caught instanceof AwsError)) throw caught;
+      logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
+      await authentication.reportFailure(exchange, origin);
       throw caught;
     }
+  }
+
+  /** The access key that a request names. It selects the caller's rights, so it must be the one whose signature was verified. */
+  #accessKeyOf(exchange: Exchange, parameters?: ReadonlyMap<string, string>): string {
+    const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
+    if (accessKey === '' || !this.#isChecked(exchange) || this.#signers.get(exchange) === accessKey)
+      return accessKey;
+    throw new AwsError(
+      COMMON_ERRORS.incompleteSignature,
+      'The request names an access key that has not signed it.',
+    );
   }
 
   #requestIdOf(exchange: Exchange): string {
@@ -359,12 +390,12 @@ export class AwsEndpoint implements CallHost {
     { input, hasPlainStrings }: Pick<Call, 'input' | 'hasPlainStrings'>,
     parameters?: ReadonlyMap<string, string>,
   ): Call {
-    const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
+    const accessKey = this.#accessKeyOf(exchange, parameters);
     const senderId = senderOf(accessKey);
     const path = pathOf(exchange.url);
     const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
-    const caller = clients.clientOf(senderId);
+    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : undefined);
     const client = clients.hasRules ? caller : undefined;
     // The access rules do not apply to an unsigned request for an operation that allows one.
     const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;

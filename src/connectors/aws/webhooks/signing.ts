@@ -5,7 +5,7 @@ import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
-import { selfSignedCertificate, toPem } from '../wire/certificate.js';
+import { encodeCertificate, toPem } from '../../../base/certificate.js';
 
 const newKeyPair = () => promisify(generateKeyPair)('rsa', { modulusLength: KEY_BITS });
 let testKeyPair: ReturnType<typeof newKeyPair> | undefined;
@@ -133,7 +133,7 @@ export class Signing {
     const now = realTime(this.#clock).now();
     const serial = Buffer.from(this.#ids.bytes(16));
     serial[0] = ((serial[0] ?? 0) & 0x7f) | 0x01;
-    const certificate = selfSignedCertificate(
+    const certificate = encodeCertificate(
       {
         publicKey: createPublicKey(privateKey).export({ type: 'spki', format: 'der' }),
         commonName: COMMON_NAME,

@@ -20,6 +20,7 @@ import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
 import type { BrokerError } from '../../../core/errors.js';
+import { originOfSocket } from '../../kit/net/consumer-connection.js';
 
 export interface RestService {
   readonly service: DescService;
@@ -92,7 +93,11 @@ export class RestGateway {
     if (check === undefined) return undefined;
     const call = this.#route(request);
     if (call === undefined || call instanceof Promise) return call;
-    const verdict = check({ authorization: request.header('authorization'), peerName });
+    const verdict = check({
+      authorization: request.header('authorization'),
+      peerName,
+      origin: originOfSocket(request.socket),
+    });
     return whenRefused(verdict, (refusal) => replyError(request, refusal));
   }
 

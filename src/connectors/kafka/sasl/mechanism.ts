@@ -1,6 +1,5 @@
-import type { Credentials } from '../../kit/hosting/protocol.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { Users } from './users.js';
+import type { Credentials, Logins } from '../../kit/access/logins.js';
 
 /** The answer to one message of the client. The last one also says who the client is. */
 export interface Step {
@@ -14,7 +13,7 @@ export interface Step {
 export type Exchange = (message: string) => Step | Promise<Step>;
 
 export interface Checks {
-  readonly users: Users;
+  readonly users: Logins;
   /** Whether the broker's authentication is on. */
   readonly verifiesTokens: boolean;
 }

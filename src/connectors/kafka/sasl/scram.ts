@@ -1,13 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import {
-  loginFailed,
-  unescapedName,
-  wrongCredentials,
-  type Checks,
-  type Exchange,
-  type Step,
-} from './mechanism.js';
-import { digestOf, hmacOf, SCRAM_ITERATIONS, type ScramHash, type Users } from './users.js';
+import { loginFailed, unescapedName, type Checks, type Exchange, type Step } from './mechanism.js';
+import type { Logins } from '../../kit/access/logins.js';
+import { digestOf, hmacOf, SCRAM_ITERATIONS, scramSalt, type ScramHash } from '../../kit/access/secrets.js';
 
 const CLIENT_FIRST = /^([ny],(?:a=([^,]+))?,)(n=([^,]+),r=([^,]+)(?:,.*)?)$/s;
 const CLIENT_FINAL = /^(c=([^,]+),r=([^,]+)(?:,.*)?),p=([^,]+)$/s;
@@ -36,7 +30,7 @@ export function scram(hash: ScramHash, { users }: Checks): Exchange {
     if (header === undefined) throw loginFailed('the first SCRAM message is malformed');
     const name = unescapedName(escaped);
     const nonce = clientNonce + randomBytes(NONCE_BYTES).toString('hex');
-    const reply = `r=${nonce},s=${users.saltOf(hash, name).toString('base64')},i=${SCRAM_ITERATIONS}`;
+    const reply = `r=${nonce},s=${scramSalt(name).toString('base64')},i=${SCRAM_ITERATIONS}`;
     challenge = {
       header,
       name,
@@ -48,17 +42,20 @@ export function scram(hash: ScramHash, { users }: Checks): Exchange {
   };
 }
 
-async function verify(message: string, challenge: Challenge, hash: ScramHash, users: Users): Promise<Step> {
+async function verify(message: string, challenge: Challenge, hash: ScramHash, users: Logins): Promise<Step> {
   const { header, name, actsAs } = challenge;
   const [, withoutProof = '', binding, nonce = '', proof = ''] = CLIENT_FINAL.exec(message) ?? [];
   // librdkafka before 2.6.1 puts its own nonce before the combined one.
   if (binding !== Buffer.from(header).toString('base64') || !nonce.endsWith(challenge.nonce))
     throw loginFailed('the final SCRAM message does not continue this exchange');
-  const { storedKey, serverKey } = await users.scramKeysOf(hash, name);
   const signed = `${challenge.transcript},${withoutProof}`;
-  const signature = hmacOf(hash, storedKey, signed);
-  const clientKey = Buffer.from(proof, 'base64').map((byte, i) => byte ^ (signature[i] ?? 0));
-  if (!timingSafeEqual(digestOf(hash, clientKey), storedKey)) throw wrongCredentials();
-  const reply = `v=${hmacOf(hash, serverKey, signed).toString('base64')}`;
-  return { reply, credentials: { verifiedUser: name }, actsAs };
+  for (const secret of await users.scramSecretsOf(hash, name)) {
+    const { storedKey, serverKey } = await secret.scramKeys(hash);
+    const signature = hmacOf(hash, storedKey, signed);
+    const clientKey = Buffer.from(proof, 'base64').map((byte, i) => byte ^ (signature[i] ?? 0));
+    if (!timingSafeEqual(digestOf(hash, clientKey), storedKey)) continue;
+    const reply = `v=${hmacOf(hash, serverKey, signed).toString('base64')}`;
+    return { reply, credentials: { verifiedUser: name, secret }, actsAs };
+  }
+  return { reply: '', credentials: { refusedUser: name } };
 }

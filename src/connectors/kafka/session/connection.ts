@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
-import type { Users } from '../sasl/users.js';
 import { Login } from './login.js';
+import type { Logins } from '../../kit/access/logins.js';
 
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
@@ -21,7 +21,7 @@ export class Connection {
   workBytes = 0;
   readonly #over = new AbortController();
 
-  constructor(context: SessionContext, users: Users) {
+  constructor(context: SessionContext, users: Logins) {
     this.login = new Login(context, users);
     this.context = context;
     this.listener = context.listener;

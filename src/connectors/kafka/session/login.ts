@@ -9,8 +9,8 @@ import { loginFailed, wrongCredentials, type Checks, type Exchange } from '../sa
 import { claimsOf, oauthBearer } from '../sasl/oauth-bearer.js';
 import { plain } from '../sasl/plain.js';
 import { scram } from '../sasl/scram.js';
-import type { Users } from '../sasl/users.js';
 import { ErrorCode, KafkaError, MalformedRequest, quoted } from '../wire/errors.js';
+import type { Logins } from '../../kit/access/logins.js';
 
 export const MECHANISMS = new Map<string, (checks: Checks) => Exchange>([
   ['PLAIN', plain],
@@ -34,14 +34,14 @@ export class Login {
   /** Configured users close the port to all others, whether the broker's authentication is on or not. */
   readonly isRequired: boolean;
   readonly #context: SessionContext;
-  readonly #users: Users;
+  readonly #users: Logins;
   #client: ProtocolClient | undefined;
   #mechanism: string | undefined;
   #exchange: Exchange | undefined;
   #isUnframed = false;
   #deadline: Timer | undefined;
 
-  constructor(context: SessionContext, users: Users) {
+  constructor(context: SessionContext, users: Logins) {
     this.#context = context;
     this.#users = users;
     this.isRequired = context.isLoginRequired || !users.isEmpty;

@@ -4,13 +4,13 @@ import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { peerAddress } from '../../kit/net/client-connection.js';
 import { cut } from '../../kit/refusals/excerpt.js';
 import { listenersOf } from '../network/listeners.js';
-import { NO_USERS, type Users } from '../sasl/users.js';
 import type { Shared } from '../shared.js';
 import { MalformedRequest } from '../wire/errors.js';
 import { Connection } from './connection.js';
 import { incomingOf, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
+import { type Logins, NO_LOGINS } from '../../kit/access/logins.js';
 
 /** The size of a SASL message, and of any request before a required login. It holds the longest token. */
 const ANONYMOUS_REQUEST_BYTES_MAX = 32 * 1024;
@@ -219,7 +219,7 @@ export class KafkaSession implements Session {
 }
 
 /** As in Kafka, a listener whose protocol has no SASL asks for no login. The broker's own authentication has no such exception. */
-function usersOf({ listener, isLoginRequired }: SessionContext, { config, users }: Shared): Users {
+function usersOf({ listener, isLoginRequired }: SessionContext, { config, users }: Shared): Logins {
   const protocol = listenersOf(config).find(({ name }) => name === listener)?.protocol;
-  return !isLoginRequired && (protocol === 'PLAINTEXT' || protocol === 'SSL') ? NO_USERS : users;
+  return !isLoginRequired && (protocol === 'PLAINTEXT' || protocol === 'SSL') ? NO_LOGINS : users;
 }

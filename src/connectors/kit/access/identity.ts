@@ -1,6 +1,39 @@
 import { BrokerError } from '../../../core/errors.js';
+import type { Origin } from '../../../core/access/resource.js';
+import type { ListedUser, Secret } from './secrets.js';
 
-/** Finds out who stands behind a token. */
+/** The broker's own users, who can log in on every port. */
+export interface UserDirectory {
+  has(name: string): boolean;
+  /** The secrets that are valid now. */
+  secretsOf(name: string): readonly Secret[];
+  /** Undefined if this node knows the user's latest state. Otherwise it resolves when it does, or rejects with `unavailable`. */
+  current(name: string): Promise<void> | undefined;
+  /** Returns the function that stops listening. */
+  onRemoved(listener: (name: string) => void): () => void;
+}
+
+/** Records logins in the audit log, and slows those that keep failing. */
+export interface LoginAttempts {
+  succeeded(name: string, origin: Origin | undefined): void;
+  /** Resolves when the client may be told. `name` is empty if the client has sent none. */
+  failed(name: string, origin: Origin | undefined): Promise<void>;
+  /** A client was refused because it has shown no credentials. */
+  missing(origin: Origin | undefined): void;
+}
+
+/** The port that several connectors share. When one of them has credentials, all ask for a login there. */
+export interface SharedPortGuard {
+  /** Whether any of them has credentials now. */
+  isRequired(): boolean;
+  /** The entries of their lists that have full rights. Each is valid in every dialect of the port. */
+  readonly users: readonly ListedUser[];
+  accepts(name: string, password: string): boolean;
+  /** The connections that the port has handed to another connector. */
+  readonly sockets: WeakSet<object>;
+}
+
+/** The login service, which finds out who a client is. */
 export interface Identity {
   /** True: every connection or call must show who it is. */
   readonly required: boolean;
@@ -12,6 +45,11 @@ export interface Identity {
   watch(token: string, over: () => void): () => void;
   /** Hears of a client that is refused because it has no token. */
   onMissingToken?(): void;
+  /** Absent unless users are declared. */
+  readonly users?: UserDirectory | undefined;
+  readonly attempts?: LoginAttempts;
+  /** Absent with authentication, which guards every dialect anyway. */
+  readonly sharedPort?: SharedPortGuard | undefined;
 }
 
 /** Nobody has to show who they are. */
@@ -25,9 +63,25 @@ export const NO_IDENTITY: Identity = {
   watch: () => () => undefined,
 };
 
+/** A user's token is the name, this character and the password. Neither a name nor a JSON Web Token has it. */
+export const TOKEN_SEPARATOR = '~';
+const WEB_TOKEN = /^e[\w-]{10,}\.[\w-]+\.[\w-]+\s*$/;
+
+/** The name in a user's token, or '' for any other token. */
+export function nameInToken(token: string): string {
+  return token.slice(0, Math.max(0, token.indexOf(TOKEN_SEPARATOR)));
+}
+
+/** The token that a name and a password stand for. A password that is a token itself needs no name. */
+export function passwordToken({ users }: Identity, name: string, password: string): string {
+  const isToken =
+    users === undefined || password === '' || password.includes(TOKEN_SEPARATOR) || WEB_TOKEN.test(password);
+  return isToken ? password : name + TOKEN_SEPARATOR + password;
+}
+
 /** The token that a client is known by, if it is known by one: tokens are not looked at unless they are required. */
 export function shownToken(identity: Identity, { authorization }: Shown): string | undefined {
-  const token = identity.required ? tokenOf(authorization ?? '') : '';
+  const token = identity.required ? tokenOf(authorization ?? '', identity) : '';
   return token === '' ? undefined : token;
 }
 
@@ -53,18 +107,21 @@ export interface Shown {
   readonly authorization: string | undefined;
   /** The name in a client certificate that was checked. */
   readonly peerName: string | undefined;
+  /** Absent when a request that was let in before is checked again. */
+  readonly origin?: Origin | undefined;
 }
 
 /** The client id of peers that need not show who they are and do not say it either. */
 export const ANONYMOUS = 'anonymous';
 
 /** The token in an `authorization` header: alone, behind `Bearer`, or as the password of `Basic`. */
-export function tokenOf(authorization: string): string {
+export function tokenOf(authorization: string, identity = NO_IDENTITY): string {
   const [, scheme = '', rest = ''] = /^(bearer|basic) +(\S+)$/i.exec(authorization.trim()) ?? [];
   if (scheme.toLowerCase() === 'bearer') return rest;
   if (scheme.toLowerCase() === 'basic') {
     const login = Buffer.from(rest, 'base64').toString('utf8');
-    return login.slice(login.indexOf(':') + 1);
+    const colon = login.indexOf(':');
+    return passwordToken(identity, login.slice(0, Math.max(0, colon)), login.slice(colon + 1));
   }
   return authorization.trim();
 }
@@ -75,10 +132,25 @@ export function tokenOf(authorization: string): string {
  */
 export function clientIdOf(identity: Identity, shown: Shown): string | undefined | Promise<string> {
   const token = shownToken(identity, shown);
-  if (token !== undefined) return identity.known(token) ?? identity.verify(token);
-  if (!identity.required || shown.peerName !== undefined) return shown.peerName;
+  const name = token === undefined ? shown.peerName : identity.known(token);
+  if (name !== undefined) identity.attempts?.succeeded(name, shown.origin);
+  if (name !== undefined || !identity.required) return name;
+  if (token !== undefined) return verifyToken(identity, token, shown.origin);
   identity.onMissingToken?.();
+  identity.attempts?.missing(shown.origin);
   throw new BrokerError('unauthenticated', 'An authentication token is required');
+}
+
+async function verifyToken(identity: Identity, token: string, origin: Origin | undefined): Promise<string> {
+  try {
+    const name = await identity.verify(token);
+    identity.attempts?.succeeded(name, origin);
+    return name;
+  } catch (caught) {
+    if (BrokerError.from(caught).kind === 'unauthenticated')
+      await identity.attempts?.failed(nameInToken(token), origin);
+    throw caught;
+  }
 }
 
 /** With authentication on, the largest body that is read from a client that has shown no valid credentials. */

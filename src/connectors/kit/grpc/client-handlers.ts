@@ -12,6 +12,7 @@ import {
   type Shown,
 } from '../access/identity.js';
 import { TokenBoundCall } from './token-bound-call.js';
+import { originOfConnection } from '../net/consumer-connection.js';
 
 export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;
@@ -81,7 +82,7 @@ class ClientHandlers {
     const { claimed, stamp, check, clients } = this.#options;
     const { request } = call;
     if (shown !== undefined) stamp?.(request, shown);
-    const client = this.#clientOf(shown ?? claimed?.(request));
+    const client = this.#clientOf(call, shown ?? claimed?.(request));
     if (clients.hasRules) check?.(client, name, request);
     this.#run(client, name, call);
   }
@@ -96,12 +97,12 @@ class ClientHandlers {
         if (shown !== undefined) {
           const stamped =
             stamp === undefined ? call : new InterceptedCall(call, (request) => stamp(request, shown));
-          this.#run(this.#clientOf(shown), name, stamped);
+          this.#run(this.#clientOf(call, shown), name, stamped);
         } else if (claimed === undefined || !clients.hasRules) {
-          this.#run(this.#clientOf(undefined), name, call);
+          this.#run(this.#clientOf(call, undefined), name, call);
         } else {
           const claiming: InterceptedCall = new InterceptedCall(call, undefined, (first) =>
-            this.#run(this.#clientOf(first === undefined ? undefined : claimed(first)), name, claiming),
+            this.#run(this.#clientOf(call, first === undefined ? undefined : claimed(first)), name, claiming),
           );
         }
         if (isAsync) call.resume();
@@ -158,8 +159,11 @@ class ClientHandlers {
     return new TokenBoundCall(call, (over) => watchShown(identity, shown, (ended) => over(refusal(ended))));
   }
 
-  #clientOf(clientId: string | undefined): ProtocolClient {
-    return this.#options.clients.clientOf(clientId === undefined || clientId === '' ? ANONYMOUS : clientId);
+  #clientOf({ metadata }: AnyCall, clientId: string | undefined): ProtocolClient {
+    return this.#options.clients.clientOf(
+      clientId === undefined || clientId === '' ? ANONYMOUS : clientId,
+      originOfConnection(metadata.connection?.()),
+    );
   }
 
   #run(client: ProtocolClient, name: string, call: AnyCall): void {

@@ -17,6 +17,7 @@ import { NotGrpcRequest } from './not-grpc-request.js';
 import { PlainRequest, type PlainRequests } from './plain-request.js';
 import { isRefusal, routeOf, type Refusal, type Route, type ServedMethod } from './route.js';
 import { ServerStreamServerCall, UnaryServerCall } from './single-request-calls.js';
+import { originOfSocket } from '../net/consumer-connection.js';
 
 export interface GrpcServerOptions {
   readonly maxReceiveBytes: number;
@@ -118,6 +119,7 @@ function admitCall(
   const verdict = route.check?.({
     authorization: fieldOf(head.fields, 'authorization'),
     peerName: context.peerName,
+    origin: originOfSocket(context.socket),
   });
   if (verdict === undefined) return openCall(stream, head, route, context);
   if (verdict instanceof Promise)

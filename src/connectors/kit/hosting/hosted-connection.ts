@@ -1,18 +1,18 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
 import type { ClientConnection } from '../net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
-import { ANONYMOUS, clientIdOf, watchShown } from '../access/identity.js';
+import { ANONYMOUS, watchShown } from '../access/identity.js';
 import { HANDED_OVER, joinedSockets } from '../net/shared-port.js';
 import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf } from '../net/tls-gate.js';
-import type { Credentials, Session, SessionContext } from './protocol.js';
+import type { Session, SessionContext } from './protocol.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { withMethods } from '../access/with-methods.js';
-import { connectionOf, takingFrom, type ClientTexts } from '../net/consumer-connection.js';
+import { connectionOf, takingFrom, type ClientTexts, originOfSocket } from '../net/consumer-connection.js';
+import { type Credentials, prove } from '../access/logins.js';
 
 /** With authentication, a connection that has not logged in after this long is closed. */
 export const LOGIN_MS_MAX = 10_000;
@@ -92,18 +92,22 @@ export class HostedConnection implements PeerConnection {
     this.#socket.destroy();
   }
 
-  async #logIn({ token, claimedId = '', verifiedUser, needsProof }: Credentials): Promise<ProtocolClient> {
+  async #logIn(credentials: Credentials): Promise<ProtocolClient> {
+    const { token, claimedId = '', verifiedUser, secret } = credentials;
     const { identity, clients, tls } = this.#context;
     const authorization = verifiedUser === undefined ? token : undefined;
-    const shown = { authorization, peerName: peerNameOf(this.#socket, tls) };
-    const proven = verifiedUser ?? (await clientIdOf(identity, shown));
-    if (proven === undefined && needsProof === true)
-      throw new BrokerError('unauthenticated', 'A login is required');
+    const shown = {
+      authorization,
+      peerName: peerNameOf(this.#socket, tls),
+      origin: originOfSocket(this.#socket),
+    };
+    const proven = await prove(identity, credentials, shown);
     this.#user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
     this.#loginTimer?.cancel();
     this.#unwatchToken?.();
-    if (!this.#socket.destroyed) this.#unwatchToken = watchShown(identity, shown, () => this.destroy());
-    const client = clients.clientOf(this.#user);
+    const end = (): void => this.destroy();
+    if (!this.#socket.destroyed) this.#unwatchToken = secret?.watch(end) ?? watchShown(identity, shown, end);
+    const client = clients.clientOf(this.#user, shown.origin);
     const broker = this.#naming(client.broker, client.clientId);
     const isSame = client.brokerWithoutFaults === client.broker;
     const brokerWithoutFaults = isSame ? broker : this.#naming(client.brokerWithoutFaults, client.clientId);

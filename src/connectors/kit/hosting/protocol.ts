@@ -11,6 +11,7 @@ import type { CoreHooks } from '../core-hooks.js';
 import type { Declaration } from '../resources/declarations.js';
 import type { ConnectorResources } from '../resources/resources.js';
 import type { PeerConnection } from '../net/tcp-listener.js';
+import type { Credentials } from '../access/logins.js';
 
 /**
  * A protocol over TCP whose ports the kit opens, and whose code is loaded when it is first used. Its two halves are separate functions,
@@ -61,20 +62,6 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   clear(): void | Promise<void>;
   /** Ends its background work. The sessions have been closed. It is also called if `restore` fails. */
   stop(): Promise<void>;
-}
-
-/** What a session knows of its client. */
-export interface Credentials {
-  readonly token?: string | undefined;
-  /** A name that nobody has checked. */
-  readonly claimedId?: string | undefined;
-  /**
-   * A user of the connector's own settings whose password it has checked. This is believed even with authentication, and wins over a
-   * token and a certificate, so it must never be a name that the client has merely sent.
-   */
-  readonly verifiedUser?: string | undefined;
-  /** `claimedId` is not believed even without authentication. It is for a connector that has users of its own. */
-  readonly needsProof?: boolean;
 }
 
 export interface SessionContext {

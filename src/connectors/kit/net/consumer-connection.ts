@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionId, peerAddress } from './client-connection.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 /** A client's name for its connection or its library is cut to this length. */
 const TEXT_LENGTH_MAX = 200;
@@ -82,4 +83,27 @@ function shortened(text: string | undefined): string | undefined {
   return text === undefined || text === ''
     ? undefined
     : Buffer.from(text.slice(0, TEXT_LENGTH_MAX)).toString();
+}
+
+const origins = new WeakMap<Socket | ConsumerConnection, Origin>();
+
+/** Where a socket's requests come from. `protocol` replaces the name of its listener. */
+export function originOfSocket(socket: Socket, protocol = sockets.get(socket)?.name.listener ?? ''): Origin {
+  const known = origins.get(socket);
+  if (known?.protocol === protocol) return known;
+  const origin = { protocol, address: (socket.remoteAddress ?? '').replace(/^::ffff:/, '') };
+  origins.set(socket, origin);
+  return origin;
+}
+
+/** The same for a connection that another node may have accepted. */
+export function originOfConnection(connection: ConsumerConnection | undefined): Origin | undefined {
+  if (connection === undefined) return undefined;
+  const { id, address } = connection;
+  if (!origins.has(connection))
+    origins.set(connection, {
+      protocol: id.replace(/-\d+(@.*)?$/, ''),
+      address: address.replace(/^\[|\]?:\d+$/g, ''),
+    });
+  return origins.get(connection);
 }

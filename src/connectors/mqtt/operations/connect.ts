@@ -4,10 +4,11 @@ import { Peer } from '../connection/peer.js';
 import { NEVER } from '../config.js';
 import { requireTopics } from '../publishing/incoming.js';
 import type { Will } from '../publishing/wills.js';
-import { topicChannel } from '../topics/names.js';
+import { PREFIX } from '../topics/names.js';
 import { encodeConnack } from '../wire/encode.js';
 import type { Connect } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
+import type { Credentials, Logins } from '../../kit/access/logins.js';
 
 /** Section 3.1. */
 export async function connect(connection: Connection, packet: Connect): Promise<void> {
@@ -23,7 +24,7 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     );
   if (packet.clientId === '' && version === 4 && !cleanStart)
     throw new MqttError(REASON.clientIdentifierNotValid, 'A persistent session needs a client id');
-  const client = await context.logIn(shared.users.credentialsOf(packet, context.isLoginRequired));
+  const client = await context.logIn(credentialsOf(shared.users, packet));
   const clientId = packet.clientId || `auto-${context.ids.uuid()}`;
   const askedExpiry = version === 5 ? (properties.sessionExpiry ?? 0) : cleanStart ? 0 : NEVER;
   const expirySeconds = Math.min(askedExpiry, capabilities.maxSessionExpirySeconds);
@@ -52,6 +53,7 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     cleanStart,
     expirySeconds,
     user: isGuarded ? client.clientId : undefined,
+    hasRights: client.reaches(shared.mapping === undefined ? PREFIX : ''),
     will: willOf(connection, packet, client, clientId),
     accept: (session, isPresent) => {
       if (connection.isClosed) return undefined;
@@ -68,6 +70,12 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     await shared.subscriptions.deliver(peer.session, peer.session.listSubscriptions());
 }
 
+/** Without a password, a client certificate may identify the client. */
+function credentialsOf(users: Logins, { userName = '', password, clientId }: Connect): Credentials {
+  const shown = password === undefined || password.length === 0 ? {} : users.withPassword(userName, password);
+  return { ...shown, claimedId: userName || clientId, needsProof: !users.isEmpty };
+}
+
 function willOf(
   { shared }: Connection,
   { will }: Connect,
@@ -76,10 +84,14 @@ function willOf(
 ): Will | undefined {
   if (will === undefined) return undefined;
   const { topic, payload, qos, retain, properties } = will;
-  if (shared.mapping?.checkWill(client, topic) !== true)
-    client.require('queue', 'write', topicChannel(topic));
+  shared.wills.requireAllowed(client, topic);
   return shared.wills.create(
     { topic, payload, qos, retain, forwarded: properties.forwarded, expiresAt: 0 },
-    { clientId, delaySeconds: properties.willDelay ?? 0, expirySeconds: properties.messageExpiry },
+    {
+      clientId,
+      user: shared.hasRules ? client.clientId : undefined,
+      delaySeconds: properties.willDelay ?? 0,
+      expirySeconds: properties.messageExpiry,
+    },
   );
 }

@@ -4,6 +4,8 @@ import { pack, type Packed } from '../messages/packed.js';
 import type { Parts } from '../parts.js';
 import { deleteState, putState } from '../store/state-map.js';
 import type { Publisher } from './publisher.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import { topicChannel } from '../topics/names.js';
 
 export const WILL_KEY = 'will ';
 const RETRY_MS = 1000;
@@ -11,28 +13,38 @@ const RETRY_MS = 1000;
 export type Will = Packed<{
   readonly id: string;
   readonly clientId: string;
+  /** Whose rights it is published with. Absent: there were no access rules. */
+  readonly user?: string | undefined;
+  /** Whether `user` is one of the broker's users, whose removal discards the will. */
+  readonly isBrokerUser?: boolean | undefined;
   readonly delaySeconds: number;
   /** Counted from the time when the will is published. */
   readonly expirySeconds: number | undefined;
 }>;
 
+/** Takes the wills of some topics in place of the publisher. For the other topics, its methods return false and undefined. */
+interface WillMapping {
+  checkWill(client: Client, topic: string): boolean;
+  publishWill(will: Will): Promise<unknown> | undefined;
+}
+
 /** Keeps each will in the state map from its CONNECT until it is published or discarded, so that a crash does not lose it. */
 export class Wills {
   readonly #parts: Parts;
   readonly #publisher: Publisher;
-  /** Publishes a will in place of the publisher, and returns undefined for a topic that it leaves to the publisher. */
-  readonly #divert: (will: Will) => Promise<unknown> | undefined;
+  readonly #mapping: WillMapping | undefined;
   /** Rises at a reset and at the stop, which end the retries. */
   #epoch = 0;
 
-  constructor(parts: Parts, publisher: Publisher, divert: (will: Will) => Promise<unknown> | undefined) {
+  constructor(parts: Parts, publisher: Publisher, mapping: WillMapping | undefined) {
     this.#parts = parts;
     this.#publisher = publisher;
-    this.#divert = divert;
+    this.#mapping = mapping;
   }
 
   create(message: Message, note: Omit<Will['note'], 'id'>): Will {
-    return pack(message, { ...note, id: this.#parts.context.ids.uuid() });
+    const { ids, identity } = this.#parts.context;
+    return pack(message, { ...note, id: ids.uuid(), isBrokerUser: identity.users?.has(note.user ?? '') });
   }
 
   /** Never rejects: a client must be able to connect and empty its queue during a resource alarm. */
@@ -55,7 +67,11 @@ export class Wills {
   publish(will: Will): void {
     const { config, context, counters, warn } = this.#parts;
     const { id, clientId, expirySeconds } = will.note;
-    const diverted = this.#divert(will);
+    if (!this.#isStillAllowed(will)) {
+      this.discard(will);
+      return;
+    }
+    const diverted = this.#mapping?.publishWill(will);
     if (diverted !== undefined) {
       void diverted
         .catch((error: unknown) => warn('Failed to publish an MQTT will', error))
@@ -85,6 +101,25 @@ export class Wills {
         },
       });
     });
+  }
+
+  /** Throws unless the client may publish a will to the topic. */
+  requireAllowed(client: Client, topic: string): void {
+    if (this.#mapping?.checkWill(client, topic) !== true)
+      client.require('queue', 'write', topicChannel(topic));
+  }
+
+  #isStillAllowed({ note: { user, isBrokerUser }, message }: Will): boolean {
+    const { clients, identity } = this.#parts.context;
+    if (user === undefined) return true;
+    if (isBrokerUser === true && identity.users?.has(user) === false) return false;
+    try {
+      this.requireAllowed(clients.clientOf(user), message.topic);
+      return true;
+    } catch (error) {
+      this.#parts.warn('Discarded an MQTT will that its owner may no longer publish', error);
+      return false;
+    }
   }
 
   endRetries(): void {

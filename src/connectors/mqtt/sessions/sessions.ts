@@ -15,6 +15,8 @@ export interface OpenRequest {
   readonly expirySeconds: number;
   /** Undefined where users are neither checked nor have rules. */
   readonly user: string | undefined;
+  /** False if the access rules allow the user no topic at all. */
+  readonly hasRights: boolean;
   readonly will: Will | undefined;
   /** Sends the CONNACK. Returns undefined if the connection has ended meanwhile. */
   readonly accept: (session: Session, isPresent: boolean) => Link | undefined;
@@ -26,6 +28,8 @@ export class Sessions {
   readonly #subscriptions: Subscriptions;
   readonly #wills: Wills;
   readonly #sessions = new Map<string, Session>();
+  /** The sessions of users without rights. They end with their connections, do not count as sessions, and give way to anyone with rights. */
+  readonly #guests = new Set<Session>();
 
   constructor(parts: Parts, subscriptions: Subscriptions, wills: Wills) {
     this.#parts = parts;
@@ -47,18 +51,16 @@ export class Sessions {
     const { queues, writer, warn } = this.#parts;
     return queues.inTurn(sessionChannel(clientId), async () => {
       const earlier = this.#sessions.get(clientId);
-      if (user !== undefined && (earlier?.user ?? user) !== user)
-        throw new BrokerError(
-          'forbidden',
-          `Access denied: the session '${clientId}' belongs to another user`,
-        );
+      this.#requireAllowed(request, earlier);
       earlier?.link?.fail(new MqttError(REASON.sessionTakenOver, 'Another connection uses this client id'));
       // The earlier connection's writes may still change the packet identifiers of QoS 2.
       if (earlier !== undefined) await writer.whenIdle();
       if (earlier !== undefined) this.#runDue(earlier);
       if (earlier !== undefined && request.cleanStart) void this.end(earlier);
       const isPresent = earlier !== undefined && !earlier.isEnded;
-      const session = isPresent ? earlier : await this.#create(clientId, request.expirySeconds > 0);
+      const session = isPresent
+        ? earlier
+        : await this.#create(clientId, request.expirySeconds > 0, !request.hasRights);
       session.timer?.cancel();
       if (session.will !== undefined) this.#wills.discard(session.will);
       Object.assign(session, { will, timer: undefined, createdBy: undefined, disconnectedAt: undefined });
@@ -80,6 +82,22 @@ export class Sessions {
       session.link = request.accept(session, isPresent);
       if (session.link === undefined) this.close(session);
     });
+  }
+
+  #requireAllowed(
+    { clientId, user, hasRights, expirySeconds }: OpenRequest,
+    earlier: Session | undefined,
+  ): void {
+    if (user === undefined) return;
+    const isGuests = earlier !== undefined && this.#guests.has(earlier);
+    const isFree = earlier === undefined || (hasRights && (isGuests || earlier.user === undefined));
+    if (!isFree && earlier.user !== user)
+      throw new BrokerError('forbidden', `Access denied: the session '${clientId}' belongs to another user`);
+    if (!hasRights && expirySeconds > 0 && earlier?.isDurable !== true)
+      throw new BrokerError(
+        'forbidden',
+        `Access denied: ${user} has no right to any topic, and so cannot have a persistent session`,
+      );
   }
 
   /** Creates a session without a client, or changes one. The caller adds the subscriptions. */
@@ -184,18 +202,20 @@ export class Sessions {
     session.isEnded = true;
     session.timer?.cancel();
     this.#sessions.delete(session.clientId);
+    this.#guests.delete(session);
   }
 
-  async #create(clientId: string, isDurable: boolean): Promise<Session> {
+  async #create(clientId: string, isDurable: boolean, isGuest = false): Promise<Session> {
     const { config, context, queues } = this.#parts;
     const session = new Session({ clientId, incarnation: context.ids.uuid(), isDurable });
     await queues.remove(session.channel);
-    if (this.#sessions.size >= config.maxSessions)
+    if (!isGuest && this.#sessions.size - this.#guests.size >= config.maxSessions)
       throw new BrokerError(
         'limit',
         `There are ${config.maxSessions} sessions already (CONNECTORS_MQTT_MAX_SESSIONS)`,
       );
     this.#sessions.set(clientId, session);
+    if (isGuest && !isDurable) this.#guests.add(session);
     return session;
   }
 

@@ -16,7 +16,7 @@ import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
 import { as } from '../../kit/amqp10/types/value.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { connectionOf, takingFrom } from '../../kit/net/consumer-connection.js';
+import { connectionOf, takingFrom, originOfSocket } from '../../kit/net/consumer-connection.js';
 import { peerNameOf } from '../../kit/net/tls-gate.js';
 import { parseAddress, RESOURCE_KINDS } from './address.js';
 import { DynamicNodes } from './dynamic-nodes.js';
@@ -24,6 +24,7 @@ import { refusalOf, type Peer, type Server } from './peer.js';
 import { QueueLink } from './queue-link.js';
 import { attachSender } from './sender-link.js';
 import { attachSubscriber } from './subscriber-link.js';
+import { passwordToken } from '../../kit/access/identity.js';
 
 const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameCharacters: 200 } as const;
 
@@ -58,12 +59,17 @@ class KubeMqDialect implements Dialect {
   #client: ProtocolClient | undefined;
   #token: string | undefined;
   #peer: Peer | undefined;
+  /** False while the port has credentials of another dialect, and the client has shown none of them. */
+  #isAdmitted: boolean;
 
   constructor(server: Server, context: SessionContext, connection: Connection) {
     this.#server = server;
     this.#context = context;
     this.#connection = connection;
     this.#peerName = peerNameOf(context.socket, server.tls);
+    const port = server.identity.sharedPort;
+    this.#isAdmitted =
+      this.#peerName !== undefined || port?.sockets.has(context.socket) !== true || !port.isRequired();
     this.sasl = {
       mechanisms: [...(this.#peerName === undefined ? [] : ['EXTERNAL']), 'PLAIN', 'ANONYMOUS'],
       isRequired: false,
@@ -77,11 +83,7 @@ class KubeMqDialect implements Dialect {
     const library = ['product', 'version'].flatMap((key) => as.text(properties.get(key)) ?? []).join(' ');
     this.texts = { name, library: library === '' ? undefined : library.slice(0, LIMITS.nameCharacters) };
     const client = this.#client ?? (await this.#logIn(name));
-    if (client === undefined)
-      throw new AmqpError(
-        CONDITIONS.unauthorizedAccess,
-        'A valid login is required. Connect with SASL PLAIN',
-      );
+    if (client === undefined) throw loginRequired();
     const { config, service } = this.#server;
     this.#peer = {
       ...this.#server,
@@ -96,12 +98,13 @@ class KubeMqDialect implements Dialect {
       requests: new Set(),
     };
     const { linksMax, unsettledBytesMax } = LIMITS;
-    this.#connection.setLimits({
-      linksMax,
-      unsettledBytesMax,
-      sessionsMax: config.sessionMax,
-      messageBytesMax: config.maxMessageSize,
-    });
+    if (this.#isAdmitted)
+      this.#connection.setLimits({
+        linksMax,
+        unsettledBytesMax,
+        sessionsMax: config.sessionMax,
+        messageBytesMax: config.maxMessageSize,
+      });
     return { containerId: 'KubeMQ' };
   }
 
@@ -109,6 +112,8 @@ class KubeMqDialect implements Dialect {
     const peer = this.#peer as Peer;
     const { coordinator, senderSettleMode, receiverSettleMode } = link.request;
     try {
+      // The login itself succeeds, because the client may be another dialect's user who only passes through this one.
+      if (!this.#isAdmitted) throw loginRequired();
       if (coordinator !== undefined)
         throw new AmqpError(CONDITIONS.notImplemented, 'Transactions are not supported');
       if (receiverSettleMode === 'second' && senderSettleMode !== 'settled')
@@ -152,11 +157,19 @@ class KubeMqDialect implements Dialect {
     new QueueLink(peer, link, channel);
   }
 
-  /** The password is the token. Without authentication, the user's name or else the container id names the client. */
+  /** The password is a user's, or a token. Without authentication, the user's name or else the container id names the client. */
   async #authenticate(mechanism: string, response: Buffer): Promise<boolean> {
     const plain = mechanism === 'PLAIN' ? readPlain(response) : { user: '', password: undefined };
     if (plain === undefined) return false;
-    this.#token = plain.password;
+    const { identity } = this.#server;
+    this.#token = plain.password && passwordToken(identity, plain.user, plain.password);
+    if (!this.#isAdmitted && plain.password !== undefined) {
+      this.#isAdmitted = identity.sharedPort?.accepts(plain.user, plain.password) === true;
+      await identity.attempts?.[this.#isAdmitted ? 'succeeded' : 'failed'](
+        plain.user,
+        originOfSocket(this.#context.socket),
+      );
+    }
     if (plain.user === '' && !this.#context.isLoginRequired) return true;
     this.#client = await this.#logIn(plain.user.slice(0, LIMITS.nameCharacters));
     return this.#client !== undefined;
@@ -170,4 +183,8 @@ class KubeMqDialect implements Dialect {
       throw caught;
     }
   }
+}
+
+function loginRequired(): AmqpError {
+  return new AmqpError(CONDITIONS.unauthorizedAccess, 'A valid login is required. Connect with SASL PLAIN');
 }

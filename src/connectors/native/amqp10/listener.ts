@@ -17,7 +17,12 @@ export function amqp10Listener(
   let loading: Promise<(session: SessionContext) => Session> | undefined;
   const load = async (): Promise<(session: SessionContext) => Session> => {
     try {
-      return (await import('./dialect.js')).sessionOpener({ ...native, config, tls });
+      return (await import('./dialect.js')).sessionOpener({
+        ...native,
+        config,
+        tls,
+        identity: context.identity,
+      });
     } catch (error) {
       loading = undefined;
       log.error("Failed to load the protocol's code", { error });

@@ -9,9 +9,11 @@ import type { NativeApi } from '../grpc/api.js';
 import type { NativeService } from '../service.js';
 import type { Amqp10Config } from './config.js';
 import type { DynamicNodes } from './dynamic-nodes.js';
+import type { Identity } from '../../kit/access/identity.js';
 
 /** What all connections share. */
 export interface Server {
+  readonly identity: Identity;
   readonly service: NativeService;
   readonly api: NativeApi;
   readonly config: Amqp10Config;

@@ -34,7 +34,7 @@ import { openApiDocument } from './openapi.js';
 import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
-import type { ListenerName } from '../../kit/net/consumer-connection.js';
+import { type ListenerName, originOfSocket } from '../../kit/net/consumer-connection.js';
 import { BrokerError } from '../../../core/errors.js';
 
 export interface RestApiOptions {
@@ -155,7 +155,11 @@ export class RestApi {
         return undefined;
       }
       const metadata = this.#metadata(exchange);
-      const verdict = check({ authorization: metadata.get('authorization'), peerName: metadata.peerName });
+      const verdict = check({
+        authorization: metadata.get('authorization'),
+        origin: originOfSocket(exchange.socket),
+        peerName: metadata.peerName,
+      });
       return whenRefused(verdict, (refusal) =>
         this.#reply(exchange, httpStatus(refusal), envelope(null, refusal.details)),
       );

@@ -3,11 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Credentials, ServerContext } from '../../kit/hosting/protocol.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { ServiceBusConfig } from '../config.js';
 import { DEFAULT_SETTINGS, type AuthorizationRule } from '../entities/entity.js';
 import { Grants, GRANTS_MAX, TOKEN_CHARS_MAX } from './grants.js';
 import { Keys } from './keys.js';
+import type { Credentials } from '../../kit/access/logins.js';
 
 const KEYS: ServiceBusConfig['keys'] = [
   { name: 'root', key: 'root-secret' },

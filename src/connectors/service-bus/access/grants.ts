@@ -35,21 +35,31 @@ export async function grantOf(keys: Keys, logIn: LogIn, token: string): Promise<
   if (!keys.isTokenRequired)
     return { client: await logIn({ claimedId: parseSignature(token)?.keyName }), permit: EVERYTHING };
   if (isSignature(token)) {
-    const permit = await keys.checkSignature(token);
-    return { client: await logIn({ verifiedUser: permit.user }), permit };
+    const permit = await keys.checkSignature(token).catch(async (error: unknown) => {
+      if (error instanceof ServiceBusError) await reportFailure(logIn, parseSignature(token)?.keyName ?? '');
+      throw error;
+    });
+    return { client: await logIn({ verifiedUser: permit.user, secret: permit.secret }), permit };
   }
   const bare = tokenOf(token);
   if (bare === '')
     throw unauthorized('MissingToken: A shared access signature or a JSON Web Token is required.');
-  if (!keys.acceptsWebTokens)
+  if (!keys.acceptsWebTokens) {
+    await reportFailure(logIn, '');
     throw unauthorized(
       'The token is not a shared access signature. JSON Web Tokens need AUTHENTICATION_ENABLE.',
     );
+  }
   const client = await logIn({ token: bare, needsProof: true }).catch((error: unknown) => {
     const isRefused = error instanceof BrokerError && error.kind === 'unauthenticated';
     throw isRefused ? unauthorized('InvalidToken: The token is not valid, or it has expired.') : error;
   });
   return { client, permit: keys.permitOfUser(client.clientId, bare) };
+}
+
+/** Lets the login service record and slow a failure, whose error the caller words. */
+async function reportFailure(logIn: LogIn, refusedUser: string): Promise<void> {
+  await logIn({ refusedUser }).catch(() => undefined);
 }
 
 export function claimRequired(path: string, right: Right | 'Any'): ServiceBusError {
@@ -109,9 +119,11 @@ export class Grants {
 
   /** For SASL PLAIN. The password is the key of that name, a shared access signature or a JSON Web Token. */
   async putPassword(name: string, password: string): Promise<void> {
-    const permit = this.#keys.checkKey(name, password);
-    if (permit !== undefined) this.#add({ client: await this.#logIn({ verifiedUser: permit.user }), permit });
-    else if (this.#keys.isTokenRequired) this.#add(await grantOf(this.#keys, this.#logIn, password));
+    const permit = await this.#keys.checkKey(name, password);
+    if (permit !== undefined)
+      this.#add({ client: await this.#logIn({ verifiedUser: permit.user, secret: permit.secret }), permit });
+    else if (this.#keys.isTokenRequired)
+      this.#add(await grantOf(this.#keys, this.#logIn, this.#keys.tokenFor(name, password)));
     else this.#add({ client: await this.#logIn({ claimedId: name }), permit: EVERYTHING });
   }
 

@@ -7,6 +7,8 @@ import { findEntity } from '../entities/entity.js';
 import { ENTITY_KIND } from '../entities/names.js';
 import { ServiceBusError } from '../errors.js';
 import { isWithin, ownerOf, scopeOfUri } from './scopes.js';
+import type { Secret } from '../../kit/access/secrets.js';
+import { passwordToken } from '../../kit/access/identity.js';
 
 export type Right = (typeof RIGHTS)[number];
 
@@ -27,6 +29,7 @@ export interface Permit {
 interface KeyPermit extends Permit {
   /** The user in Polymq's access rules. */
   readonly user: string;
+  readonly secret?: Secret;
 }
 
 interface Signature {
@@ -95,15 +98,36 @@ export class Keys {
   readonly #keys: ServiceBusConfig['keys'];
   readonly #context: ServerContext;
 
-  constructor({ keys }: Pick<ServiceBusConfig, 'keys'>, context: ServerContext) {
+  constructor(
+    { keys }: Pick<ServiceBusConfig, 'keys'>,
+    context: ServerContext,
+    isTokenRequired = keys.length > 0,
+  ) {
     this.#keys = keys;
     this.#context = context;
     this.acceptsWebTokens = context.identity.required;
-    this.isTokenRequired = keys.length > 0 || context.identity.required;
+    this.isTokenRequired = isTokenRequired || context.identity.required;
+  }
+
+  /** The keys for one connection. A port that asks another dialect for a login asks for a token too, and that dialect's users are keys. */
+  on(socket: object): Keys {
+    const port = this.#context.identity.sharedPort;
+    if (this.isTokenRequired || port?.sockets.has(socket) !== true || !port.isRequired()) return this;
+    return new Keys(
+      { keys: port.users.map(({ name, password }) => ({ name, key: password })) },
+      this.#context,
+      true,
+    );
+  }
+
+  /** The token that a name and a password stand for. */
+  tokenFor(name: string, password: string): string {
+    return isSignature(password) ? password : passwordToken(this.#context.identity, name, password);
   }
 
   /** The permit of a key of the namespace, which a client has shown itself. */
-  checkKey(name: string, key: string): KeyPermit | undefined {
+  async checkKey(name: string, key: string): Promise<KeyPermit | undefined> {
+    await this.#context.identity.users?.current(name);
     return this.#namespacePermit(name, (known) => isSameSecret(key, known));
   }
 
@@ -113,6 +137,7 @@ export class Keys {
     if (signature === undefined)
       throw unauthorized('MalformedToken: A shared access signature needs the fields sr, sig, se and skn.');
     const { keyName, scope, expiresAt } = signature;
+    await this.#context.identity.users?.current(keyName);
     let permit = this.#namespacePermit(keyName, (key) => isSignedWith(signature, key));
     if (permit === undefined) {
       await this.#context.placement?.current();
@@ -143,9 +168,25 @@ export class Keys {
   /** Two keys may have the same name, so that one can replace the other. */
   #namespacePermit(name: string, isShown: (key: string) => boolean): KeyPermit | undefined {
     const key = this.#keys.find((one) => isSameName(one.name, name) && isShown(one.key));
-    if (key === undefined) return undefined;
+    if (key === undefined) return this.#userPermit(name, isShown);
     const { name: user, rights = RIGHTS } = key;
     return { signer: `key ${user}`, user, scope: '', rights, watch: () => () => undefined };
+  }
+
+  #userPermit(user: string, isShown: (key: string) => boolean): KeyPermit | undefined {
+    const secret = this.#context.identity.users
+      ?.secretsOf(user)
+      .find(({ signingKey }) => isShown(signingKey));
+    return (
+      secret && {
+        signer: `user ${user}`,
+        user,
+        secret,
+        scope: '',
+        rights: RIGHTS,
+        watch: (end) => secret.watch(end),
+      }
+    );
   }
 
   #entityPermit(signature: Signature): KeyPermit | undefined {

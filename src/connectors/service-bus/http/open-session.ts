@@ -17,8 +17,10 @@ const TLS_FIRST_BYTE = 0x16;
 type OpenAmqp = (context: SessionContext, shared: Shared, stream: Duplex) => Session;
 
 /** Serves a connection as AMQP or as HTTP, depending on its first byte. */
-export function openSession(given: SessionContext, shared: Shared, openAmqp: OpenAmqp): Session {
+export function openSession(given: SessionContext, common: Shared, openAmqp: OpenAmqp): Session {
   const { socket, bodies, clock, log } = given;
+  const keys = common.keys.on(socket);
+  const shared = keys === common.keys ? common : { ...common, keys };
   const deadline = realTime(clock).after(FIRST_TOKEN_MS_MAX, () => socket.destroy());
   let isTrusted = !shared.keys.isTokenRequired;
   let amqp: Session | undefined;

@@ -7,6 +7,20 @@ export type Alias = {
 export type AliasList = {
   readonly aliases: ReadonlyArray<Alias>;
 };
+export type AuditEntry = {
+  /** Unix time in milliseconds. */ readonly at: number;
+  readonly type: "login" | "login-failed" | "denied" | "resource" | "user";
+  /** Empty for a failed login with an unknown name. */ readonly user: string;
+  /** Empty, like `address`, for work that the broker does later on behalf of the user. */ readonly protocol: string;
+  readonly address: string;
+  readonly detail: string;
+  /** How often it happened in the minute from `at`. */ readonly count: number;
+  readonly node?: string;
+};
+export type AuditList = {
+  /** Newest first. */ readonly entries: ReadonlyArray<AuditEntry>;
+  readonly unreachableNodes: number;
+};
 export type Backup = {
   readonly id: string;
   readonly isCluster: boolean;
@@ -741,6 +755,14 @@ export type SearchStep = {
   /** The messages that did not match, but of which only the beginning could be decoded. */ readonly partlyDecoded?: number;
   /** Pass it to the next request. Absent at the end. */ readonly cursor?: string;
 };
+export type SecurityStatus = {
+  /** The caller's name. */ readonly user: string;
+  /** Whether users are declared, so that more can be added. */ readonly hasUsers: boolean;
+  /** The ports that ask for no login although other ports do. */ readonly openPorts: ReadonlyArray<{
+    readonly listener: string;
+    readonly port: number;
+  }>;
+};
 export type SelectionResults = {
   /** The number of messages that were redriven or deleted. */ readonly done: number;
   readonly results: ReadonlyArray<{
@@ -771,6 +793,18 @@ export type SendResults = {
 };
 export type SettleResult = {
   readonly refused: ReadonlyArray<string>;
+};
+export type SignInMethods = {
+  readonly password: boolean;
+  readonly singleSignOn: boolean;
+};
+export type SignInStart = {
+  /** The provider's page. */ readonly url: string;
+  /** The provider must return this value. */ readonly state: string;
+  /** For the request that finishes the sign-in. */ readonly verifier: string;
+};
+export type SignInToken = {
+  readonly token: string;
 };
 export type TopicRecord = {
   /** Its id in traces. */ readonly messageId: string;
@@ -863,6 +897,29 @@ export type UnexpectedMessage = {
   readonly error: "unexpected-message";
   readonly message: string;
   readonly found: FoundMessage;
+};
+export type User = {
+  readonly name: string;
+  /** Has every right. */ readonly admin: boolean;
+  /** Channel names, in which `*` matches any text. */ readonly read: ReadonlyArray<string>;
+  readonly write: ReadonlyArray<string>;
+  readonly manage: ReadonlyArray<string>;
+  /** Comes from the configuration, and can be changed only there. */ readonly declared: boolean;
+  /** False for a user who logs in with a provider's token or a certificate. */ readonly hasSecret: boolean;
+  /** The end of the overlap, during a rotation. Unix time in milliseconds. */ readonly previousSecretExpiresAt?: number;
+};
+export type UserList = {
+  readonly users: ReadonlyArray<User>;
+};
+/** It cannot be read again. */ export type UserSecret = {
+  readonly password: string;
+  /** For `Authorization: Bearer`. */ readonly token: string;
+  /** For clients that sign their requests. The user's name is the key's id. */ readonly signingKey: string;
+  /** What each protocol's client needs. */ readonly clients: Readonly<Record<string, string>>;
+};
+export type UserWithSecret = {
+  readonly user: User;
+  readonly secret?: UserSecret;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";

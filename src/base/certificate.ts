@@ -1,4 +1,4 @@
-/** The fields of a self-signed certificate. */
+/** The fields of a certificate. */
 export interface CertificateFields {
   /** The public key as SubjectPublicKeyInfo, in DER. */
   readonly publicKey: Uint8Array;
@@ -8,6 +8,12 @@ export interface CertificateFields {
   /** Unix ms, truncated to seconds. */
   readonly notBefore: number;
   readonly notAfter: number;
+  /** Makes it a certificate authority. */
+  readonly isAuthority?: boolean;
+  /** Makes it a TLS server's certificate, for these host names and IP addresses (4 or 16 bytes). */
+  readonly hosts?: readonly (string | Uint8Array)[];
+  /** Absent: it is self-signed. */
+  readonly issuer?: CertificateFields;
 }
 
 const INTEGER = 0x02;
@@ -32,33 +38,39 @@ const KEY_USAGE = Buffer.from('551d0f', 'hex');
 /** A bit string with only digitalSignature set, and seven unused bits. */
 const DIGITAL_SIGNATURE = Buffer.from('0780', 'hex');
 
+/** Only keyCertSign, and digitalSignature with keyEncipherment. */
+const AUTHORITY_USAGE = Buffer.from('0204', 'hex');
+const SERVER_USAGE = Buffer.from('05a0', 'hex');
+/** The extensions 2.5.29.14, 2.5.29.35, 2.5.29.17 and 2.5.29.37. */
+const SUBJECT_KEY_ID = Buffer.from('551d0e', 'hex');
+const AUTHORITY_KEY_ID = Buffer.from('551d23', 'hex');
+const ALTERNATIVE_NAMES = Buffer.from('551d11', 'hex');
+const EXTENDED_KEY_USAGE = Buffer.from('551d25', 'hex');
+/** id-kp-serverAuth, 1.3.6.1.5.5.7.3.1. */
+const SERVER_AUTH = Buffer.from('2b06010505070301', 'hex');
+const TRUE = der(BOOLEAN, Buffer.from([0xff]));
+
 /** An X.509 v3 certificate in DER (RFC 5280); `sign` gives the RSA-SHA256 signature of its argument. */
-export function selfSignedCertificate(
+export function encodeCertificate(
   fields: CertificateFields,
   sign: (toBeSigned: Uint8Array) => Uint8Array,
 ): Buffer {
   const algorithm = der(SEQUENCE, der(OBJECT_ID, SHA256_WITH_RSA), der(NULL));
-  const name = der(
-    SEQUENCE,
-    der(SET, der(SEQUENCE, der(OBJECT_ID, COMMON_NAME), der(UTF8_STRING, Buffer.from(fields.commonName)))),
-  );
+  const nameOf = ({ commonName }: CertificateFields): Buffer =>
+    der(
+      SEQUENCE,
+      der(SET, der(SEQUENCE, der(OBJECT_ID, COMMON_NAME), der(UTF8_STRING, Buffer.from(commonName)))),
+    );
   const toBeSigned = der(
     SEQUENCE,
     der(0xa0, der(INTEGER, Buffer.from([2]))),
     der(INTEGER, fields.serial),
     algorithm,
-    name,
+    nameOf(fields.issuer ?? fields),
     der(SEQUENCE, time(fields.notBefore), time(fields.notAfter)),
-    name,
+    nameOf(fields),
     fields.publicKey,
-    der(
-      0xa3,
-      der(
-        SEQUENCE,
-        extension(BASIC_CONSTRAINTS, der(SEQUENCE)),
-        extension(KEY_USAGE, der(BIT_STRING, DIGITAL_SIGNATURE)),
-      ),
-    ),
+    der(0xa3, der(SEQUENCE, ...extensionsOf(fields))),
   );
   return der(SEQUENCE, toBeSigned, algorithm, der(BIT_STRING, Buffer.from([0]), sign(toBeSigned)));
 }
@@ -72,9 +84,28 @@ export function toPem(certificate: Uint8Array): string {
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
 }
 
-/** A critical extension. */
-function extension(id: Uint8Array, value: Uint8Array): Buffer {
-  return der(SEQUENCE, der(OBJECT_ID, id), der(BOOLEAN, Buffer.from([0xff])), der(OCTET_STRING, value));
+/** Strict verifiers, such as Python's, need key identifiers. Any unique value will do, so the random serial serves as one. */
+function extensionsOf({ isAuthority = false, hosts, issuer, serial }: CertificateFields): Buffer[] {
+  const usage = isAuthority ? AUTHORITY_USAGE : hosts === undefined ? DIGITAL_SIGNATURE : SERVER_USAGE;
+  const all = [
+    extension(BASIC_CONSTRAINTS, isAuthority ? der(SEQUENCE, TRUE) : der(SEQUENCE), true),
+    extension(KEY_USAGE, der(BIT_STRING, usage), true),
+  ];
+  if (isAuthority) all.push(extension(SUBJECT_KEY_ID, der(OCTET_STRING, serial)));
+  if (issuer !== undefined) all.push(extension(AUTHORITY_KEY_ID, der(SEQUENCE, der(0x80, issuer.serial))));
+  if (hosts === undefined) return all;
+  const names = hosts.map((host) =>
+    typeof host === 'string' ? der(0x82, Buffer.from(host)) : der(0x87, host),
+  );
+  return [
+    ...all,
+    extension(ALTERNATIVE_NAMES, der(SEQUENCE, ...names)),
+    extension(EXTENDED_KEY_USAGE, der(SEQUENCE, der(OBJECT_ID, SERVER_AUTH))),
+  ];
+}
+
+function extension(id: Uint8Array, value: Uint8Array, isCritical = false): Buffer {
+  return der(SEQUENCE, der(OBJECT_ID, id), ...(isCritical ? [TRUE] : []), der(OCTET_STRING, value));
 }
 
 function time(unixMs: number): Buffer {

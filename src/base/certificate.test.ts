@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { selfSignedCertificate, toPem } from './certificate.js';
+import { encodeCertificate, toPem } from './certificate.js';
 
 const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 
@@ -12,9 +12,7 @@ function certificate(notBefore: string, notAfter: string): X509Certificate {
     notBefore: Date.parse(notBefore),
     notAfter: Date.parse(notAfter),
   };
-  return new X509Certificate(
-    toPem(selfSignedCertificate(fields, (bytes) => sign('sha256', bytes, privateKey))),
-  );
+  return new X509Certificate(toPem(encodeCertificate(fields, (bytes) => sign('sha256', bytes, privateKey))));
 }
 
 describe('a self-signed certificate', () => {

@@ -1,0 +1,34 @@
+import { Option, type Command } from 'commander';
+import { AUDIT_TYPES } from '../../../ops/security/audit.js';
+import { addApi, ApiClient, withQuery } from '../api-client.js';
+import type { Terminal } from '../output.js';
+import { responses } from '../response-fields.js';
+import { table } from '../table.js';
+
+export function auditCommand(program: Command, terminal: Terminal): void {
+  const command = addApi(program.command('audit'), terminal)
+    .description('show the latest logins, refusals and changes, newest first')
+    .addOption(new Option('--type <type>', 'only entries of this type').choices(AUDIT_TYPES))
+    .option('--search <text>', 'text in the user, the protocol, the address or the detail')
+    .option('--max <count>', 'the number of entries, up to 1000', '100')
+    .option('--json', 'print one JSON object per line')
+    .action(async ({ type, search, max, json }: Record<string, string | undefined>) => {
+      const { entries, unreachableNodes } = await new ApiClient(command).get(
+        responses.AuditList,
+        withQuery('audit', { type, search, max }),
+      );
+      if (unreachableNodes > 0)
+        terminal.error(`polymq: warning: the entries of ${unreachableNodes} unreachable nodes are missing\n`);
+      if (json !== undefined) {
+        for (const entry of entries) terminal.out(`${JSON.stringify(entry)}\n`);
+        return;
+      }
+      const columns = (['type', 'user', 'protocol', 'address', 'count', 'detail'] as const).map((field) => ({
+        heading: field.toUpperCase(),
+        value: (entry: (typeof entries)[number]) => String(entry[field]) || '-',
+      }));
+      terminal.out(
+        table(entries, [{ heading: 'TIME', value: ({ at }) => new Date(at).toISOString() }, ...columns]),
+      );
+    });
+}

@@ -1,0 +1,147 @@
+import { InvalidArgumentError, Option, type Command } from 'commander';
+import * as v from 'valibot';
+import { ACCESSES } from '../../../core/access/resource.js';
+import type { Json } from '../../../ops/api/responses/json.js';
+import { userName, type Rights } from '../../../ops/config/users.js';
+import { issueSecret, type IssuedSecret } from '../../../ops/security/users/verifier.js';
+import { addApi, ApiClient, inPath } from '../api-client.js';
+import { repeated } from '../import-options.js';
+import { CommandFailure, EXIT, type Terminal } from '../output.js';
+import { responses } from '../response-fields.js';
+import { table } from '../table.js';
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
+
+/** `polymq users`. All but `verifier` call a running broker's admin API. */
+export function usersCommand(program: Command, terminal: Terminal): void {
+  const group = program.command('users').description('manage users, who can log in on every port');
+  const define = (usage: string, description: string): Command =>
+    addApi(group.command(usage), terminal)
+      .description(description)
+      .option('--json', 'print one JSON object per line');
+  const print = (command: Command, objects: readonly object[], text: string): void =>
+    terminal.out(
+      command.opts()['json'] === true ? objects.map((one) => `${JSON.stringify(one)}\n`).join('') : text,
+    );
+
+  const add = addRights(define('add <name>', "add a user, and print what each protocol's client needs, once"))
+    .option('--no-secret', "only give rights to a name that a provider's token or a certificate proves")
+    .action(async (name: string, { secret }: { secret: boolean }) => {
+      const added = await new ApiClient(add).post(responses.UserWithSecret, 'users', {
+        name,
+        secret,
+        ...rightsIn(add),
+      });
+      print(add, [added], secretText(added));
+    });
+
+  const list = define('list', 'list the users and their rights').action(async () => {
+    const { users } = await new ApiClient(list).get(responses.UserList, 'users');
+    print(list, users, userTable(users));
+  });
+
+  for (const verb of ['grant', 'revoke']) {
+    const change = addRights(define(`${verb} <name>`, `${verb} rights, also for open connections`)).action(
+      async (name: string) => {
+        const rights = rightsIn(change);
+        if (Object.values(rights).every((one) => one === undefined))
+          throw new CommandFailure(EXIT.usage, [
+            `Name the rights to ${verb} with --read, --write, --manage or --admin.`,
+          ]);
+        const user = await new ApiClient(change).patch(responses.User, `users/${inPath(name)}`, {
+          [verb]: rights,
+        });
+        print(change, [user], userTable([user]));
+      },
+    );
+  }
+
+  const rotate = define('rotate <name>', 'give a user a new secret')
+    .addOption(
+      new Option('--overlap <time>', 'how long the old secret stays valid, such as 0, 30m or 7d')
+        .argParser(parseSeconds)
+        .default(3600, '1h'),
+    )
+    .action(async (name: string, { overlap }: { overlap: number }) => {
+      const rotated = await new ApiClient(rotate).post(
+        responses.UserWithSecret,
+        `users/${inPath(name)}/rotate`,
+        { overlapSeconds: overlap },
+      );
+      print(rotate, [rotated], secretText(rotated));
+    });
+
+  const remove = define('remove <name>', 'remove a user and close its connections').action(
+    async (name: string) => {
+      await new ApiClient(remove).delete(v.unknown(), `users/${inPath(name)}`);
+      print(remove, [{ removed: name }], `${name} removed\n`);
+    },
+  );
+
+  group
+    .command('verifier <name>')
+    .description('create a secret for a user in the configuration file')
+    .action((name: string) => printVerifier(name, terminal));
+}
+
+async function printVerifier(name: string, terminal: Terminal): Promise<void> {
+  const [issue] = v.safeParse(userName, name).issues ?? [];
+  if (issue !== undefined) throw new CommandFailure(EXIT.usage, [`The name ${issue.message}.`]);
+  const { issued, verifier } = await issueSecret(name);
+  terminal.out(
+    `${labelled(secretFields(issued))}\nPut this under authentication.users:\n  - name: '${name}'\n    verifier: ${verifier}\n`,
+  );
+}
+
+function addRights(command: Command): Command {
+  return command
+    .option('--read <channel>', 'receive from this channel, where * matches any text; repeatable', repeated)
+    .option('--write <channel>', 'send to this channel; repeatable', repeated)
+    .option('--manage <channel>', 'create, change and delete this channel; repeatable', repeated)
+    .option('--admin', 'everything, including users and backups');
+}
+
+function rightsIn(command: Command): Rights {
+  const { admin, read, write, manage } = command.opts<Rights>();
+  return { admin, read, write, manage };
+}
+
+function parseSeconds(text: string): number {
+  const [, count, unit = ''] = /^(\d+)([smhd]?)$/.exec(text) ?? [];
+  if (count === undefined) throw new InvalidArgumentError('Give a whole number with the unit s, m, h or d.');
+  return Number(count) * (UNIT_SECONDS[unit] ?? 1);
+}
+
+function userTable(users: readonly Json<'User'>[]): string {
+  return table(users, [
+    { heading: 'NAME', value: ({ name }) => name },
+    ...ACCESSES.map((access) => ({
+      heading: access.toUpperCase(),
+      value: (user: Json<'User'>) => (user.admin ? '*' : user[access].join(' ') || '-'),
+    })),
+    { heading: 'NOTES', value: notesOn },
+  ]);
+}
+
+function notesOn({ admin, declared, hasSecret, previousSecretExpiresAt: endsAt }: Json<'User'>): string {
+  const overlap = endsAt !== undefined && `old secret valid until ${new Date(endsAt).toISOString()}`;
+  return [admin && 'administrator', declared && 'declared', !hasSecret && 'no secret', overlap]
+    .filter(Boolean)
+    .join(', ');
+}
+
+function secretText({ user, secret }: Json<'UserWithSecret'>): string {
+  if (secret === undefined) return userTable([user]);
+  return `${userTable([user])}\nSave these now. They cannot be shown again.\n\n${labelled({ ...secretFields(secret), ...secret.clients })}`;
+}
+
+function secretFields({ password, token, signingKey }: Omit<IssuedSecret, 'name'>): Record<string, string> {
+  return { Password: password, Token: token, 'Signing key': signingKey };
+}
+
+function labelled(values: Readonly<Record<string, string>>): string {
+  const width = Math.max(...Object.keys(values).map(({ length }) => length));
+  return Object.entries(values)
+    .map(([label, value]) => `${label.padEnd(width)}  ${value}\n`)
+    .join('');
+}

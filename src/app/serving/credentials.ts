@@ -1,0 +1,111 @@
+import type { Log } from '../../base/log.js';
+import { percentEncode } from '../../base/percent.js';
+import type { SharedPortGuard } from '../../connectors/kit/access/identity.js';
+import { plainSecret } from '../../connectors/kit/access/secrets.js';
+import type { Address } from '../../connectors/kit/connector.js';
+import type { RegistryView } from '../../core/registry/types.js';
+import { isFullyGuarded } from '../../ops/security/exposure.js';
+import type { CredentialLists } from '../../ops/security/security.js';
+import { hasTls } from '../../ops/security/tls-settings.js';
+import type { IssuedSecret } from '../../ops/security/users/verifier.js';
+import type { Config } from '../settings.js';
+import { enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
+
+/** What the enabled connectors' descriptors say about logins: their own lists, the ports that those guard, and what clients need. */
+export class ConnectorCredentials implements CredentialLists {
+  readonly listed = new Map<string, readonly string[]>();
+  readonly sharedPort: SharedPortGuard;
+  readonly #config: Config;
+  readonly #registry: () => RegistryView;
+  readonly #addresses: readonly Address[];
+  readonly #enabled: readonly Descriptor[];
+  /** The names under which the shared port is bound. */
+  readonly #shared: readonly string[];
+
+  constructor(config: Config, registry: () => RegistryView, addresses: readonly Address[]) {
+    this.#config = config;
+    this.#registry = registry;
+    this.#addresses = addresses;
+    this.#enabled = enabledConnectors(config);
+    for (const { login } of this.#enabled)
+      for (const { name } of login?.listed(config) ?? [])
+        this.listed.set(name, [...(this.listed.get(name) ?? []), ...(login?.channels ?? [])]);
+    const sharing = this.#enabled.filter((one) => one.dialect !== undefined);
+    this.#shared = sharing.flatMap(({ sharedListeners = [] }) =>
+      sharedListeners.flatMap(({ name, on }) => [name, on]),
+    );
+    const users = sharing
+      .flatMap(({ login }) => login?.listed(config) ?? [])
+      .filter(({ isLimited }) => isLimited !== true);
+    this.sharedPort = {
+      users,
+      sockets: new WeakSet(),
+      isRequired: () => sharing.some((one) => this.#hasCredentials(one)),
+      accepts: (name, password) =>
+        users.some((user) => user.name === name && plainSecret(user).isPassword(password)),
+    };
+  }
+
+  has(name: string): boolean {
+    const isStored = ({ login }: Descriptor): boolean =>
+      login?.storedKind !== undefined &&
+      this.#registry().get(login.storedKind, percentEncode(name)) !== undefined;
+    return this.listed.has(name) || this.#enabled.some(isStored);
+  }
+
+  ownChannels(user: string, reaches: (prefix: string) => boolean): readonly string[] {
+    return this.#enabled.flatMap(({ login, channels }) =>
+      channels.some(({ prefix }) => reaches(prefix)) ? (login?.ownChannels?.(user) ?? []) : [],
+    );
+  }
+
+  /** The bound ports that ask for no login. Empty if no port asks for one, because nobody then believes that the broker is guarded. */
+  openPorts(): readonly { readonly listener: string; readonly port: number }[] {
+    const config = this.#config;
+    const guarding = this.#enabled.filter((one) => this.#hasCredentials(one));
+    if (guarding.length === 0 || isFullyGuarded(config)) return [];
+    const guarded = guarding.flatMap((one) =>
+      listenersOf(one, config)
+        .map(({ name }) => name)
+        .filter((name) => one.login?.unguarded?.(config).includes(name) !== true),
+    );
+    if (this.sharedPort.isRequired()) guarded.push(...this.#shared);
+    return this.#addresses
+      .filter(({ name }) => !guarded.includes(name))
+      .map(({ name, port }) => ({ listener: name, port }));
+  }
+
+  warnOfOpenPorts(log: Log): void {
+    const open = this.openPorts().map(({ listener, port }) => `${port} (${listener})`);
+    if (open.length > 0)
+      log.warn(
+        `Some ports ask for a login, but these do not, and they reach the same messages: ${open.join(', ')}. Guard all ports with \`polymq secure\``,
+      );
+  }
+
+  clientSettings(secret: IssuedSecret, host: string): Record<string, string> {
+    const listeners = this.#enabled.flatMap((one) => listenersOf(one, this.#config));
+    const urlOf = (listener: string): string | undefined => {
+      const port = this.#addresses.find(({ name }) => name === listener)?.port;
+      const plain = listeners.find(({ name }) => name === listener)?.scheme ?? '';
+      const scheme = plain === 'http' && hasTls(this.#config.security) ? 'https' : plain;
+      return port === undefined ? undefined : `${scheme === '' ? '' : `${scheme}://`}${host}:${port}`;
+    };
+    const settings: Record<string, string> = {};
+    for (const { login, protocols } of this.#enabled) {
+      const own = login?.clientSettings(secret, urlOf) ?? {
+        [protocols[0].title]: `Authorization: Bearer ${secret.token}`,
+      };
+      for (const [label, value] of Object.entries(own)) if (value !== undefined) settings[label] = value;
+    }
+    return settings;
+  }
+
+  #hasCredentials({ login }: Descriptor): boolean {
+    if (login === undefined) return false;
+    return (
+      login.listed(this.#config).length > 0 ||
+      (login.storedKind !== undefined && this.#registry().count(login.storedKind) > 0)
+    );
+  }
+}

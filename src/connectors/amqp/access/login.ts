@@ -1,0 +1,70 @@
+import type { Origin } from '../../../core/access/resource.js';
+import { passwordToken, type Identity as LoginService } from '../../kit/access/identity.js';
+import { prove } from '../../kit/access/logins.js';
+import type { Credentials, Identity } from './access-policy.js';
+import type { LocalAccess } from './local-access.js';
+
+/** The protocol in the origin of a connection to the port that other connectors share. */
+export const SHARED_PORT = 'amqp';
+
+interface Sources {
+  readonly identity: LoginService;
+  readonly local: LocalAccess;
+}
+
+/** Checks credentials with the broker's login service or, if authentication is off, against the connector's own users. */
+export function checkLogin(
+  sources: Sources,
+  credentials: Credentials,
+  origin: Origin | undefined,
+): Identity | undefined | Promise<Identity | undefined> {
+  const { identity, local } = sources;
+  const { user } = credentials;
+  const port =
+    origin?.protocol === SHARED_PORT && identity.sharedPort?.isRequired() === true
+      ? identity.sharedPort
+      : undefined;
+  if (!identity.required && !local.enforced && port === undefined)
+    return { user, tags: ['administrator'], origin };
+  let found: Identity | undefined;
+  if (credentials.mechanism === 'EXTERNAL')
+    found = identity.required ? { user, tags: [] } : local.login(credentials);
+  else if (identity.required) {
+    if (!isListed(sources, user, credentials.password)) return checkPassword(identity, credentials, origin);
+    found = { user, tags: [] };
+  } else if (local.enforced || port?.accepts(user, credentials.password) === true)
+    found = local.login(credentials);
+  if (found === undefined)
+    return identity.attempts?.failed(user, countedOrigin(credentials, origin)).then(() => undefined);
+  identity.attempts?.succeeded(user, origin);
+  return { ...found, origin };
+}
+
+/** The configured users count beside the broker's. Those of the management API do not: whoever may create them could take any name. */
+export function isListed({ identity, local }: Sources, user: string, password: string): boolean {
+  return (
+    identity.users !== undefined &&
+    local.configured.includes(user) &&
+    local.login({ mechanism: 'PLAIN', user, password }) !== undefined
+  );
+}
+
+async function checkPassword(
+  identity: LoginService,
+  credentials: Credentials & { readonly password: string },
+  origin: Origin | undefined,
+): Promise<Identity | undefined> {
+  const token = passwordToken(identity, credentials.user, credentials.password);
+  // Every kind of invalid token gets the same answer: the login is refused.
+  const user = await prove(
+    identity,
+    { token },
+    { peerName: undefined, origin: countedOrigin(credentials, origin) },
+  ).catch(() => undefined);
+  return user === undefined ? undefined : { user, tags: [], origin };
+}
+
+/** A client that goes on to present a token in another dialect begins anonymously, which is no failed login. */
+function countedOrigin(credentials: Credentials, origin: Origin | undefined): Origin | undefined {
+  return 'isDefault' in credentials ? undefined : origin;
+}

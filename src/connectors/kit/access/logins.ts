@@ -1,0 +1,86 @@
+import type { Origin } from '../../../core/access/resource.js';
+import { BrokerError } from '../../../core/errors.js';
+import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.js';
+import { plainSecret, type ListedUser, type ScramHash, type Secret } from './secrets.js';
+
+/** What a session knows of its client. */
+export interface Credentials {
+  readonly token?: string | undefined;
+  /** A name that nobody has checked. */
+  readonly claimedId?: string | undefined;
+  /**
+   * A user whose password or signature has been checked. This is believed even with authentication, and wins over a token and a
+   * certificate, so it must never be a name that the client has merely sent.
+   */
+  readonly verifiedUser?: string | undefined;
+  /** What `verifiedUser` has proved to know. The connection ends with it. */
+  readonly secret?: Secret | undefined;
+  /** The name that came with a wrong password or signature. The login is recorded, slowed and refused. */
+  readonly refusedUser?: string | undefined;
+  /** `claimedId` is not believed even without authentication. It is for a connector that has users of its own. */
+  readonly needsProof?: boolean;
+}
+
+/** An unknown user's password is compared with this, and so takes as long as a known one's. */
+const DECOY = plainSecret({ name: '', password: '' });
+
+/** Who may log in with one protocol: the broker's users, and those of the protocol's own list. */
+export class Logins {
+  readonly #identity: Identity;
+  readonly #listed = new Map<string, readonly Secret[]>();
+  readonly #derived: Partial<Record<ScramHash, Promise<unknown>>> = {};
+
+  constructor(identity: Identity, listed: readonly ListedUser[]) {
+    this.#identity = identity;
+    // Of two entries with one name, the later counts.
+    for (const user of listed) this.#listed.set(user.name, [plainSecret(user)]);
+  }
+
+  /** Whether there are no users, so that only a token or a certificate can prove a name. */
+  get isEmpty(): boolean {
+    return this.#listed.size === 0 && this.#identity.users === undefined;
+  }
+
+  /** In a cluster, the caller must know that this node's registry is current. */
+  secretsOf(name: string): readonly Secret[] {
+    return [...(this.#listed.get(name) ?? []), ...(this.#identity.users?.secretsOf(name) ?? [])];
+  }
+
+  /** The first call derives the keys of the whole list, so that its duration says nothing about one name. */
+  async scramSecretsOf(hash: ScramHash, name: string): Promise<readonly Secret[]> {
+    await (this.#derived[hash] ??= Promise.all(
+      [...this.#listed.values()].flat().map((one) => one.scramKeys(hash)),
+    ));
+    await this.#identity.users?.current(name);
+    return this.secretsOf(name);
+  }
+
+  /** The password is a user's, or a token. */
+  withPassword(name: string, password: string | Buffer): Credentials {
+    const secret = (this.#listed.get(name) ?? [DECOY]).find((one) => one.isPassword(password));
+    if (secret !== undefined && secret !== DECOY) return { verifiedUser: name };
+    const text = password.toString();
+    if (this.#identity.required && text.trim() !== '')
+      return { token: passwordToken(this.#identity, name, text) };
+    return this.#identity.required || !this.isEmpty ? { refusedUser: name } : { claimedId: name };
+  }
+}
+
+export const NO_LOGINS = new Logins(NO_IDENTITY, []);
+
+/** The name that a client has proved, or undefined if it needs no proof. Records the attempt, and rejects with `unauthenticated`. */
+export async function prove(
+  identity: Identity,
+  { token, verifiedUser, refusedUser, needsProof }: Credentials,
+  peer: { readonly peerName: string | undefined; readonly origin: Origin | undefined },
+): Promise<string | undefined> {
+  if (refusedUser !== undefined) {
+    await identity.attempts?.failed(refusedUser, peer.origin);
+    throw new BrokerError('unauthenticated', 'The user name or the password is wrong');
+  }
+  if (verifiedUser !== undefined) identity.attempts?.succeeded(verifiedUser, peer.origin);
+  const proven = verifiedUser ?? (await clientIdOf(identity, { ...peer, authorization: token }));
+  if (proven !== undefined || needsProof !== true) return proven;
+  identity.attempts?.missing(peer.origin);
+  throw new BrokerError('unauthenticated', 'A login is required');
+}

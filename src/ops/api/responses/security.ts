@@ -1,0 +1,60 @@
+import * as v from 'valibot';
+import { AUDIT_TYPES } from '../../security/audit.js';
+import { boolean, choice, integer, list, map, object, text, time } from './fields.js';
+
+export const User = object({
+  name: text(),
+  admin: boolean('Has every right.'),
+  read: list(text(), 'Channel names, in which `*` matches any text.'),
+  write: list(text()),
+  manage: list(text()),
+  declared: boolean('Comes from the configuration, and can be changed only there.'),
+  hasSecret: boolean("False for a user who logs in with a provider's token or a certificate."),
+  previousSecretExpiresAt: v.optional(time('The end of the overlap, during a rotation.')),
+});
+
+export const UserList = object({ users: list(User) });
+
+export const UserSecret = object(
+  {
+    password: text(),
+    token: text('For `Authorization: Bearer`.'),
+    signingKey: text("For clients that sign their requests. The user's name is the key's id."),
+    clients: map(text(), "What each protocol's client needs."),
+  },
+  'It cannot be read again.',
+);
+
+export const UserWithSecret = object({ user: User, secret: v.optional(UserSecret) });
+
+export const AuditEntry = object({
+  at: time(),
+  type: choice(AUDIT_TYPES),
+  user: text('Empty for a failed login with an unknown name.'),
+  protocol: text('Empty, like `address`, for work that the broker does later on behalf of the user.'),
+  address: text(),
+  detail: text(),
+  count: integer('How often it happened in the minute from `at`.'),
+  node: v.optional(text()),
+});
+
+export const AuditList = object({ entries: list(AuditEntry, 'Newest first.'), unreachableNodes: integer() });
+
+export const SecurityStatus = object({
+  user: text("The caller's name."),
+  hasUsers: boolean('Whether users are declared, so that more can be added.'),
+  openPorts: list(
+    object({ listener: text(), port: integer() }),
+    'The ports that ask for no login although other ports do.',
+  ),
+});
+
+export const SignInMethods = object({ password: boolean(), singleSignOn: boolean() });
+
+export const SignInStart = object({
+  url: text("The provider's page."),
+  state: text('The provider must return this value.'),
+  verifier: text('For the request that finishes the sign-in.'),
+});
+
+export const SignInToken = object({ token: text() });

@@ -1,0 +1,126 @@
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { Origin } from '../../core/access/resource.js';
+import type { Json } from '../api/responses/json.js';
+import type { Peers } from '../peers.js';
+
+export const AUDIT_TYPES = ['login', 'login-failed', 'denied', 'resource', 'user'] as const;
+type AuditType = (typeof AUDIT_TYPES)[number];
+
+/** Each type has its own limits, so that a flood of failed logins cannot push out a change. */
+export const AUDIT_LIMITS = {
+  entriesMax: 2_000,
+  textCharsMax: 512,
+  mergeMs: 60_000,
+  linesPerSecondMax: 200,
+} as const;
+
+export interface AuditQuery {
+  readonly type?: AuditType | undefined;
+  readonly search: string;
+  readonly max: number;
+}
+
+type Entry = Omit<Json<'AuditEntry'>, 'count'> & { count: number };
+
+interface Section {
+  readonly entries: { readonly key: string; readonly entry: Entry; readonly sequence: number }[];
+  /** The newest entry of each content. */
+  readonly latest: Map<string, Entry>;
+  second: number;
+  lines: number;
+  skipped: number;
+}
+
+/** The latest logins, refusals and changes on this node. */
+export class AuditLog {
+  readonly #clock: Clock;
+  readonly #log: Log | undefined;
+  readonly #sections: Partial<Record<AuditType, Section>> = {};
+  #sequence = 0;
+  #peers: Peers | undefined;
+
+  constructor(clock: Clock, log: Log | undefined) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  join(peers: Peers): void {
+    this.#peers = peers;
+    peers.serve('audit', (query) => this.#find(query as AuditQuery));
+  }
+
+  /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
+  record(type: AuditType, user: string, origin: Origin | undefined, what = ''): void {
+    const section = (this.#sections[type] ??= {
+      entries: [],
+      latest: new Map(),
+      second: 0,
+      lines: 0,
+      skipped: 0,
+    });
+    const { entries, latest } = section;
+    const { protocol = '', address = '' } = origin ?? {};
+    const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}`;
+    const at = this.#clock.now();
+    const same = type === 'user' ? undefined : latest.get(key);
+    // The order of changes matters, so a change merges only with the one just before it.
+    if (
+      same !== undefined &&
+      at - same.at < AUDIT_LIMITS.mergeMs &&
+      (type !== 'resource' || same === entries.at(-1)?.entry)
+    ) {
+      same.count++;
+      return;
+    }
+    const fields = { type, user: detach(shorten(user)), protocol, address, detail: detach(shorten(what)) };
+    const entry = { at, ...fields, count: 1 };
+    entries.push({ key, entry, sequence: this.#sequence++ });
+    latest.set(key, entry);
+    const oldest = entries.length > AUDIT_LIMITS.entriesMax ? entries.shift() : undefined;
+    if (oldest !== undefined && latest.get(oldest.key) === oldest.entry) latest.delete(oldest.key);
+    this.#write(section, fields);
+  }
+
+  /** The entries of all nodes, newest first. */
+  async list(query: AuditQuery): Promise<Json<'AuditList'>> {
+    const { answers = [], unreachable = 0 } = (await this.#peers?.askAll('audit', query)) ?? {};
+    const entries = [this.#find(query), ...(answers as Entry[][])].flat().sort((a, b) => b.at - a.at);
+    return { entries: entries.slice(0, query.max), unreachableNodes: unreachable };
+  }
+
+  #find({ type, search, max }: AuditQuery): Entry[] {
+    return (type === undefined ? AUDIT_TYPES : [type])
+      .flatMap((one) => this.#sections[one]?.entries ?? [])
+      .filter(({ key }) => key.includes(search))
+      .sort((a, b) => b.sequence - a.sequence)
+      .slice(0, max)
+      .map(({ entry }) => ({ ...entry, node: this.#peers?.self }));
+  }
+
+  /** Every change is written. Of the other types, the next line says how many were skipped. */
+  #write(section: Section, fields: Omit<Entry, 'at' | 'count'>): void {
+    const second = Math.floor(this.#clock.now() / 1000);
+    section.lines = second === section.second ? section.lines + 1 : 1;
+    section.second = second;
+    if (
+      section.lines > AUDIT_LIMITS.linesPerSecondMax &&
+      fields.type !== 'resource' &&
+      fields.type !== 'user'
+    ) {
+      section.skipped++;
+      return;
+    }
+    this.#log?.info('audit', { ...fields, ...(section.skipped > 0 && { skipped: section.skipped }) });
+    section.skipped = 0;
+  }
+}
+
+function shorten(text: string): string {
+  return text.slice(0, AUDIT_LIMITS.textCharsMax);
+}
+
+/** Copies the text, because a slice would keep its whole request in memory. */
+function detach(text: string): string {
+  return Buffer.from(text).toString();
+}

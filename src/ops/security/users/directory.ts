@@ -1,0 +1,149 @@
+import type { Clock, Timer } from '../../../base/clock.js';
+import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.js';
+import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.js';
+import type { Policy } from '../../../core/access/policy.js';
+import type { Placement } from '../../../core/ports/placement.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import { USER_KIND, type DeclaredUser, type Rights } from '../../config/users.js';
+import { policyWithUsers, type ConnectorRights } from './rights.js';
+import { readVerifier } from './verifier.js';
+
+export interface StoredSecret {
+  readonly verifier: string;
+  /** Unix ms. It is set on the previous secret during a rotation. */
+  readonly expiresAt?: number;
+}
+
+/** A user in the registry, under its name. The newest secret comes first. */
+export interface UserRecord {
+  readonly rights: Rights;
+  readonly secrets: readonly StoredSecret[];
+}
+
+/** A connection or call that ends with a stored secret. */
+interface Watch {
+  readonly name: string;
+  readonly verifier: string;
+  readonly over: () => void;
+  timer?: Timer;
+}
+
+/** The declared users and the stored ones, as this node knows them. A declared user hides a stored one of the same name. */
+export class Directory implements UserDirectory {
+  readonly declared: ReadonlyMap<string, { readonly rights: Rights; readonly secrets: readonly Secret[] }>;
+  readonly #clock: Clock;
+  readonly #parsed = new WeakMap<StoredSecret, Secret>();
+  /** The secrets of the tokens that were right, so that a request needs no hashing. It is cleared at every change. */
+  readonly #tokens = new Map<string, Secret>();
+  readonly #watches = new Set<Watch>();
+  readonly #removalListeners = new Set<(name: string) => void>();
+  #registry: RegistryView | undefined;
+  #placement: Placement | undefined;
+
+  constructor(declared: readonly DeclaredUser[], clock: Clock) {
+    this.#clock = clock;
+    this.declared = new Map(
+      declared.map(({ name, password, previousPassword, verifier, previousVerifier, ...rights }) => {
+        const plain = [password, previousPassword].flatMap((one) =>
+          one === undefined ? [] : plainSecret({ name, password: one }),
+        );
+        const hashed = [verifier, previousVerifier].flatMap((one) =>
+          one === undefined ? [] : readVerifier(one),
+        );
+        return [name, { rights, secrets: [...plain, ...hashed] }];
+      }),
+    );
+  }
+
+  /** Until this is called, only the declared users exist. `onChange` runs before the connections that a change ends are closed. */
+  follow(registry: RegistryView, placement: Placement | undefined, onChange: () => void): void {
+    this.#registry = registry;
+    this.#placement = placement;
+    registry.watch(USER_KIND, (name, entry) =>
+      // Ending a connection calls the broker, which is still applying the change.
+      queueMicrotask(() => {
+        this.#tokens.clear();
+        onChange();
+        for (const watch of this.#watches) if (watch.name === name) this.#check(watch);
+        if (entry === undefined && !this.declared.has(name))
+          for (const listener of this.#removalListeners) listener(name);
+      }),
+    );
+  }
+
+  /** The rights of the users as they are now, together with those of the policy file. */
+  policy(connectors: ConnectorRights, file: Policy | undefined): Policy {
+    return policyWithUsers(
+      (name) => (this.declared.get(name) ?? this.#stored(name))?.rights,
+      connectors,
+      file,
+    );
+  }
+
+  has(name: string): boolean {
+    return this.declared.has(name) || this.#stored(name) !== undefined;
+  }
+
+  /** A declared user never waits, so an administrator can look at a cluster that has no leader. */
+  current(name: string): Promise<void> | undefined {
+    return this.declared.has(name) ? undefined : this.#placement?.current();
+  }
+
+  secretsOf(name: string): readonly Secret[] {
+    return this.declared.get(name)?.secrets ?? this.#valid(name).map((stored) => this.#parse(name, stored));
+  }
+
+  /** Undefined unless the token has a user's name and a password that is valid now. */
+  secretOfToken(token: string): Secret | undefined {
+    const name = nameInToken(token);
+    const secrets = this.secretsOf(name);
+    const known = this.#tokens.get(token);
+    if (known !== undefined && secrets.includes(known)) return known;
+    const secret = secrets.find((one) => one.isPassword(token.slice(name.length + 1)));
+    if (secret !== undefined) this.#tokens.set(token, secret);
+    return secret;
+  }
+
+  onRemoved(listener: (name: string) => void): () => void {
+    this.#removalListeners.add(listener);
+    return () => void this.#removalListeners.delete(listener);
+  }
+
+  #stored(name: string): UserRecord | undefined {
+    return this.#registry?.get<UserRecord>(USER_KIND, name)?.value;
+  }
+
+  #valid(name: string): readonly StoredSecret[] {
+    return (
+      this.#stored(name)?.secrets.filter(({ expiresAt = Infinity }) => expiresAt > this.#clock.now()) ?? []
+    );
+  }
+
+  #parse(name: string, stored: StoredSecret): Secret {
+    const { verifier } = stored;
+    const secret =
+      this.#parsed.get(stored) ?? readVerifier(verifier, (over) => this.#watch({ name, verifier, over }));
+    this.#parsed.set(stored, secret);
+    return secret;
+  }
+
+  #watch(watch: Watch): () => void {
+    this.#watches.add(watch);
+    queueMicrotask(() => this.#check(watch));
+    return () => {
+      this.#watches.delete(watch);
+      watch.timer?.cancel();
+    };
+  }
+
+  #check(watch: Watch): void {
+    if (!this.#watches.has(watch)) return;
+    watch.timer?.cancel();
+    const secret = this.#valid(watch.name).find(({ verifier }) => verifier === watch.verifier);
+    if (secret === undefined) {
+      this.#watches.delete(watch);
+      watch.over();
+    } else if (secret.expiresAt !== undefined)
+      watch.timer = this.#clock.after(secret.expiresAt - this.#clock.now(), () => this.#check(watch));
+  }
+}

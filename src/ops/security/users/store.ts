@@ -1,0 +1,110 @@
+import type { Clock } from '../../../base/clock.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { BrokerError } from '../../../core/errors.js';
+import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store-features.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.js';
+import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { Json } from '../../api/responses/json.js';
+import { USER_KIND, type Rights } from '../../config/users.js';
+import type { Directory, UserRecord } from './directory.js';
+import { issueSecret, type IssuedSecret } from './verifier.js';
+
+const STORED_USERS_MAX = 10_000;
+
+/** Lists and changes users. The registry takes each change to every node, checkpoint and backup. */
+export class UserStore {
+  readonly #broker: Broker;
+  readonly #declared: Directory['declared'];
+  readonly #clock: Clock;
+
+  constructor(broker: Broker, { declared }: Directory, clock: Clock) {
+    this.#broker = broker;
+    this.#declared = declared;
+    this.#clock = clock;
+  }
+
+  list(): Json<'User'>[] {
+    const stored = this.#broker.registry.list(USER_KIND).map(({ key }) => key);
+    return [...new Set([...this.#declared.keys(), ...stored])].map((name) => this.describe(name));
+  }
+
+  describe(name: string): Json<'User'> {
+    const declared = this.#declared.get(name);
+    const { rights, secrets } = declared ?? this.#entry(name).value;
+    const { admin = false, read = [], write = [], manage = [] } = rights;
+    const endsAt = declared === undefined ? (this.#entry(name).value.secrets[1]?.expiresAt ?? 0) : 0;
+    return {
+      name,
+      admin,
+      read,
+      write,
+      manage,
+      declared: declared !== undefined,
+      hasSecret: secrets.length > 0,
+      ...(endsAt > this.#clock.now() && { previousSecretExpiresAt: endsAt }),
+    };
+  }
+
+  async add(name: string, rights: Rights, hasSecret: boolean): Promise<IssuedSecret | undefined> {
+    const { registry } = this.#broker;
+    const secret = hasSecret ? await issueSecret(name) : undefined;
+    await retryOnConflict(this.#broker, async () => {
+      if (this.#declared.has(name) || registry.get(USER_KIND, name) !== undefined)
+        throw new BrokerError('already-exists', `The user '${name}' already exists.`);
+      if (registry.count(USER_KIND) >= STORED_USERS_MAX)
+        throw new BrokerError('limit', `There are ${STORED_USERS_MAX} users already, which is the limit.`);
+      if (!featuresInUse(registry).includes(USERS)) await this.#broker.change([useStoreFeature(USERS)]);
+      const value: UserRecord = {
+        rights,
+        secrets: secret === undefined ? [] : [{ verifier: secret.verifier }],
+      };
+      await this.#broker.change([{ do: 'put', kind: USER_KIND, key: name, value, expected: 0 }]);
+    });
+    return secret?.issued;
+  }
+
+  changeRights(name: string, change: (rights: Rights) => Rights): Promise<void> {
+    return this.#update(name, (user) => ({ ...user, rights: change(user.rights) }));
+  }
+
+  /** The current secret stays valid for `overlapMs`. One from an earlier rotation ends at once. */
+  async rotate(name: string, overlapMs: number): Promise<IssuedSecret> {
+    const { issued, verifier } = await issueSecret(name);
+    await this.#update(name, ({ rights, secrets: [current] }) => {
+      const kept =
+        current === undefined || overlapMs === 0
+          ? []
+          : [{ ...current, expiresAt: this.#clock.now() + overlapMs }];
+      return { rights, secrets: [{ verifier }, ...kept] };
+    });
+    return issued;
+  }
+
+  remove(name: string): Promise<void> {
+    return retryOnConflict(this.#broker, async () => {
+      await this.#broker.change([
+        { do: 'remove', kind: USER_KIND, key: name, expected: this.#entry(name).version },
+      ]);
+    });
+  }
+
+  #update(name: string, change: (user: UserRecord) => UserRecord): Promise<void> {
+    return retryOnConflict(this.#broker, async () => {
+      const { value, version } = this.#entry(name);
+      await this.#broker.change([
+        { do: 'put', kind: USER_KIND, key: name, value: change(value), expected: version },
+      ]);
+    });
+  }
+
+  #entry(name: string): RegistryEntry<UserRecord> {
+    if (this.#declared.has(name))
+      throw new BrokerError(
+        'precondition',
+        `The user '${name}' is declared in the configuration (authentication.users). Change it there.`,
+      );
+    const entry = this.#broker.registry.get<UserRecord>(USER_KIND, name);
+    if (entry === undefined) throw new BrokerError('not-found', `The user '${name}' does not exist.`);
+    return entry;
+  }
+}

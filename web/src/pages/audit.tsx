@@ -1,0 +1,80 @@
+import type { AuditEntry, AuditList } from '../api/gen/responses.js';
+import type { Pairs } from '../api/types.js';
+import { count, moment, plural } from '../lib/format.js';
+import { linkWith, query } from '../lib/route.js';
+import { useApi } from '../lib/use-api.js';
+import { SearchBox } from '../ui/inputs.js';
+import { Card, PageHeader, Tabs } from '../ui/layout.js';
+import { Alert, Await, Empty } from '../ui/states.js';
+import { Table, type Column } from '../ui/table.js';
+
+const ENTRIES_SHOWN = 200;
+const TITLES = {
+  '': 'All',
+  login: 'Login',
+  'login-failed': 'Failed login',
+  denied: 'Access denied',
+  resource: 'Resource change',
+  user: 'User change',
+};
+
+const COLUMNS: readonly Column<AuditEntry>[] = [
+  {
+    title: 'Event',
+    look: 'main',
+    show: ({ type, detail }) => (
+      <>
+        {TITLES[type]} <small>{detail}</small>
+      </>
+    ),
+  },
+  { title: 'User', show: ({ user }) => user || 'Unknown' },
+  { title: 'Port', show: ({ protocol }) => protocol },
+  { title: 'Address', show: ({ address }) => address },
+  { title: 'Time', show: ({ at }) => moment(at) },
+  { title: 'Count', look: 'number', show: (entry) => count(entry.count) },
+];
+
+export function AuditPage({ params: { type = '', search = '' } }: { readonly params: Pairs }) {
+  const list = useApi<AuditList>(`audit${query({ type, search, max: ENTRIES_SHOWN })}`);
+  const tabs = Object.entries(TITLES).map(([one, title]) => ({
+    title,
+    href: linkWith({ type: one }),
+    isCurrent: one === type,
+  }));
+  return (
+    <>
+      <PageHeader
+        title="Audit log"
+        about={`The latest ${ENTRIES_SHOWN} logins, refusals and changes since the broker started.`}
+      />
+      <Tabs label="Type of event" tabs={tabs} />
+      <Card>
+        <div class="toolbar">
+          <SearchBox label="Search the audit log" value={search} />
+        </div>
+        <Await of={list}>
+          {({ entries, unreachableNodes }) => (
+            <>
+              {unreachableNodes > 0 && (
+                <Alert>{plural(unreachableNodes, 'node')} did not answer, so the list is incomplete.</Alert>
+              )}
+              {entries.length === 0 ? (
+                <Empty icon="shield" title="No entries">
+                  <p>A broker records these events when it has users or access rules.</p>
+                </Empty>
+              ) : (
+                <Table
+                  label="Audit log"
+                  columns={COLUMNS}
+                  rows={entries}
+                  keyOf={(entry) => String(entries.indexOf(entry))}
+                />
+              )}
+            </>
+          )}
+        </Await>
+      </Card>
+    </>
+  );
+}
