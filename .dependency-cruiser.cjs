@@ -80,17 +80,43 @@ module.exports = {
       to: { path: outside('cluster|core|base') },
     },
     {
+      name: 'input-knows-base-only',
+      severity: 'error',
+      from: { path: '^src/input/', pathNot: '\\.test\\.ts$' },
+      to: { path: outside('input|base') },
+    },
+    {
+      name: 'transport-reaches-no-broker',
+      comment: "a transport knows the core's errors, messages and ports, but no broker and no connector",
+      severity: 'error',
+      from: { path: '^src/transport/', pathNot: '\\.test\\.ts$' },
+      to: {
+        path: outside('transport|input|base'),
+        pathNot: [
+          ...inCore(CORE_ORDER.slice(0, 2)),
+          '^src/connectors/kit/(access/identity|hosting/protocol)\\.ts$',
+        ],
+      },
+    },
+    {
+      name: 'kit-touches-no-machine',
+      comment: 'sockets belong in src/transport, and reading files in src/input',
+      severity: 'error',
+      from: { path: '^src/connectors/kit/', pathNot: '\\.test\\.ts$' },
+      to: { path: '^(node:)?(fs|fs/promises|net|tls|http|http2|https)$', dependencyTypesNot: ['type-only'] },
+    },
+    {
       name: 'kit-knows-core',
       severity: 'error',
       from: { path: '^src/connectors/kit/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/(?!(core|base|connectors/kit)/)' },
+      to: { path: '^src/(?!(core|base|input|transport|connectors/kit)/)' },
     },
     {
       name: 'connector-knows-kit-and-core',
       comment: 'no connector imports another, a journal, the cluster, ops or the app',
       severity: 'error',
       from: { path: '^src/connectors/(?!kit/)([^/]+)/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/', pathNot: '^src/(core|base|connectors/kit|connectors/$1)/' },
+      to: { path: '^src/', pathNot: '^src/(core|base|input|transport|connectors/kit|connectors/$1)/' },
     },
     {
       name: 'connectors-are-known-by-descriptor',
@@ -117,7 +143,7 @@ module.exports = {
       comment: 'ops sees the broker facade and the contracts, no connector and no journal implementation',
       severity: 'error',
       from: { path: '^src/ops/', pathNot: '\\.test\\.ts$' },
-      to: { path: '^src/', pathNot: '^src/(ops|core|base|connectors/kit)/' },
+      to: { path: '^src/', pathNot: '^src/(ops|core|base|input|transport|connectors/kit)/' },
     },
     {
       name: 'responses-are-types-in-the-broker',
@@ -145,7 +171,7 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^src/',
-        pathNot: ['^src/(ops|app)/', '^src/connectors/kit/files/(loose-)?yaml\\.ts$', '\\.test\\.ts$'],
+        pathNot: ['^src/(ops|app)/', '^src/input/files/(loose-)?yaml\\.ts$', '\\.test\\.ts$'],
       },
       to: { path: '^node_modules/(pino|yaml|commander)/' },
     },

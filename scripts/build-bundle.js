@@ -18,9 +18,9 @@ const CONNECTORS = readdirSync(join(dist, 'connectors'))
 
 /** What a start imports, step by step. The parts of one step can be loaded without each other. */
 const START = [
-  { main: ['base/clock', 'app/cli/standard-output', 'app/process/v8-settings'] },
+  { main: ['base/clock', 'app/cli/terminal/standard-output', 'app/process/v8-settings'] },
   { program: ['app/cli/program'], settings: ['app/read-config'] },
-  { serve: ['app/cli/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
+  { serve: ['app/cli/broker/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
   Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/index`]])),
 ];
 
@@ -28,7 +28,7 @@ const START = [
 const OWN_CHUNKS = {
   'app/process/node-modules': 'v8-settings',
   'app/process/v8-settings': 'v8-settings',
-  'app/cli/serve': 'serve-command',
+  'app/cli/broker/serve': 'serve-command',
 };
 
 const LIBRARY_FOLDER = /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+[\\/]/;

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { SETTINGS } from '../src/app/settings.js';
-import { formOf, type Form, type MapForm } from '../src/connectors/kit/files/form.js';
+import { formOf, type Form, type MapForm } from '../src/input/files/form.js';
 
 export const CONFIG_TYPES_FILE = join(import.meta.dirname, '../src/app/testing/gen/config-types.ts');
 

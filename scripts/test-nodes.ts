@@ -6,6 +6,8 @@ import { buildForTests, runVitest } from './vitest.js';
 /** What `--short` runs: the transports and the disk, every protocol with a real client, TLS, and the product as a process. */
 const SHORT = [
   'src/connectors/kit/',
+  'src/input/',
+  'src/transport/',
   'test/contract/journal',
   'test/conformance/drivers',
   'test/cross/any-to-any',

@@ -1,5 +1,5 @@
-import { ACCEPTED, stateValue } from '../../src/connectors/kit/amqp10/delivery-state.js';
-import { NULL, of } from '../../src/connectors/kit/amqp10/types/value.js';
+import { ACCEPTED, stateValue } from '../../src/transport/amqp10/delivery-state.js';
+import { NULL, of } from '../../src/transport/amqp10/types/value.js';
 import { frameBytes } from '../../test/support/clients/amqp10-wire.js';
 
 const NAMESPACE = 'http://schemas.microsoft.com/netservices/2010/10/servicebus/connect';

@@ -1,5 +1,5 @@
-import { encodeMessage } from '../../src/connectors/kit/amqp10/message/build.js';
-import { NULL, of } from '../../src/connectors/kit/amqp10/types/value.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
+import { NULL, of } from '../../src/transport/amqp10/types/value.js';
 import { WireClient } from '../../test/support/clients/amqp10-wire.js';
 import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';
 import { each, type Client, type Kind, type Phase } from './client.js';

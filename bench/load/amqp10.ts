@@ -1,4 +1,4 @@
-import { encodeMessage } from '../../src/connectors/kit/amqp10/message/build.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
 import { LinkClient, plainLogin } from '../../test/support/clients/amqp10-links.js';
 import { WireClient } from '../../test/support/clients/amqp10-wire.js';
 import { bodyText } from '../client/body.js';

@@ -1,4 +1,4 @@
-import { encodeMessage } from '../../src/connectors/kit/amqp10/message/build.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
 import { WireClient } from '../../test/support/clients/amqp10-wire.js';
 import { bodyText } from '../client/body.js';
 import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';

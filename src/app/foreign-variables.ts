@@ -1,5 +1,5 @@
-import { asBoolean, asText } from '../connectors/kit/files/scalars.js';
-import type { Environment } from '../connectors/kit/files/variables.js';
+import { asBoolean, asText } from '../input/files/scalars.js';
+import type { Environment } from '../input/files/variables.js';
 import { readValue } from '../ops/config/read-value.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
 import { givenValue } from './profile.js';

@@ -7,12 +7,12 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { SystemClock } from '../base/clock.js';
-import { decryptKey, passphraseAt } from '../connectors/kit/files/private-key.js';
-import { readPemFile } from '../connectors/kit/files/read-file.js';
+import { decryptKey, passphraseAt } from '../input/files/private-key.js';
+import { readPemFile } from '../input/files/read-file.js';
 import { isGiven } from '../ops/security/secret-text.js';
 import { hasTls } from '../ops/security/tls-settings.js';
 import { addSettings, configOf } from './cli/options.js';
-import type { Terminal } from './cli/output.js';
+import type { Terminal } from './cli/terminal/output.js';
 import type { Config } from './settings.js';
 
 const PROBE_PATH = '/ready/consumers';

@@ -9,7 +9,7 @@ const root = join(import.meta.dirname, '../..');
 const SERVE = [
   'src/app/main.ts',
   'src/app/cli/program.ts',
-  'src/app/cli/serve.ts',
+  'src/app/cli/broker/serve.ts',
   'src/app/start.ts',
   'src/app/process/run.ts',
   'src/journal/disk/index.ts',
@@ -120,7 +120,7 @@ describe('a broker loads what is on', () => {
   it('and before the configuration is read no connector at all', () => {
     // The command line knows how a TLS socket is told from a plain one; that is in the kit.
     expect(
-      connectorsIn(loadedWith(['src/app/main.ts', 'src/app/cli/program.ts', 'src/app/cli/serve.ts'])),
+      connectorsIn(loadedWith(['src/app/main.ts', 'src/app/cli/program.ts', 'src/app/cli/broker/serve.ts'])),
     ).toEqual(['kit']);
   });
 });

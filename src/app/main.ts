@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { SystemClock } from '../base/clock.js';
-import { StandardOutput } from './cli/standard-output.js';
+import { StandardOutput } from './cli/terminal/standard-output.js';
 import './process/node-modules.js';
 import './process/v8-settings.js';
 

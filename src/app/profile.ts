@@ -1,6 +1,6 @@
-import { asBoolean, asText } from '../connectors/kit/files/scalars.js';
-import type { Environment } from '../connectors/kit/files/variables.js';
-import type { DevVariable } from '../connectors/kit/schemas/settings.js';
+import { asBoolean, asText } from '../input/files/scalars.js';
+import type { Environment } from '../input/files/variables.js';
+import type { DevVariable } from '../input/schemas/settings.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
 import { CONNECTOR_SWITCHES, SETTINGS, type Config } from './settings.js';
 

@@ -1,5 +1,5 @@
-import { FileError, readTextFile } from '../connectors/kit/files/read-file.js';
-import { asBoolean } from '../connectors/kit/files/scalars.js';
+import { FileError, readTextFile } from '../input/files/read-file.js';
+import { asBoolean } from '../input/files/scalars.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';

@@ -1,6 +1,6 @@
 import { containsIgnoringCase } from '../base/text-search.js';
 import { inSlices } from '../base/slices.js';
-import { connectionId, type ClientConnection } from '../connectors/kit/net/client-connection.js';
+import { connectionId, type ClientConnection } from '../transport/net/client-connection.js';
 import type { Connector } from '../connectors/kit/connector.js';
 import { BrokerError } from '../core/errors.js';
 import type { Peers } from './peers.js';

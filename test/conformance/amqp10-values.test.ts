@@ -1,8 +1,8 @@
 import { useBroker } from './support/brokers.js';
 import { connect as connectAmqp, type Message } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { encodeMessage } from '../../src/connectors/kit/amqp10/message/build.js';
-import { of, type Value } from '../../src/connectors/kit/amqp10/types/value.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
+import { of, type Value } from '../../src/transport/amqp10/types/value.js';
 import { AdminApi } from '../support/clients/admin-api.js';
 import { LinkClient } from '../support/clients/amqp10-links.js';
 import { amqpDriver } from './drivers/amqp.js';

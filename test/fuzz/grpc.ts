@@ -1,6 +1,6 @@
 import { deepEqual, ok } from 'node:assert/strict';
-import { GrpcError } from '../../src/connectors/kit/grpc/status-codes.js';
-import { MessageReader, type Compression } from '../../src/connectors/kit/grpc/message-reader.js';
+import { GrpcError } from '../../src/transport/grpc/status-codes.js';
+import { MessageReader, type Compression } from '../../src/transport/grpc/message-reader.js';
 import { attempt, type FuzzCase } from './mutator.js';
 
 const MESSAGE_BYTES_MAX = 300;

@@ -1,8 +1,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { HpackDecoder } from '../../src/connectors/kit/http2/hpack-decoder.js';
-import { integer } from '../../src/connectors/kit/http2/hpack-encoder.js';
-import { HUFFMAN_CODES, huffmanCodeLength } from '../../src/connectors/kit/http2/huffman.js';
-import { ConnectionError, ErrorCode } from '../../src/connectors/kit/http2/protocol.js';
+import { HpackDecoder } from '../../src/transport/http2/hpack-decoder.js';
+import { integer } from '../../src/transport/http2/hpack-encoder.js';
+import { HUFFMAN_CODES, huffmanCodeLength } from '../../src/transport/http2/huffman.js';
+import { ConnectionError, ErrorCode } from '../../src/transport/http2/protocol.js';
 import { attempt, type FuzzCase, type Mutator } from './mutator.js';
 
 export type Field = readonly [name: string, value: string];

@@ -2,8 +2,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createServer, type IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { HttpRefusal } from '../../src/connectors/kit/http1/refusal.js';
-import { RequestParser } from '../../src/connectors/kit/http1/request-parser.js';
+import { HttpRefusal } from '../../src/transport/http1/refusal.js';
+import { RequestParser } from '../../src/transport/http1/request-parser.js';
 import { attempt, type FuzzCase, type Mutator } from './mutator.js';
 
 const LIMITS = { headerBytesMax: 1024, bodyBytesMax: 4096 };

@@ -7,11 +7,11 @@ import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
-import { Http2Connection } from '../../src/connectors/kit/http2/connection.js';
-import { encodeHeaders } from '../../src/connectors/kit/http2/hpack-encoder.js';
-import { HTTP2_LIMITS } from '../../src/connectors/kit/http2/limits.js';
-import { ErrorCode, Flag, FrameType, PREFACE } from '../../src/connectors/kit/http2/protocol.js';
-import { fieldOf } from '../../src/connectors/kit/http2/request-head.js';
+import { Http2Connection } from '../../src/transport/http2/connection.js';
+import { encodeHeaders } from '../../src/transport/http2/hpack-encoder.js';
+import { HTTP2_LIMITS } from '../../src/transport/http2/limits.js';
+import { ErrorCode, Flag, FrameType, PREFACE } from '../../src/transport/http2/protocol.js';
+import { fieldOf } from '../../src/transport/http2/request-head.js';
 import { RandomEncoder, type Field } from './hpack.js';
 import type { FuzzCase, Mutator } from './mutator.js';
 

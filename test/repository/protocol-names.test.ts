@@ -12,16 +12,16 @@ const DOCUMENTATION = {
   reason: 'The descriptions of settings and responses become pages of the manual.',
 };
 
-const TRANSPORT_PATH = { words: /^amqp$/, reason: "It imports the kit's AMQP 1.0 transport." };
+const TRANSPORT_PATH = { words: /^amqp$/, reason: 'It imports the AMQP 1.0 transport.' };
 
 /** Where shared code may name a protocol, by the start of its path: the words that it may use, and why. A new protocol needs none of them. */
 const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly reason: string }>> = {
   'src/app/connector-list.ts': { words: /./, reason: 'It is the list of connectors.' },
-  'src/app/cli/publish.ts': {
+  'src/app/cli/messages/publish.ts': {
     words: /^amqp$/,
     reason: '`--to exchange` and `--vhost` exist for AMQP alone.',
   },
-  'src/app/cli/saved-message.ts': {
+  'src/app/cli/messages/saved-message.ts': {
     words: /^native$/,
     reason: "`receive` and `peek` print the native API's form of a message.",
   },
@@ -37,14 +37,14 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
     words: /^amqp$/,
     reason: 'The specification fixes this form of metadata, and four connectors read it.',
   },
-  'src/connectors/kit/amqp10/': {
+  'src/transport/amqp10/': {
     words: /^amqp$/,
     reason:
       'It is the transport of the AMQP 1.0 standard, which several connectors share. It names no product.',
   },
   'src/app/serving/port-guests.ts': TRANSPORT_PATH,
   'src/connectors/kit/descriptor.ts': TRANSPORT_PATH,
-  'src/connectors/kit/files/other-formats.ts': {
+  'src/input/files/other-formats.ts': {
     words: /./,
     reason: "It recognizes other products' files, to explain a mistake.",
   },

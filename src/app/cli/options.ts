@@ -1,12 +1,12 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { didYouMean } from '../../connectors/kit/files/suggest.js';
+import { didYouMean } from '../../input/files/suggest.js';
 import { ConfigError, type Loaded } from '../../ops/config/load.js';
 import { textOfDefault, type Setting } from '../../ops/config/setting.js';
 import { ignoredDevVariables } from '../profile.js';
 import { misspeltVariables, readConfig } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
-import { addImportOptions, importRequestOf, repeated } from './import-options.js';
-import { CommandFailure, EXIT, type Terminal } from './output.js';
+import { addImportOptions, importRequestOf, repeated } from './broker/import-options.js';
+import { CommandFailure, EXIT, type Terminal } from './terminal/output.js';
 
 /** Gives a command `--config`, `--all`, `--only`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {

@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.js';
-import { CommandFailure, escaping, EXIT, written, type Terminal } from './output.js';
+import { CommandFailure, escaping, EXIT, written, type Terminal } from './terminal/output.js';
 
 type Define = (
   program: Command,
@@ -16,33 +16,33 @@ interface CommandModule {
 
 /** In the order of the help. */
 const MODULES: readonly CommandModule[] = [
-  { names: ['dev'], load: async () => (await import('./serve.js')).devCommand },
-  { names: ['serve'], load: async () => (await import('./serve.js')).serveCommand },
-  { names: ['config'], load: async () => (await import('./config.js')).configCommand },
-  { names: ['import'], load: async () => (await import('./import.js')).importCommand },
-  { names: ['store'], load: async () => (await import('./store.js')).storeCommand },
-  { names: ['backup'], load: async () => (await import('./backup.js')).backupCommand },
+  { names: ['dev'], load: async () => (await import('./broker/serve.js')).devCommand },
+  { names: ['serve'], load: async () => (await import('./broker/serve.js')).serveCommand },
+  { names: ['config'], load: async () => (await import('./broker/config.js')).configCommand },
+  { names: ['import'], load: async () => (await import('./broker/import.js')).importCommand },
+  { names: ['store'], load: async () => (await import('./store/store.js')).storeCommand },
+  { names: ['backup'], load: async () => (await import('./store/backup.js')).backupCommand },
   {
     names: ['queues', 'logs', 'channels'],
-    load: async () => (await import('./list-commands.js')).listCommands,
+    load: async () => (await import('./resources/list-commands.js')).listCommands,
   },
-  { names: ['resources'], load: async () => (await import('./resources.js')).resourcesCommand },
-  { names: ['topology'], load: async () => (await import('./topology.js')).topologyCommand },
-  { names: ['connections'], load: async () => (await import('./connections.js')).connectionsCommand },
-  { names: ['send'], load: async () => (await import('./send.js')).sendCommand },
-  { names: ['receive'], load: async () => (await import('./receive.js')).receiveCommand },
+  { names: ['resources'], load: async () => (await import('./resources/resources.js')).resourcesCommand },
+  { names: ['topology'], load: async () => (await import('./resources/topology.js')).topologyCommand },
+  { names: ['connections'], load: async () => (await import('./broker/connections.js')).connectionsCommand },
+  { names: ['send'], load: async () => (await import('./messages/send.js')).sendCommand },
+  { names: ['receive'], load: async () => (await import('./messages/receive.js')).receiveCommand },
   {
     names: ['peek', 'purge', 'move'],
-    load: async () => (await import('./message-commands.js')).messageCommands,
+    load: async () => (await import('./messages/message-commands.js')).messageCommands,
   },
   {
     names: ['search', 'redrive', 'discard'],
-    load: async () => (await import('./search-commands.js')).searchCommands,
+    load: async () => (await import('./messages/search-commands.js')).searchCommands,
   },
-  { names: ['tail'], load: async () => (await import('./tail.js')).tailCommand },
-  { names: ['trace'], load: async () => (await import('./trace.js')).traceCommand },
-  { names: ['alias'], load: async () => (await import('./alias.js')).aliasCommand },
-  { names: ['cluster'], load: async () => (await import('./cluster.js')).clusterCommand },
+  { names: ['tail'], load: async () => (await import('./messages/tail.js')).tailCommand },
+  { names: ['trace'], load: async () => (await import('./traces/trace.js')).traceCommand },
+  { names: ['alias'], load: async () => (await import('./resources/alias.js')).aliasCommand },
+  { names: ['cluster'], load: async () => (await import('./broker/cluster.js')).clusterCommand },
   { names: ['secure'], load: async () => (await import('./security/secure.js')).secureCommand },
   { names: ['users'], load: async () => (await import('./security/users.js')).usersCommand },
   { names: ['audit'], load: async () => (await import('./security/audit.js')).auditCommand },

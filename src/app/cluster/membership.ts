@@ -5,8 +5,8 @@ import type { ControllerElection } from '../../cluster/partitions/controller-ele
 import type { JournalRequest } from '../../cluster/partitions/replica.js';
 import { controllerReportOf } from '../../cluster/partitions/reports.js';
 import type { Address } from '../../connectors/kit/connector.js';
-import { ForwardedSocket } from '../../connectors/kit/net/forwarded-socket.js';
-import { LEAVING } from '../../connectors/kit/net/tcp-listener.js';
+import { ForwardedSocket } from '../../transport/net/forwarded-socket.js';
+import { LEAVING } from '../../transport/net/tcp-listener.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';

@@ -1,6 +1,6 @@
 import type { NatsFiles } from '../../cluster/nats/connection.js';
-import { decryptKey, passphraseAt } from '../../connectors/kit/files/private-key.js';
-import { FileError, readCredentialFile, readPemFile } from '../../connectors/kit/files/read-file.js';
+import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
+import { FileError, readCredentialFile, readPemFile } from '../../input/files/read-file.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Config } from '../settings.js';
 

@@ -1,7 +1,7 @@
 import { within } from '../../base/within.js';
 import { joinWithRetries } from '../../cluster/join.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { ApiListener } from '../../connectors/kit/api/listener.js';
+import type { ApiListener } from '../../transport/api/listener.js';
 import { BrokerError } from '../../core/errors.js';
 import type { InstanceParts } from '../instance.js';
 import type { Serving } from '../serving/serving.js';

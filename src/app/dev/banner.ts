@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Environment } from '../../connectors/kit/files/variables.js';
+import type { Environment } from '../../input/files/variables.js';
 import type { RunningBroker } from '../instance.js';
 import { enabledConnectors } from '../serving/connectors.js';
 import type { Config } from '../settings.js';

@@ -1,5 +1,5 @@
 import type { ClientSetup } from '../../connectors/kit/descriptor.js';
-import type { Environment } from '../../connectors/kit/files/variables.js';
+import type { Environment } from '../../input/files/variables.js';
 import { hasTls } from '../../ops/security/tls-settings.js';
 import type { RunningBroker } from '../instance.js';
 import { enabledConnectors, listenersOf } from '../serving/connectors.js';

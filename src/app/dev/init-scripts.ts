@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, delimiter, join, resolve } from 'node:path';
-import type { Environment } from '../../connectors/kit/files/variables.js';
+import type { Environment } from '../../input/files/variables.js';
 import type { InitProgress, InitScript } from '../../connectors/kit/lifetime.js';
 import type { RunningBroker } from '../instance.js';
 import { clientSetup } from './client-setup.js';

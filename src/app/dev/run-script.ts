@@ -5,7 +5,7 @@ import type { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { within } from '../../base/within.js';
-import type { Environment } from '../../connectors/kit/files/variables.js';
+import type { Environment } from '../../input/files/variables.js';
 import { scriptCommand } from './script-command.js';
 
 /** A longer line of a script's output is logged in pieces. */

@@ -1,5 +1,5 @@
-import { otherFormatOf } from '../../connectors/kit/files/other-formats.js';
-import { ContentError } from '../../connectors/kit/files/problem.js';
+import { otherFormatOf } from '../../input/files/other-formats.js';
+import { ContentError } from '../../input/files/problem.js';
 import type { ForeignFile, ImportedFile, ImportOptions } from '../../connectors/kit/importer.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 import { about, inputsOf, KNOWN_FORMATS, type Input } from './inputs.js';

@@ -1,4 +1,4 @@
-import { textOfPath } from '../../connectors/kit/files/problem.js';
+import { textOfPath } from '../../input/files/problem.js';
 import type { ImportOptions } from '../../connectors/kit/importer.js';
 import { ConfigError } from '../../ops/config/load.js';
 import { readValue } from '../../ops/config/read-value.js';

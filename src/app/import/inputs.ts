@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readForeignFile } from '../../connectors/kit/files/foreign-file.js';
-import { parseJson } from '../../connectors/kit/files/json.js';
-import { ContentError } from '../../connectors/kit/files/problem.js';
-import { FileError, readTextFile } from '../../connectors/kit/files/read-file.js';
+import { readForeignFile } from '../../connectors/kit/foreign-file.js';
+import { parseJson } from '../../input/files/json.js';
+import { ContentError } from '../../input/files/problem.js';
+import { FileError, readTextFile } from '../../input/files/read-file.js';
 import type { ForeignFile } from '../../connectors/kit/importer.js';
-import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
+import { isTable, type Table } from '../../input/schemas/read.js';
 import { ConfigError } from '../../ops/config/load.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 import { CONFIGURATION_FILE, filesOf, rootModulesBelow, VARIABLES_FILE } from './terraform/file-names.js';

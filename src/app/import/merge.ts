@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { stringifyExactJson, withLongIntegers } from '../../base/exact-json.js';
-import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
+import { isTable, type Table } from '../../input/schemas/read.js';
 import { readValue } from '../../ops/config/read-value.js';
 import type { Setting } from '../../ops/config/setting.js';
 import { DESCRIPTORS } from '../serving/connectors.js';

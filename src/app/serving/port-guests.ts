@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
-import { dialectGuests } from '../../connectors/kit/amqp10/sharing/guests.js';
-import type { PortGuest } from '../../connectors/kit/net/shared-port.js';
+import { dialectGuests } from '../../transport/amqp10/sharing/guests.js';
+import type { PortGuest } from '../../transport/net/shared-port.js';
 import type { Config } from '../settings.js';
 import { DESCRIPTORS, enabledConnectors } from './connectors.js';
 

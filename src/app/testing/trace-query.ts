@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { filledText, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
+import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
 import { OpenGate } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './declared/schema.js';
-import { allowListSetting } from '../kit/outgoing/allow-list-setting.js';
+import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
   choiceSetting,
   commaListSetting,
@@ -12,8 +12,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { filledText, structure, textLike } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, structure, textLike } from '../../input/schemas/shapes.js';
 
 const CAPABILITIES: readonly string[] = [
   'publisher_confirms',

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../kit/net/client-connection.js';
+import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -10,9 +10,9 @@ import type {
 } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
-import type { PeerConnection } from '../kit/net/tcp-listener.js';
-import { TcpListener } from '../kit/net/tcp-listener.js';
-import { withoutPlain } from '../kit/net/tls-gate.js';
+import type { PeerConnection } from '../../transport/net/tcp-listener.js';
+import { TcpListener } from '../../transport/net/tcp-listener.js';
+import { withoutPlain } from '../../transport/net/tls-gate.js';
 import { ConnectorAccess } from './access/connector-access.js';
 import { Limits } from './access/limits.js';
 import type { Occupant } from './access/limits.js';

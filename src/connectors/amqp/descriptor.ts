@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
-import { replacing } from '../kit/schemas/settings.js';
+import { replacing } from '../../input/schemas/settings.js';
 import { describeDialect } from './amqp10/descriptor.js';
 import { DELAYS_SUFFIX, amqpConfigSchema, withInitialUser } from './config.js';
 import { HEADER_TYPES } from './mapping/header-types.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { declaredQueues, declaredTopics } from './declared/schema.js';
 import { declaredBuses, declaredDestinations } from './events/declared/schema.js';
-import { allowListSetting } from '../kit/outgoing/allow-list-setting.js';
+import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
   choiceSetting,
   commaListSetting,
@@ -12,8 +12,8 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { httpUrl, structure, textLike } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { httpUrl, structure, textLike } from '../../input/schemas/shapes.js';
 import { accountIdText, NO_REGION, regionText, type Namespace } from './namespaces/schema.js';
 import { declaredScheduleGroups, declaredSchedules } from './scheduler/declared/schema.js';
 

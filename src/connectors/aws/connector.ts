@@ -2,8 +2,8 @@ import { CaptureStore } from './sns/capture/capture-store.js';
 import type { Socket } from 'node:net';
 import type { Timer } from '../../base/clock.js';
 import type { Placement } from '../../core/ports/placement.js';
-import { browserGuard } from '../kit/browser-guard/guard.js';
-import type { ClientConnection } from '../kit/net/client-connection.js';
+import { browserGuard } from '../../transport/browser-guard/guard.js';
+import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -12,9 +12,9 @@ import type {
   SavedResources,
 } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
-import { inOrder } from '../kit/http/head-step.js';
-import type { HttpExchange } from '../kit/http/http-listener.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../kit/http/http-listener.js';
+import { inOrder } from '../../transport/http/head-step.js';
+import type { HttpExchange } from '../../transport/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../transport/http/http-listener.js';
 import { withOperations, type ConnectorResources } from '../kit/resources/resources.js';
 import { Authentication } from './access/authentication.js';
 import { kindOfAwsGet } from './requests/browser-links.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import { DELAY, type ProtocolDescription, type SendOption } from '../kit/presentation.js';
-import { replacing } from '../kit/schemas/settings.js';
+import { replacing } from '../../input/schemas/settings.js';
 import { awsConfigSchema } from './config.js';
 import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';

@@ -8,7 +8,7 @@ import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Faults } from '../../core/faults/faults.js';
-import type { Pieces } from '../kit/http1/pieces.js';
+import type { Pieces } from '../../transport/http1/pieces.js';
 import type { Authentication } from './access/authentication.js';
 import type { AwsConfig } from './config.js';
 import type { Input } from './requests/input.js';

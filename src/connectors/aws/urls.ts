@@ -1,4 +1,4 @@
-import { clientOrigin } from '../kit/http/client-origin.js';
+import { clientOrigin } from '../../transport/http/client-origin.js';
 import type { AwsConfig } from './config.js';
 import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
 import { queueNameOfUrl } from './names.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { declaredSchemas, declaredSubscriptions, declaredTopics } from './declared/schema.js';
-import { allowListSetting } from '../kit/outgoing/allow-list-setting.js';
+import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
   choiceSetting,
   commaListSetting,
@@ -12,8 +12,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { textLike } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { textLike } from '../../input/schemas/shapes.js';
 
 export const DEFAULT_PROJECT = 'polymq';
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
-import { inDev, mistakenAt, switchSetting } from '../kit/schemas/settings.js';
+import { inDev, mistakenAt, switchSetting } from '../../input/schemas/settings.js';
 import { gcpConfigSchema } from './config.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
 

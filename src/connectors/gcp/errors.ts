@@ -1,7 +1,7 @@
 import { AccessDenied } from '../../core/access/resource.js';
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { grpcStatus, type GrpcErrorTable } from '../kit/grpc/service-calls.js';
-import { status, type GrpcStatus, type StatusCode } from '../kit/grpc/status-codes.js';
+import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.js';
+import { status, type GrpcStatus, type StatusCode } from '../../transport/grpc/status-codes.js';
 import { nameOfKey } from '../kit/access/namespaces.js';
 
 /** Every kind of error as its gRPC status code (google.rpc.Code). */

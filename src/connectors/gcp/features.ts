@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import type { ServiceHandlers } from '../kit/grpc/service-calls.js';
+import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
 import { declareSchemas } from './declared/declared-schemas.js';
 import { keyPages } from './push/key-pages.js';
 import { checkPush } from './push/push-endpoint.js';

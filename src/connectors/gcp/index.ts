@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { ClientConnection } from '../kit/net/client-connection.js';
+import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type {
   Address,
   ConnectorContext,
@@ -11,17 +11,17 @@ import type {
   SavedResources,
 } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
-import { createGrpcListener, type GrpcListener } from '../kit/grpc/listener.js';
-import { reflectedFiles, reflectionHandlers, reflectionService } from '../kit/grpc/reflection.js';
-import type { ServiceHandlers } from '../kit/grpc/service-calls.js';
-import { clientHandlers } from '../kit/grpc/client-handlers.js';
-import { defineService, type ServiceDefinition } from '../kit/grpc/service-definition.js';
+import { createGrpcListener, type GrpcListener } from '../../transport/grpc/listener.js';
+import { reflectedFiles, reflectionHandlers, reflectionService } from '../../transport/grpc/reflection.js';
+import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
+import { clientHandlers } from '../kit/hosting/client-handlers.js';
+import { defineService, type ServiceDefinition } from '../../transport/grpc/service-definition.js';
 import type { ProtocolClient } from '../kit/access/clients.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import { credentialCheck } from '../kit/access/identity.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import { RoutedCalls } from '../kit/forwarding/grpc/index.js';
-import { peerNameOf } from '../kit/net/tls-gate.js';
+import { peerNameOf } from '../../transport/net/tls-gate.js';
 import { requireAccess } from './requests/access.js';
 import { GCP_LIMITS, type GcpConfig } from './config.js';
 import { declarationsOf, runningResources } from './declared/resources.js';

@@ -7,8 +7,8 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { filledText, oneOf, structure, tableOf, textLike, whole } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
 import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;

@@ -11,15 +11,15 @@ import type { BodyBudget } from '../../base/body-budget.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Captures } from './resources/captures.js';
 import type { PrefixFinder } from './channel-prefixes.js';
-import type { ClientConnection } from './net/client-connection.js';
+import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { Clients } from './access/clients.js';
 import type { CoreHooks } from './core-hooks.js';
 import type { Identity } from './access/identity.js';
 import type { Lifetime } from './lifetime.js';
 import type { ConnectorResources } from './resources/resources.js';
-import type { ListenerPlan } from './net/listener-plan.js';
-import type { PortGuest } from './net/shared-port.js';
-import type { TlsSource } from './net/tls-gate.js';
+import type { ListenerPlan } from '../../transport/net/listener-plan.js';
+import type { PortGuest } from '../../transport/net/shared-port.js';
+import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
 
 /** A bound listener: what the `ready` line and the health page show. */

@@ -1,6 +1,6 @@
-import type { ContentError } from './files/problem.js';
-import type { Environment } from './files/variables.js';
-import type { Table } from './schemas/read.js';
+import type { ContentError } from '../../input/files/problem.js';
+import type { Environment } from '../../input/files/variables.js';
+import type { Table } from '../../input/schemas/read.js';
 import type { TerraformMapping } from './terraform.js';
 
 /** What the user says about files whose content depends on it. */

@@ -10,8 +10,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { filledText, structure, tableOf, whole } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 
 export const DEFAULT_PORTS = { plain: 1883, tls: 8883, webSocket: 8083 } as const;
 

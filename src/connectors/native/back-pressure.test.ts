@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { BidiCall } from '../kit/grpc/service-calls.js';
+import type { BidiCall } from '../../transport/grpc/service-calls.js';
 import { NATIVE_LIMITS } from './limits.js';
 import type { NativeService } from './service.js';
 import { newCounters } from './service.js';

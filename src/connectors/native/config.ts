@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { LIVE_LIMITS } from '../../core/live/limits.js';
-import { PLAIN_NAME, writtenWith } from '../kit/files/form.js';
+import { PLAIN_NAME, writtenWith } from '../../input/files/form.js';
 import {
   declarationsSetting,
   inDev,
   portSetting,
   switchSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { filledText, structure } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, structure } from '../../input/schemas/shapes.js';
 
 export const channelDefinition = structure({ name: filledText });
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import { DELAY, type SendProperty } from '../kit/presentation.js';
-import { alsoAt } from '../kit/schemas/settings.js';
+import { alsoAt } from '../../input/schemas/settings.js';
 import { cloudEventsConfigSchema } from './cloud-events/config.js';
 import { AMQP10_LISTENER, AMQP10_PORT, amqp10ConfigSchema, DIALECT } from './amqp10/config.js';
 import { declaredChannelsSchema, nativeConfigSchema } from './config.js';

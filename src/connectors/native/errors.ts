@@ -1,7 +1,7 @@
 import { AccessDenied } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
-import { grpcStatus, type GrpcErrorTable } from '../kit/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../kit/grpc/status-codes.js';
+import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.js';
+import { status, type GrpcStatus } from '../../transport/grpc/status-codes.js';
 import { TEXTS } from './error-texts.js';
 
 /**

@@ -2,7 +2,7 @@ import type { ResourceKind } from '../../core/access/resource.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { plainContentOf } from '../../core/ports/observer.js';
-import { bodyInBeginning, fieldInBeginning } from '../kit/grpc/message-beginning.js';
+import { bodyInBeginning, fieldInBeginning } from '../../transport/grpc/message-beginning.js';
 import type { KnownNames } from '../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../kit/refusals/refused-sends.js';
 import type { NativeService } from './service.js';

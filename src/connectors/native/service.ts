@@ -4,7 +4,7 @@ import type { Clients, ProtocolClient } from '../kit/access/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Faults } from '../../core/faults/faults.js';
-import type { ServerStreamCall } from '../kit/grpc/service-calls.js';
+import type { ServerStreamCall } from '../../transport/grpc/service-calls.js';
 import type { Identity } from '../kit/access/identity.js';
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';

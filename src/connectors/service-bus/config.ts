@@ -6,8 +6,8 @@ import {
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../kit/schemas/settings.js';
-import { filledText, oneOf, structure, textLike } from '../kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, oneOf, structure, textLike } from '../../input/schemas/shapes.js';
 import { queueDefinition, RIGHTS, subscriptionDefinition, topicDefinition } from './entities/definitions.js';
 
 export const DEFAULT_PORT = 5300;

@@ -1,7 +1,7 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { BodyBudget } from '../../base/body-budget.js';
-import { FASTIFY_OPTIONS } from '../../connectors/kit/api/fastify.js';
+import { FASTIFY_OPTIONS } from '../../transport/api/fastify.js';
 import { nextTurn } from '../../base/turn.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { ApiClients } from './clients.js';
-import { structure } from '../../connectors/kit/schemas/shapes.js';
+import { structure } from '../../input/schemas/shapes.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { setAlias } from '../set-alias.js';

@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { filledList, oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { filledList, oneOf, structure, whole } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Backups } from '../backup/backups.js';
 import { requireAdministrator } from './administrator.js';

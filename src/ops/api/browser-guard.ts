@@ -1,4 +1,4 @@
-import type { GetKind } from '../../connectors/kit/browser-guard/guard.js';
+import type { GetKind } from '../../transport/browser-guard/guard.js';
 
 /** Tells the browser guard what a GET request on the API port does. */
 export function kindOfGet(url: string): GetKind {

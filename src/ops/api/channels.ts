@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { IdSource } from '../../base/ids.js';
 import type { Broker } from '../../core/broker-api.js';
-import { oneOf } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf } from '../../input/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import type { ApiClients } from './clients.js';
 import { newMessages, outgoing, readBody } from './message-json.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { oneOf } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf } from '../../input/schemas/shapes.js';
 import type { StoredMessage } from '../../core/message.js';
 import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
-import { filledList, oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { filledList, oneOf, structure, whole } from '../../input/schemas/shapes.js';
 import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LeaseToken, Settlement } from '../../core/queue-types.js';

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
-import { readShape } from '../../connectors/kit/schemas/read.js';
-import { filledList, oneOf, structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
+import { readShape } from '../../input/schemas/read.js';
+import { filledList, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { OutgoingMessage, StoredMessage } from '../../core/message.js';

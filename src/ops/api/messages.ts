@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import type { IdSource } from '../../base/ids.js';
-import { filledList, oneOf, structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
+import { filledList, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import { MESSAGE_STATES } from '../../core/browse-types.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

@@ -1,7 +1,7 @@
 // The routes of topics with partitions and of their readers. They run on the node that receives them.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf, structure, whole } from '../../input/schemas/shapes.js';
 import { filterShape } from '../messages/filter.js';
 import { readRecords, waitForRecords } from '../records/read-records.js';
 import { resetOffsets } from '../records/reset-offsets.js';

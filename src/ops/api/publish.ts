@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import type { Json } from './responses/json.js';
 import type { Probe } from '../messages/implicit-topics.js';
-import { structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
+import { structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import { channelName } from '../../core/channel-name.js';
 import { canPublishHere, probeOf, runPublish, type PublishCall } from '../messages/publish.js';
 import type { ResourceService } from '../resources/resource-service.js';

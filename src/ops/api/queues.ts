@@ -4,7 +4,7 @@ import { createStandIn, sendTargetOf, unheardWarning } from '../messages/implici
 import type { ResourceService } from '../resources/resource-service.js';
 import { probeFor, runWhereServed } from './publish.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf, structure, whole } from '../../input/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery, DispatchMode } from '../../core/queue-types.js';

@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify';
 import { keepingNumbers } from '../../base/exact-json.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import { jsonLimitProblem, type JsonLimits } from '../../base/json-limits.js';
-import { countRequestBodies } from '../../connectors/kit/api/body-budget.js';
+import { countRequestBodies } from '../../transport/api/body-budget.js';
 import { BrokerError } from '../../core/errors.js';
 
 /** The largest request has 1,000 messages with their tags. */

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
-import { oneOf, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf, structure, tableOf } from '../../input/schemas/shapes.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ResourceService } from '../resources/resource-service.js';
 import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../resources/types.js';
@@ -9,7 +9,7 @@ import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import { Resources, type ResourceSource } from './resources.js';
 import type { Json } from './responses/json.js';
-import { originOfSocket } from '../../connectors/kit/net/consumer-connection.js';
+import { originOfSocket } from '../../transport/net/consumer-connection.js';
 
 /** Most resources in one response. */
 const RESOURCES_PER_ANSWER_MAX = 1000;

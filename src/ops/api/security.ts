@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
-import { oneOf, structure, textLike } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf, structure, textLike } from '../../input/schemas/shapes.js';
 import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import { AUDIT_TYPES } from '../security/audit.js';

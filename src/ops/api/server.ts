@@ -1,6 +1,6 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import { ApiListener, lazyApp } from '../../connectors/kit/api/listener.js';
+import { ApiListener, lazyApp } from '../../transport/api/listener.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { AdminApi, AdminOptions } from './admin.js';
 import { kindOfGet } from './browser-guard.js';

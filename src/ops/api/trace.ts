@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import { tryParseJson } from '../../base/json.js';
-import { filledList, structure } from '../../connectors/kit/schemas/shapes.js';
+import { filledList, structure } from '../../input/schemas/shapes.js';
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
 import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';

@@ -1,8 +1,8 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
-import { originOfSocket } from '../../connectors/kit/net/consumer-connection.js';
-import { structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { originOfSocket } from '../../transport/net/consumer-connection.js';
+import { structure, whole } from '../../input/schemas/shapes.js';
 import { ACCESSES } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
 import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../config/users.js';
@@ -60,12 +60,10 @@ export function userRoutes(
     const { name, secret, ...rights } = readBody(newUser, request.body);
     const issued = await store.add(name, rights, secret);
     record(request, `add ${name}${describeRights('+', rights)}`);
-    return reply
-      .status(201)
-      .send({
-        user: store.describe(name),
-        secret: issued && show(request, issued),
-      } satisfies Json<'UserWithSecret'>);
+    return reply.status(201).send({
+      user: store.describe(name),
+      secret: issued && show(request, issued),
+    } satisfies Json<'UserWithSecret'>);
   });
 
   app.patch<Named>('/api/v1/users/:name', async (request): Promise<Json<'User'>> => {

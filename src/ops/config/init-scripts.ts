@@ -1,10 +1,5 @@
 import * as v from 'valibot';
-import {
-  commaListSetting,
-  devVariable,
-  textSetting,
-  wholeSetting,
-} from '../../connectors/kit/schemas/settings.js';
+import { commaListSetting, devVariable, textSetting, wholeSetting } from '../../input/schemas/settings.js';
 
 export const initScriptsSettings = v.object({
   path: devVariable(

@@ -10,8 +10,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/schemas/settings.js';
-import { filledText, structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
 import { ConfigError, loadConfig, type Loaded } from './load.js';
 import { settingsOf } from './setting.js';
 import { environmentSource, flagSource } from './source.js';

@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import { readShape } from '../../connectors/kit/schemas/read.js';
+import { readShape } from '../../input/schemas/read.js';
 import { readValue } from './read-value.js';
 import { settingsOf, type Group } from './setting.js';
 import type { Source, SourceName } from './source.js';

@@ -5,8 +5,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../connectors/kit/schemas/settings.js';
-import { filledText, textLike } from '../../connectors/kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, textLike } from '../../input/schemas/shapes.js';
 
 export const natsSettings = v.object({
   url: commaListSetting(

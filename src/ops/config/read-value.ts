@@ -1,9 +1,9 @@
-import { readWritten, type Conformed } from '../../connectors/kit/files/conform.js';
-import { formOf, plainNamesOf } from '../../connectors/kit/files/form.js';
-import { tryJson, withoutJsonComments } from '../../connectors/kit/files/json.js';
-import type { Problem } from '../../connectors/kit/files/problem.js';
-import { asText } from '../../connectors/kit/files/scalars.js';
-import { didYouMean, likelyName } from '../../connectors/kit/files/suggest.js';
+import { readWritten, type Conformed } from '../../input/files/conform.js';
+import { formOf, plainNamesOf } from '../../input/files/form.js';
+import { tryJson, withoutJsonComments } from '../../input/files/json.js';
+import type { Problem } from '../../input/files/problem.js';
+import { asText } from '../../input/files/scalars.js';
+import { didYouMean, likelyName } from '../../input/files/suggest.js';
 import { withoutPasswords, type Setting } from './setting.js';
 
 /** Keys of the settings that count bytes. */

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { wholeSetting } from '../../connectors/kit/schemas/settings.js';
+import { wholeSetting } from '../../input/schemas/settings.js';
 
 /** With `REQUESTS_MEMORY_MAX_BYTES=0`, the budget is this part of the process's memory, up to this many bytes. */
 export const AUTOMATIC_REQUEST_MEMORY = { part: 1 / 8, bytesMax: 256 * 1024 * 1024 } as const;

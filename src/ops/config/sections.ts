@@ -8,8 +8,8 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../../connectors/kit/schemas/settings.js';
-import { filledText, oneOf, structure } from '../../connectors/kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText, oneOf, structure } from '../../input/schemas/shapes.js';
 
 export const profileSetting = setting(
   oneOf(['serve', 'dev']),

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { isOriginList } from '../../connectors/kit/browser-guard/origins.js';
-import { writtenAs } from '../../connectors/kit/files/form.js';
+import { isOriginList } from '../../transport/browser-guard/origins.js';
+import { writtenAs } from '../../input/files/form.js';
 import {
   choiceSetting,
   setting,
@@ -8,10 +8,10 @@ import {
   textSetting,
   wholeSetting,
   listSetting,
-} from '../../connectors/kit/schemas/settings.js';
-import { filledText } from '../../connectors/kit/schemas/shapes.js';
+} from '../../input/schemas/settings.js';
+import { filledText } from '../../input/schemas/shapes.js';
 import { declaredUser } from './users.js';
-import { isLoopbackHost } from '../../connectors/kit/net/loopback.js';
+import { isLoopbackHost } from '../../transport/net/loopback.js';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 

@@ -1,4 +1,4 @@
-import { closestName, folded, likelyName } from '../../connectors/kit/files/suggest.js';
+import { closestName, folded, likelyName } from '../../input/files/suggest.js';
 import type { Setting } from './setting.js';
 
 /** Suggestions in one message. */

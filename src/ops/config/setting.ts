@@ -1,7 +1,7 @@
 import type * as v from 'valibot';
-import { partsOf, type Part } from '../../connectors/kit/schemas/parts.js';
-import { readShape } from '../../connectors/kit/schemas/read.js';
-import type { DevVariable, SettingNotes } from '../../connectors/kit/schemas/settings.js';
+import { partsOf, type Part } from '../../input/schemas/parts.js';
+import { readShape } from '../../input/schemas/read.js';
+import type { DevVariable, SettingNotes } from '../../input/schemas/settings.js';
 
 /** How a setting's value is written as text in an environment variable or a flag. */
 export type SettingKind = 'number' | 'boolean' | 'text' | 'choice' | 'pairs' | 'declarations';

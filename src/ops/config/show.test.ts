@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { listSetting, switchSetting, textSetting } from '../../connectors/kit/schemas/settings.js';
-import { structure } from '../../connectors/kit/schemas/shapes.js';
+import { listSetting, switchSetting, textSetting } from '../../input/schemas/settings.js';
+import { structure } from '../../input/schemas/shapes.js';
 import { loadConfig } from './load.js';
 import { settingsOf } from './setting.js';
 import { showConfig } from './show.js';

@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { escapeVariables } from '../../connectors/kit/files/variables.js';
+import { escapeVariables } from '../../input/files/variables.js';
 import { withoutPasswords, type Setting } from './setting.js';
 import type { SourceName } from './source.js';
 

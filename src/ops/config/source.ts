@@ -1,4 +1,4 @@
-import { textOfPath, type Path, type Problem } from '../../connectors/kit/files/problem.js';
+import { textOfPath, type Path, type Problem } from '../../input/files/problem.js';
 import type { Setting } from './setting.js';
 
 /** Where values come from; the first source that has a value wins. */

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { inDev, switchSetting } from '../../connectors/kit/schemas/settings.js';
+import { inDev, switchSetting } from '../../input/schemas/settings.js';
 
 export const testApiSettings = v.object({
   enable: inDev(

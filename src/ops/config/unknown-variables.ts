@@ -1,6 +1,6 @@
 import { distance } from 'fastest-levenshtein';
-import { closestName, folded, likelyName, mistakesBetween } from '../../connectors/kit/files/suggest.js';
-import type { Environment } from '../../connectors/kit/files/variables.js';
+import { closestName, folded, likelyName, mistakesBetween } from '../../input/files/suggest.js';
+import type { Environment } from '../../input/files/variables.js';
 import type { Setting } from './setting.js';
 import { isServiceLink } from './source.js';
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { structure, textLike } from '../../connectors/kit/schemas/shapes.js';
+import { structure, textLike } from '../../input/schemas/shapes.js';
 
 /** The registry kind of the stored users. */
 export const USER_KIND = 'polymq.user';

@@ -4,7 +4,7 @@ import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder } from '../../base/text-search.js';
 import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.js';
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
-import { structure, tableOf } from '../../connectors/kit/schemas/shapes.js';
+import { structure, tableOf } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
 import { decodeBody, type DecodedBody } from './decode/decode-body.js';
 import { findJsonValue, isJsonString, type Pausable } from './json-scan.js';

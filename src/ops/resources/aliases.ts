@@ -8,7 +8,7 @@ import type {
   ResourceLink,
   ResourceOperations,
 } from '../../connectors/kit/resources/resources.js';
-import { filledText, structure } from '../../connectors/kit/schemas/shapes.js';
+import { filledText, structure } from '../../input/schemas/shapes.js';
 import type { Alias, Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { setAlias } from '../set-alias.js';

@@ -1,6 +1,6 @@
 import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
 import type { Definition } from '../../connectors/kit/resources/resources.js';
-import { isTable } from '../../connectors/kit/schemas/read.js';
+import { isTable } from '../../input/schemas/read.js';
 import { deleteQueue } from '../api/delete-queue.js';
 import { Resources } from '../api/resources.js';
 import type { Json } from '../api/responses/json.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { declarationsSetting } from '../../connectors/kit/schemas/settings.js';
-import { filledText, structure, tableOf, textLike } from '../../connectors/kit/schemas/shapes.js';
+import { declarationsSetting } from '../../input/schemas/settings.js';
+import { filledText, structure, tableOf, textLike } from '../../input/schemas/shapes.js';
 import { channelNameProblem } from '../../core/channel-name.js';
 
 /** The most characters in a key or in a value of a filter. */

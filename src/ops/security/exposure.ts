@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import { isLoopbackHost } from '../../connectors/kit/net/loopback.js';
+import { isLoopbackHost } from '../../transport/net/loopback.js';
 import type { AuthenticationConfig, SecurityConfig } from '../config/security.js';
 
 interface ExposureConfig {

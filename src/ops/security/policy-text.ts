@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { readWritten } from '../../connectors/kit/files/conform.js';
-import { writtenWith } from '../../connectors/kit/files/form.js';
-import { otherFormatOf } from '../../connectors/kit/files/other-formats.js';
-import { ContentError, fileAndLine, type Problem } from '../../connectors/kit/files/problem.js';
-import { expandVariables, type Environment } from '../../connectors/kit/files/variables.js';
-import { parseYaml, type YamlDocument } from '../../connectors/kit/files/yaml.js';
-import { structure } from '../../connectors/kit/schemas/shapes.js';
+import { readWritten } from '../../input/files/conform.js';
+import { writtenWith } from '../../input/files/form.js';
+import { otherFormatOf } from '../../input/files/other-formats.js';
+import { ContentError, fileAndLine, type Problem } from '../../input/files/problem.js';
+import { expandVariables, type Environment } from '../../input/files/variables.js';
+import { parseYaml, type YamlDocument } from '../../input/files/yaml.js';
+import { structure } from '../../input/schemas/shapes.js';
 import { AccessPolicy, compilePattern, type AccessRule } from '../../core/access/policy.js';
 import type { Access, ResourceKind } from '../../core/access/resource.js';
 

@@ -1,14 +1,14 @@
 import { type Clock, type Timer, SystemClock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
-import { readTextFile } from '../../connectors/kit/files/read-file.js';
+import { readTextFile } from '../../input/files/read-file.js';
 import {
   NO_IDENTITY,
   type Identity,
   nameInToken,
   type SharedPortGuard,
 } from '../../connectors/kit/access/identity.js';
-import type { TlsSource } from '../../connectors/kit/net/tls-gate.js';
+import type { TlsSource } from '../../transport/net/tls-gate.js';
 import { OpenGate, PolicyGate, type Gatekeeper, type Refusals } from '../../core/access/gatekeeper.js';
 import type { AccessPolicy, Policy } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { decryptKey, passphraseAt } from '../../connectors/kit/files/private-key.js';
-import type { TlsCredentials, TlsSource } from '../../connectors/kit/net/tls-gate.js';
+import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
+import type { TlsCredentials, TlsSource } from '../../transport/net/tls-gate.js';
 import type { SecurityConfig } from '../config/security.js';
 import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.js';
 

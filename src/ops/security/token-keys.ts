@@ -1,5 +1,5 @@
 import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readSharedSecretFile } from '../../connectors/kit/files/read-file.js';
+import { readSharedSecretFile } from '../../input/files/read-file.js';
 import type { AuthenticationConfig } from '../config/security.js';
 import { pemOf, settingOf } from './secret-text.js';
 

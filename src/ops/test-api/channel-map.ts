@@ -1,4 +1,4 @@
-import { closestName } from '../../connectors/kit/files/suggest.js';
+import { closestName } from '../../input/files/suggest.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';

@@ -1,7 +1,7 @@
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder, type TextFinder } from '../../base/text-search.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { isTable } from '../../connectors/kit/schemas/read.js';
+import { isTable } from '../../input/schemas/read.js';
 import { decodeBody } from '../messages/decode/decode-body.js';
 import type { KeptContent } from '../trace/store.js';
 import {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { oneOf, structure, whole } from '../../connectors/kit/schemas/shapes.js';
+import { oneOf, structure, whole } from '../../input/schemas/shapes.js';
 import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Faults } from '../../core/faults/faults.js';

@@ -3,7 +3,7 @@ import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitProblem } from '../../base/json-limits.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { isTable, type Table } from '../../connectors/kit/schemas/read.js';
+import { isTable, type Table } from '../../input/schemas/read.js';
 import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.js';
 import type { KeptContent } from '../trace/store.js';
 import { TEST_API_LIMITS } from './requests.js';

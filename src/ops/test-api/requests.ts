@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { filledText, oneOf, structure, tableOf, whole } from '../../connectors/kit/schemas/shapes.js';
+import { filledText, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
 import { readBody } from '../api/message-json.js';

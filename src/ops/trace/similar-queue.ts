@@ -1,4 +1,4 @@
-import { closestName } from '../../connectors/kit/files/suggest.js';
+import { closestName } from '../../input/files/suggest.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 

@@ -1,11 +1,5 @@
-import { RELEASED, type DeliveryState } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import {
-  as,
-  NULL,
-  of,
-  type FieldsInput,
-  type Value,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+import { RELEASED, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
+import { as, NULL, of, type FieldsInput, type Value } from '../../../src/transport/amqp10/types/value.js';
 import { data, LinkClient, plainLogin, type TestLink } from '../../support/clients/amqp10-links.js';
 import { amqpDriver } from './amqp.js';
 import type { Driver } from './driver.js';

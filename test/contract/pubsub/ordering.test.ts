@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { status } from '../../../src/connectors/kit/grpc/status-codes.js';
+import { status } from '../../../src/transport/grpc/status-codes.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { World, type Pulled } from './fixture.js';
 import { Stream, ticks } from './stream.js';

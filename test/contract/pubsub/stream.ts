@@ -2,7 +2,7 @@ import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/p
 import { streamingPull } from '../../../src/connectors/gcp/subscriber/operations/streaming-pull.js';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.js';
-import type { CallMetadata } from '../../../src/connectors/kit/grpc/handlers.js';
+import type { CallMetadata } from '../../../src/transport/grpc/handlers.js';
 import { subscriptionName, type World } from './fixture.js';
 
 type Fields = MessageInitShape<typeof pubsub.StreamingPullRequestSchema>;

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
-import { ACCEPTED, type Outcome } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { as, of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { ACCEPTED, type Outcome } from '../../../src/transport/amqp10/delivery-state.js';
+import { as, of } from '../../../src/transport/amqp10/types/value.js';
 import { resultOf, text, type WirePeer } from '../../interop/service-bus/wire-peer.js';
 import type { Random } from '../../support/harness/random.js';
 import {

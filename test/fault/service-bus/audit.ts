@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { of } from '../../../src/transport/amqp10/types/value.js';
 import type { WirePeer } from '../../interop/service-bus/wire-peer.js';
 import {
   ORDERS,

@@ -1,11 +1,5 @@
 import { connect } from 'node:net';
-import {
-  as,
-  NULL,
-  of,
-  type Fields,
-  type FieldsInput,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+import { as, NULL, of, type Fields, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
 import { decode, WirePeer } from '../../interop/service-bus/wire-peer.js';
 import { WireClient } from '../../support/clients/amqp10-wire.js';
 import { FIRST_STATE, ORDERS, type Held, type SessionState } from './books.js';

@@ -9,7 +9,7 @@ import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
 import { amqpConfigSchema, createAmqpConnector } from '../../../src/connectors/amqp/index.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import type { TlsSource } from '../../../src/connectors/kit/net/tls-gate.js';
+import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
 import type { OpenBroker } from '../../../src/core/broker.js';
 import { openBroker } from '../../../src/core/broker.js';
 import type { CoreLimits } from '../../../src/core/core-context.js';

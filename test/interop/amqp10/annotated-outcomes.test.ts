@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RELEASED } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { as, of, type Value } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
+import { as, of, type Value } from '../../../src/transport/amqp10/types/value.js';
 import { useServer } from '../../support/broker/server.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 

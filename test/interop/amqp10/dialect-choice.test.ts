@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { as, of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { as, of } from '../../../src/transport/amqp10/types/value.js';
 import { startServer, urlOf, type ConnectorName } from '../../support/broker/server.js';
 import { data, LinkClient, plainLogin } from '../../support/clients/amqp10-links.js';
 import type { WireOptions } from '../../support/clients/amqp10-wire.js';

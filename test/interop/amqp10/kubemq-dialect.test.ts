@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import rhea from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RELEASED } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { encodeMessage, type MessageParts } from '../../../src/connectors/kit/amqp10/message/build.js';
-import { as, NULL, of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
+import { as, NULL, of } from '../../../src/transport/amqp10/types/value.js';
 import { useServer } from '../../support/broker/server.js';
 import {
   data,

@@ -6,10 +6,10 @@ import { WebSocket } from 'ws';
 import { BodyBudget } from '../../../src/base/body-budget.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
-import { serveConnection } from '../../../src/connectors/kit/amqp10/connection.js';
-import { acceptWebSocket } from '../../../src/connectors/kit/amqp10/websocket.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../../src/connectors/kit/http/http-listener.js';
-import { TcpListener } from '../../../src/connectors/kit/net/tcp-listener.js';
+import { serveConnection } from '../../../src/transport/amqp10/connection.js';
+import { acceptWebSocket } from '../../../src/transport/amqp10/websocket.js';
+import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../../src/transport/http/http-listener.js';
+import { TcpListener } from '../../../src/transport/net/tcp-listener.js';
 import { QueueDialects } from '../../support/amqp10/queue-dialect.js';
 
 const host = '127.0.0.1';

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentLog, type Log } from '../../../src/base/log.js';
-import { RELEASED } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { of, type Value } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
+import { of, type Value } from '../../../src/transport/amqp10/types/value.js';
 import { useServer } from '../../support/broker/server.js';
 import { data, LinkClient, type Received } from '../../support/clients/amqp10-links.js';
 

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { declaredSchedules } from '../../../src/connectors/aws/scheduler/declared/schema.js';
-import { readWritten } from '../../../src/connectors/kit/files/conform.js';
-import { parseYaml } from '../../../src/connectors/kit/files/yaml.js';
+import { readWritten } from '../../../src/input/files/conform.js';
+import { parseYaml } from '../../../src/input/files/yaml.js';
 import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock } from '../../../src/base/clock.js';

@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { Terminal } from '../../../src/app/cli/output.js';
+import type { Terminal } from '../../../src/app/cli/terminal/output.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';

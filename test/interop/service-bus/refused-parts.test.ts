@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ACCEPTED, stateValue } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { NULL, of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { ACCEPTED, stateValue } from '../../../src/transport/amqp10/delivery-state.js';
+import { NULL, of } from '../../../src/transport/amqp10/types/value.js';
 import { useServer } from '../../support/broker/server.js';
 import { Namespace, ownServer } from './namespace.js';
 import { resultOf, text, WirePeer } from './wire-peer.js';

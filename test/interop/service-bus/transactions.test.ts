@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
-import { ACCEPTED } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { as, NULL, of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { ACCEPTED } from '../../../src/transport/amqp10/delivery-state.js';
+import { as, NULL, of } from '../../../src/transport/amqp10/types/value.js';
 import { useServer } from '../../support/broker/server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { HAS_TEST_API, Namespace, ownServer } from './namespace.js';

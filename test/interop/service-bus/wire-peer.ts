@@ -3,16 +3,16 @@ import {
   stateValue,
   type DeliveryState,
   type Outcome,
-} from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import { encodeMessage, type MessageParts } from '../../../src/connectors/kit/amqp10/message/build.js';
+} from '../../../src/transport/amqp10/delivery-state.js';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
 import {
   readBody,
   readFields,
   readHeader,
   readProperties,
-} from '../../../src/connectors/kit/amqp10/message/read.js';
-import { splitMessage } from '../../../src/connectors/kit/amqp10/message/sections.js';
-import { CODES, composite } from '../../../src/connectors/kit/amqp10/types/composite.js';
+} from '../../../src/transport/amqp10/message/read.js';
+import { splitMessage } from '../../../src/transport/amqp10/message/sections.js';
+import { CODES, composite } from '../../../src/transport/amqp10/types/composite.js';
 import {
   as,
   NULL,
@@ -21,7 +21,7 @@ import {
   uuidText,
   type FieldsInput,
   type Value,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.js';
 import {
   attachFields,
   WireClient,

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { encodeMessage } from '../../../src/connectors/kit/amqp10/message/build.js';
-import { of, type Value } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { encodeMessage } from '../../../src/transport/amqp10/message/build.js';
+import { of, type Value } from '../../../src/transport/amqp10/types/value.js';
 import type { Namespace } from './namespace.js';
 import { resultOf, text, WirePeer } from './wire-peer.js';
 

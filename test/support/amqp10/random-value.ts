@@ -4,7 +4,7 @@ import {
   uuidText,
   type ElementType,
   type Value,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.js';
 import type { Mutator } from '../../fuzz/mutator.js';
 
 const fixed = (m: Mutator, length: number): Buffer =>

@@ -2,8 +2,8 @@ import { BodyBudget } from '../../../src/base/body-budget.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
 import { nextTurn } from '../../../src/base/turn.js';
-import { serveConnection } from '../../../src/connectors/kit/amqp10/connection.js';
-import type { DeliveryState } from '../../../src/connectors/kit/amqp10/delivery-state.js';
+import { serveConnection } from '../../../src/transport/amqp10/connection.js';
+import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
 import type {
   AttachAnswer,
   Connection,
@@ -14,9 +14,9 @@ import type {
   Link,
   OutgoingDelivery,
   OutgoingLink,
-} from '../../../src/connectors/kit/amqp10/dialect.js';
-import type { Limits } from '../../../src/connectors/kit/amqp10/limits.js';
-import type { ErrorInfo } from '../../../src/connectors/kit/amqp10/types/errors.js';
+} from '../../../src/transport/amqp10/dialect.js';
+import type { Limits } from '../../../src/transport/amqp10/limits.js';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
 import { attachFields, WireClient, type WireAttach } from '../clients/amqp10-wire.js';
 import { MemoryStream } from './memory-stream.js';
 

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { ACCEPTED, type DeliveryState } from '../../../src/connectors/kit/amqp10/delivery-state.js';
-import type { AttachRequest, Terminus } from '../../../src/connectors/kit/amqp10/dialect.js';
-import { readAttach, terminusValue } from '../../../src/connectors/kit/amqp10/frames/performatives.js';
-import { encodeMessage, type MessageParts } from '../../../src/connectors/kit/amqp10/message/build.js';
+import { ACCEPTED, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
+import type { AttachRequest, Terminus } from '../../../src/transport/amqp10/dialect.js';
+import { readAttach, terminusValue } from '../../../src/transport/amqp10/frames/performatives.js';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
 import {
   readBody,
   readFields,
   readHeader,
   readProperties,
-} from '../../../src/connectors/kit/amqp10/message/read.js';
-import { splitMessage } from '../../../src/connectors/kit/amqp10/message/sections.js';
-import { CODES } from '../../../src/connectors/kit/amqp10/types/composite.js';
-import type { ErrorInfo } from '../../../src/connectors/kit/amqp10/types/errors.js';
+} from '../../../src/transport/amqp10/message/read.js';
+import { splitMessage } from '../../../src/transport/amqp10/message/sections.js';
+import { CODES } from '../../../src/transport/amqp10/types/composite.js';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
 import {
   as,
   NULL,
@@ -21,7 +21,7 @@ import {
   optional,
   type FieldsInput,
   type Value,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.js';
 import { WireClient, type WireFrame, type WireOptions } from './amqp10-wire.js';
 
 export interface LinkOptions extends Terminus {

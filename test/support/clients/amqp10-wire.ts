@@ -1,19 +1,15 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import {
-  ACCEPTED,
-  readError,
-  type DeliveryState,
-} from '../../../src/connectors/kit/amqp10/delivery-state.js';
+import { ACCEPTED, readError, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
 import {
   AMQP_HEADER,
   FRAME_TYPES,
   FrameReader,
   SASL_HEADER,
-} from '../../../src/connectors/kit/amqp10/frames/frame-reader.js';
-import { Output } from '../../../src/connectors/kit/amqp10/frames/output.js';
-import { performative } from '../../../src/connectors/kit/amqp10/frames/performatives.js';
+} from '../../../src/transport/amqp10/frames/frame-reader.js';
+import { Output } from '../../../src/transport/amqp10/frames/output.js';
+import { performative } from '../../../src/transport/amqp10/frames/performatives.js';
 import {
   FieldReader,
   readDisposition,
@@ -23,12 +19,12 @@ import {
   type Flow,
   type LinkFlow,
   type Transfer,
-} from '../../../src/connectors/kit/amqp10/frames/traffic.js';
-import { readDescriptor } from '../../../src/connectors/kit/amqp10/message/sections.js';
-import { CODES, Composite } from '../../../src/connectors/kit/amqp10/types/composite.js';
-import { Decoder } from '../../../src/connectors/kit/amqp10/types/decoder.js';
-import { encodeValue } from '../../../src/connectors/kit/amqp10/types/encoder.js';
-import type { ErrorInfo } from '../../../src/connectors/kit/amqp10/types/errors.js';
+} from '../../../src/transport/amqp10/frames/traffic.js';
+import { readDescriptor } from '../../../src/transport/amqp10/message/sections.js';
+import { CODES, Composite } from '../../../src/transport/amqp10/types/composite.js';
+import { Decoder } from '../../../src/transport/amqp10/types/decoder.js';
+import { encodeValue } from '../../../src/transport/amqp10/types/encoder.js';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
 import {
   as,
   NULL,
@@ -36,7 +32,7 @@ import {
   optional,
   type FieldsInput,
   type Value,
-} from '../../../src/connectors/kit/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.js';
 
 type FrameName = keyof typeof CODES;
 

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { plannedListeners } from '../../../src/app/serving/listeners.js';
 import { readConfig } from '../../../src/app/read-config.js';
 import { SETTINGS, type Config } from '../../../src/app/settings.js';
-import type { TlsSource } from '../../../src/connectors/kit/net/tls-gate.js';
+import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
 
 /** Variables that the program reads although they are not settings. */
 const OTHER_VARIABLES = ['POLYMQ_CONFIG', 'POLYMQ_API'];

@@ -5,8 +5,8 @@ import {
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../../../src/connectors/kit/schemas/settings.js';
-import { filledText, structure } from '../../../src/connectors/kit/schemas/shapes.js';
+} from '../../../src/input/schemas/settings.js';
+import { filledText, structure } from '../../../src/input/schemas/shapes.js';
 
 export const DEFAULT_PORT = 7311;
 

@@ -6,7 +6,7 @@ import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { MovableClock } from '../../../src/base/movable-clock.js';
 import { assign } from '../../../src/cluster/partitions/assignment.js';
-import { of } from '../../../src/connectors/kit/amqp10/types/value.js';
+import { of } from '../../../src/transport/amqp10/types/value.js';
 import { WirePeer } from '../../interop/service-bus/wire-peer.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { EXIT } from '../../../src/app/cli/output.js';
+import { EXIT } from '../../../src/app/cli/terminal/output.js';
 import { deployedConfig } from '../../support/deploy/deployed-settings.js';
 import { program } from '../../support/harness/foreign.js';
 

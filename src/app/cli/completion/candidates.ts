@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import type { Terminal } from '../output.js';
+import type { Terminal } from '../terminal/output.js';
 import { valuesOf, type Candidate, type Completion, type Slot } from './values.js';
 
 /** How far the words before the cursor have come. */

@@ -1,6 +1,6 @@
 import { Argument, type Command } from 'commander';
 import { escapeLine } from '../../../base/terminal-text.js';
-import type { Terminal } from '../output.js';
+import type { Terminal } from '../terminal/output.js';
 import { candidatesFor } from './candidates.js';
 import { SCRIPTS, type Shell } from './scripts.js';
 import { quoteForBash, splitLine } from './shell-words.js';

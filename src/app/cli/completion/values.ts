@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
 import type { ProtocolDescription } from '../../../connectors/kit/presentation.js';
-import { ApiClient, withQuery } from '../api-client.js';
-import { CommandFailure, type Terminal } from '../output.js';
+import { ApiClient, withQuery } from '../client/api-client.js';
+import { CommandFailure, type Terminal } from '../terminal/output.js';
 
 /** How long a press of Tab waits for the broker. */
 export const BROKER_WAIT_MS = 1_500;

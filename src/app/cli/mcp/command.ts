@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { addApi, ApiClient } from '../api-client.js';
-import type { Terminal } from '../output.js';
+import { addApi, ApiClient } from '../client/api-client.js';
+import type { Terminal } from '../terminal/output.js';
 
 /** `polymq mcp`. */
 export function mcpCommand(program: Command, terminal: Terminal): void {

@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { inPath, withQuery } from '../api-client.js';
-import { CommandFailure, EXIT } from '../output.js';
-import { pathOf } from '../resources.js';
-import { describeChannel } from '../warnings.js';
+import { inPath, withQuery } from '../client/api-client.js';
+import { CommandFailure, EXIT } from '../terminal/output.js';
+import { pathOf } from '../resources/resources.js';
+import { describeChannel } from '../broker/warnings.js';
 import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.js';
 import { searchQueue } from './queue-search.js';
 import { topicRecords } from './topic-records.js';

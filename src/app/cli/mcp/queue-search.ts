@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { inPath } from '../api-client.js';
+import { inPath } from '../client/api-client.js';
 import { anyAnswer, type ToolContext } from './tool.js';
 
 /** One request examines a limited part of a queue. A call makes at most this many, and then returns its cursor. */

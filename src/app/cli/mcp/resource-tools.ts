@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { SORT_KEYS } from '../../../ops/resources/types.js';
-import { withQuery } from '../api-client.js';
-import { CommandFailure, EXIT } from '../output.js';
-import { kindsAnswer } from '../resource-output.js';
-import { pathOf } from '../resources.js';
+import { withQuery } from '../client/api-client.js';
+import { CommandFailure, EXIT } from '../terminal/output.js';
+import { kindsAnswer } from '../resources/resource-output.js';
+import { pathOf } from '../resources/resources.js';
 import { maxItems, offset, optionalText, resource, whole } from './inputs.js';
 import { dataResult } from './results.js';
 import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.js';

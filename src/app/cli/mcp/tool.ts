@@ -7,8 +7,8 @@ import type {
 import { toStandardJsonSchema } from '@valibot/to-json-schema';
 import * as v from 'valibot';
 import type { Clock } from '../../../base/clock.js';
-import { ApiRefusal, type ApiClient } from '../api-client.js';
-import { CommandFailure } from '../output.js';
+import { ApiRefusal, type ApiClient } from '../client/api-client.js';
+import { CommandFailure } from '../terminal/output.js';
 import { dataResult } from './results.js';
 
 export interface ToolContext {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { recordsPath } from '../records.js';
-import type { NamedTopic } from '../warnings.js';
+import { recordsPath } from '../messages/records.js';
+import type { NamedTopic } from '../broker/warnings.js';
 import { dataResult } from './results.js';
 import { anyAnswer, type ToolContext } from './tool.js';
 

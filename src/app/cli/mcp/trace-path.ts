@@ -1,4 +1,4 @@
-import { withQuery } from '../api-client.js';
+import { withQuery } from '../client/api-client.js';
 
 type Pairs = Readonly<Record<string, string>> | undefined;
 

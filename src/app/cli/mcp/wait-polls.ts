@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { globMatcher } from '../../../base/glob.js';
 import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { inPath } from '../api-client.js';
+import { inPath } from '../client/api-client.js';
 import { searchQueue } from './queue-search.js';
 import type { ToolContext } from './tool.js';
 import { tracePath } from './trace-path.js';

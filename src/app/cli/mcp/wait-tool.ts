@@ -1,8 +1,8 @@
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import * as v from 'valibot';
 import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.js';
-import { ApiRefusal } from '../api-client.js';
-import { CommandFailure, EXIT } from '../output.js';
+import { ApiRefusal } from '../client/api-client.js';
+import { CommandFailure, EXIT } from '../terminal/output.js';
 import { optionalText, segment, texts, whole } from './inputs.js';
 import { dataResult } from './results.js';
 import { anyAnswer, READ_ONLY, tool, type ToolContext } from './tool.js';

@@ -1,8 +1,8 @@
 import type { ToolAnnotations } from '@modelcontextprotocol/server';
 import * as v from 'valibot';
-import { inPath } from '../api-client.js';
-import { CommandFailure, EXIT } from '../output.js';
-import { pathOf } from '../resources.js';
+import { inPath } from '../client/api-client.js';
+import { CommandFailure, EXIT } from '../terminal/output.js';
+import { pathOf } from '../resources/resources.js';
 import { filter, flag, kind, optionalText, outgoing, queue, resource, whole } from './inputs.js';
 import { dataResult } from './results.js';
 import { anyAnswer, tool, type Tool } from './tool.js';

@@ -4,11 +4,11 @@ import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
 import { Document } from 'yaml';
-import { escapeVariables } from '../../../connectors/kit/files/variables.js';
+import { escapeVariables } from '../../../input/files/variables.js';
 import { issueSecret } from '../../../ops/security/users/verifier.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
 import { CONNECTOR_SWITCHES } from '../../settings.js';
-import { CommandFailure, EXIT, type Terminal } from '../output.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { createServerCertificate } from './certificates.js';
 
 const ADMINISTRATOR = 'admin';

@@ -4,11 +4,11 @@ import { ACCESSES } from '../../../core/access/resource.js';
 import type { Json } from '../../../ops/api/responses/json.js';
 import { userName, type Rights } from '../../../ops/config/users.js';
 import { issueSecret, type IssuedSecret } from '../../../ops/security/users/verifier.js';
-import { addApi, ApiClient, inPath } from '../api-client.js';
-import { repeated } from '../import-options.js';
-import { CommandFailure, EXIT, type Terminal } from '../output.js';
-import { responses } from '../response-fields.js';
-import { table } from '../table.js';
+import { addApi, ApiClient, inPath } from '../client/api-client.js';
+import { repeated } from '../broker/import-options.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { responses } from '../client/response-fields.js';
+import { table } from '../terminal/table.js';
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
 

@@ -8,10 +8,10 @@ import {
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import { FASTIFY_OPTIONS } from '../../../connectors/kit/api/fastify.js';
-import { ApiListener, lazyApp } from '../../../connectors/kit/api/listener.js';
-import { ForwardedSocket } from '../../../connectors/kit/net/forwarded-socket.js';
-import { isSecure, peerNameOf } from '../../../connectors/kit/net/tls-gate.js';
+import { FASTIFY_OPTIONS } from '../../../transport/api/fastify.js';
+import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
+import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { kindOfGet } from '../../../ops/api/browser-guard.js';
 import type { Metrics } from '../../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
-import type { ForwardedSocket } from '../../../connectors/kit/net/forwarded-socket.js';
+import type { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
 
 /** How long the leader may take to process the last bytes of a client that has disconnected. */
 const LINGER_MS = 5_000;

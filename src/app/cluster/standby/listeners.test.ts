@@ -8,7 +8,7 @@ import { silentLog } from '../../../base/log.js';
 import { ForwardedConnections } from '../../../cluster/connections.js';
 import type { Coordinator } from '../../../cluster/contract.js';
 import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
-import { ForwardedSocket } from '../../../connectors/kit/net/forwarded-socket.js';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
 import { MemoryBus } from '../../../../test/support/cluster/memory-bus.js';
 import { configFrom } from '../../read-config.js';
 import { StandbyListeners } from './listeners.js';

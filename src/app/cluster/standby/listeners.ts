@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import type { ConnectionHead } from '../../../cluster/connections.js';
 import type { Address } from '../../../connectors/kit/connector.js';
-import { ForwardedSocket } from '../../../connectors/kit/net/forwarded-socket.js';
-import { listenOrYield } from '../../../connectors/kit/net/listener-plan.js';
-import { TcpListener, type PeerConnection } from '../../../connectors/kit/net/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../../connectors/kit/net/tls-gate.js';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
+import { listenOrYield } from '../../../transport/net/listener-plan.js';
+import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { BrokerError } from '../../../core/errors.js';
 import { plannedListeners, type PlannedListener } from '../../serving/listeners.js';
 import { StandbyApi } from './api.js';

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { ForwardedConnections } from '../../../cluster/connections.js';
 import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
-import type { TlsSource } from '../../../connectors/kit/net/tls-gate.js';
+import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import type { ClusterStatus } from '../../../ops/cluster-status.js';
 import type { Config } from '../../settings.js';
 

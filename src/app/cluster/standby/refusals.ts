@@ -3,11 +3,11 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { TryAgain } from '../../../connectors/kit/descriptor.js';
-import { statusOnly } from '../../../connectors/kit/grpc/header-blocks.js';
-import { status } from '../../../connectors/kit/grpc/status-codes.js';
-import { Http2Connection } from '../../../connectors/kit/http2/connection.js';
-import { HTTP2_LIMITS } from '../../../connectors/kit/http2/limits.js';
-import { PrefaceReader } from '../../../connectors/kit/http2/preface.js';
+import { statusOnly } from '../../../transport/grpc/header-blocks.js';
+import { status } from '../../../transport/grpc/status-codes.js';
+import { Http2Connection } from '../../../transport/http2/connection.js';
+import { HTTP2_LIMITS } from '../../../transport/http2/limits.js';
+import { PrefaceReader } from '../../../transport/http2/preface.js';
 
 /** The error that clients get while the cluster has no leader. */
 export const NO_LEADER =

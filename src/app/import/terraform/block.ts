@@ -1,4 +1,4 @@
-import type { ExpansionBudget } from '../../../connectors/kit/files/expansion.js';
+import type { ExpansionBudget } from '../../../input/files/expansion.js';
 import { NotKnown, notKnown } from '../../../connectors/kit/not-known.js';
 import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.js';
 import { EvaluationError, isList, known, listOf, mapOf, textOf, toPlain, type Value } from './values.js';

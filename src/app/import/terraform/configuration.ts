@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import type { ExpansionBudget } from '../../../connectors/kit/files/expansion.js';
-import { FileError } from '../../../connectors/kit/files/read-file.js';
+import type { ExpansionBudget } from '../../../input/files/expansion.js';
+import { FileError } from '../../../input/files/read-file.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
 import type { Instance } from './block.js';
 import { Evaluator, placeOf } from './evaluator.js';

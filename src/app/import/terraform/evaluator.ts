@@ -1,5 +1,5 @@
-import { ExpansionBudget } from '../../../connectors/kit/files/expansion.js';
-import { ContentError } from '../../../connectors/kit/files/problem.js';
+import { ExpansionBudget } from '../../../input/files/expansion.js';
+import { ContentError } from '../../../input/files/problem.js';
 import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.js';
 import { callFunction } from './functions/index.js';
 import { SPLAT_ITEM, type Expression, type ForExpression } from './syntax/expression.js';

@@ -1,5 +1,5 @@
 import type { ImportedFile, ImportOptions } from '../../../connectors/kit/importer.js';
-import type { Table } from '../../../connectors/kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
 import type { TerraformProject } from '../../../connectors/kit/terraform.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { FileError, readTextFile } from '../../../connectors/kit/files/read-file.js';
+import { FileError, readTextFile } from '../../../input/files/read-file.js';
 import { placeOf } from './evaluator.js';
 import { VARIABLES_FILE } from './file-names.js';
 import { JsonBody } from './syntax/json-body.js';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, posix } from 'node:path';
-import { tryJson } from '../../../connectors/kit/files/json.js';
-import { readTextFile } from '../../../connectors/kit/files/read-file.js';
-import { isTable, type Table } from '../../../connectors/kit/schemas/read.js';
+import { tryJson } from '../../../input/files/json.js';
+import { readTextFile } from '../../../input/files/read-file.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { notKnown } from '../../../connectors/kit/not-known.js';
 import type { Evaluator } from './evaluator.js';
 import { CONFIGURATION_FILE, filesOf } from './file-names.js';

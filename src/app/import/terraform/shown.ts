@@ -1,5 +1,5 @@
-import { ExpansionBudget } from '../../../connectors/kit/files/expansion.js';
-import { isTable, type Table } from '../../../connectors/kit/schemas/read.js';
+import { ExpansionBudget } from '../../../input/files/expansion.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { NotKnown } from '../../../connectors/kit/not-known.js';
 import { argumentsOf, type Arguments, type Instance } from './block.js';
 import { Memo } from './body-arguments.js';

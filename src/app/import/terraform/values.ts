@@ -1,5 +1,5 @@
-import { checkNesting, type ExpansionBudget } from '../../../connectors/kit/files/expansion.js';
-import { isTable } from '../../../connectors/kit/schemas/read.js';
+import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.js';
+import { isTable } from '../../../input/schemas/read.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
 
 /** A value of Terraform's language. A collection may hold NotKnown, which is thrown when that item is used. */

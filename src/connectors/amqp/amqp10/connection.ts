@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { joinedSockets } from '../../kit/net/shared-port.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
+import { joinedSockets } from '../../../transport/net/shared-port.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { ConnectionContext } from '../connection/context.js';
 
 /** An AMQP 1.0 connection. The dialect's code is loaded with the first one. */

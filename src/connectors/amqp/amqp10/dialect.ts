@@ -1,13 +1,20 @@
 import type { Socket } from 'node:net';
-import { serveConnection } from '../../kit/amqp10/connection.js';
-import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../../kit/amqp10/dialect.js';
-import { LIMITS_BEFORE_LOGIN, type Limits } from '../../kit/amqp10/limits.js';
-import { RequestNodes } from '../../kit/amqp10/request-nodes.js';
-import { readPlain } from '../../kit/amqp10/sasl.js';
-import { openAnswerOf } from '../../kit/amqp10/sharing/greeting.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
-import { peerNameOf } from '../../kit/net/tls-gate.js';
+import { serveConnection } from '../../../transport/amqp10/connection.js';
+import type {
+  Connection,
+  Dialect,
+  Link,
+  OpenAnswer,
+  OpenRequest,
+  Sasl,
+} from '../../../transport/amqp10/dialect.js';
+import { LIMITS_BEFORE_LOGIN, type Limits } from '../../../transport/amqp10/limits.js';
+import { RequestNodes } from '../../../transport/amqp10/request-nodes.js';
+import { readPlain } from '../../../transport/amqp10/sasl.js';
+import { openAnswerOf } from '../../../transport/amqp10/sharing/greeting.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import type { Credentials } from '../access/access-policy.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -20,7 +27,7 @@ import { attachConsumer } from './links/consumer-link.js';
 import { attachPublisher } from './links/publisher-link.js';
 import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.js';
 import { tableOf } from './messages/field-values.js';
-import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
 
 /** As in RabbitMQ, a client without credentials is this user, with this password. */

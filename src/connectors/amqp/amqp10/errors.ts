@@ -1,5 +1,5 @@
-import type { Link } from '../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
+import type { Link } from '../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import type { TranslatedConnection } from '../translated/connection.js';
 import type { ReplyCode, ReplyError } from '../wire/reply.js';

@@ -1,8 +1,8 @@
-import { peerAddress, type ClientConnection } from '../../kit/net/client-connection.js';
+import { peerAddress, type ClientConnection } from '../../../transport/net/client-connection.js';
 import { fieldToJson } from '../mapping/json-headers.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';
-import { channelsOf } from '../../kit/net/consumer-connection.js';
+import { channelsOf } from '../../../transport/net/consumer-connection.js';
 
 /** The connections that have completed their handshake, for the admin API. */
 export function* clientConnections({ connections }: ConnectionContext): Iterable<ClientConnection> {

@@ -1,4 +1,4 @@
-import type { ClientTexts } from '../../kit/net/consumer-connection.js';
+import type { ClientTexts } from '../../../transport/net/consumer-connection.js';
 import { fieldToJson } from '../mapping/json-headers.js';
 import type { FieldTable } from '../wire/field-table.js';
 

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../kit/net/tls-gate.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import type { CommandSink, PublishMethod } from '../wire/command-reader.js';
@@ -27,9 +27,9 @@ import { Outbound } from './outbound.js';
 import type { PeerSocket } from './peer-socket.js';
 import { ProtocolHeader } from './protocol-header.js';
 import { ReadGate } from './read-gate.js';
-import { peerAddress } from '../../kit/net/client-connection.js';
+import { peerAddress } from '../../../transport/net/client-connection.js';
 import type { OversizeContent } from '../wire/command-reader.js';
-import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */

@@ -6,7 +6,7 @@ import type { Placement } from '../../../core/ports/placement.js';
 import type { BodyBudget } from '../../../base/body-budget.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { Clients } from '../../kit/access/clients.js';
-import type { TlsSource } from '../../kit/net/tls-gate.js';
+import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import type { AccessPolicy } from '../access/access-policy.js';
 import type { Limits } from '../access/limits.js';
 import type { DirectReplies } from '../channel/direct-replies.js';

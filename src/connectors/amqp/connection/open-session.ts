@@ -34,8 +34,8 @@ import { Settlements } from './settlements.js';
 import { FaultyPublisher } from './faulty-publisher.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import { connectionId } from '../../kit/net/client-connection.js';
-import { describeConnection } from '../../kit/net/consumer-connection.js';
+import { connectionId } from '../../../transport/net/client-connection.js';
+import { describeConnection } from '../../../transport/net/consumer-connection.js';
 import { clientTextsOf } from './client-texts.js';
 import type { Clients } from '../../kit/access/clients.js';
 

@@ -1,7 +1,7 @@
 import { withLongIntegers } from '../../../base/exact-json.js';
-import { ContentError } from '../../kit/files/problem.js';
+import { ContentError } from '../../../input/files/problem.js';
 import type { ImportedFile, Importer } from '../../kit/importer.js';
-import { isTable, readShape, type Table } from '../../kit/schemas/read.js';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
 import { readDefinitions } from '../management/definitions/definitions-file.js';
 import { isPluginType } from '../management/definitions/definitions-import.js';
 import { HttpError } from '../management/http-error.js';

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
-import { declarationsSetting, listSetting } from '../../kit/schemas/settings.js';
-import { filledText, oneOf, structure, tableOf } from '../../kit/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
+import { declarationsSetting, listSetting } from '../../../input/schemas/settings.js';
+import { filledText, oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
 
 /** Like RabbitMQ, the broker accepts arguments that it does not know, so a misspelt one is only a warning. */
 const argumentsWith = (fields: Readonly<Record<string, Form>>): Form => ({

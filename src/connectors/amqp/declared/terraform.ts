@@ -1,8 +1,8 @@
 import { keepNumberText, withLongIntegers } from '../../../base/exact-json.js';
-import { tryJson } from '../../kit/files/json.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asNumber } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { tryJson } from '../../../input/files/json.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asNumber } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
 import { notKnown } from '../../kit/not-known.js';
 import type { TerraformBlock, TerraformMapping, TerraformResource } from '../../kit/terraform.js';

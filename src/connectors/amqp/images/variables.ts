@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
-import { asBoolean } from '../../kit/files/scalars.js';
-import type { Environment } from '../../kit/files/variables.js';
+import { asBoolean } from '../../../input/files/scalars.js';
+import type { Environment } from '../../../input/files/variables.js';
 import type { ForeignReader, ForeignValue } from '../../kit/foreign-settings.js';
 import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.js';
 

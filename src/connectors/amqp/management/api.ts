@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import type { Identity } from '../access/access-policy.js';
 import type { LocalAccess } from '../access/local-access.js';
 import { recount } from '../channel/remote-queue.js';

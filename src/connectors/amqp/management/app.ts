@@ -6,14 +6,14 @@ import {
   type FastifyRequest,
 } from 'fastify';
 import { BrokerError } from '../../../core/errors.js';
-import { countRequestBodies } from '../../kit/api/body-budget.js';
-import { FASTIFY_OPTIONS } from '../../kit/api/fastify.js';
+import { countRequestBodies } from '../../../transport/api/body-budget.js';
+import { FASTIFY_OPTIONS } from '../../../transport/api/fastify.js';
 import { allRoutes } from './routes/index.js';
 import type { Api } from './api.js';
 import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
 import { parseBody } from './json-input.js';
 import type { ApiAnswer, ApiCall, Route } from './routes/route.js';
-import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 
 /** Definitions files and messages come as one body. */
 const BODY_BYTES_MAX = 128 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isSecure } from '../../kit/net/tls-gate.js';
+import { isSecure } from '../../../transport/net/tls-gate.js';
 
 /** Only such a name is written into the page. */
 const HOST_NAME = /^([\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;

@@ -3,7 +3,7 @@ import { parseExactJson } from '../../../base/exact-json.js';
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
 import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject, tryParseJson } from '../../../base/json.js';
-import { readShape, type Table } from '../../kit/schemas/read.js';
+import { readShape, type Table } from '../../../input/schemas/read.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { badRequest } from './http-error.js';
 

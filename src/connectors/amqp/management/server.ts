@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring';
-import { ApiListener, lazyApp } from '../../kit/api/listener.js';
-import type { GetKind } from '../../kit/browser-guard/guard.js';
+import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
+import type { GetKind } from '../../../transport/browser-guard/guard.js';
 import type { Api } from './api.js';
 import { isHomePage, sendHomePage } from './home-page.js';
 

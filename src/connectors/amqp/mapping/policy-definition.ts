@@ -1,4 +1,4 @@
-import { closestName } from '../../kit/files/suggest.js';
+import { closestName } from '../../../input/files/suggest.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
 import { isArgumentOf } from './queue-type.js';

@@ -1,5 +1,5 @@
 import { Socket } from 'node:net';
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { tableFromJson } from '../mapping/json-headers.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { isObject } from '../../../base/json.js';
-import { readShape, type Table } from '../../kit/schemas/read.js';
+import { readShape, type Table } from '../../../input/schemas/read.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import type { Properties } from '../wire/properties.js';
 import { SHOVEL_LIMITS } from './limits.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 
 /** The registry kind. A release without shovels keeps these entries and does not run them. */
 export const SHOVEL_KIND = 'amqp.shovel';

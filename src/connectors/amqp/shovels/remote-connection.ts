@@ -2,8 +2,8 @@ import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { connect, credentials, type ChannelModel } from 'amqplib';
-import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import { allowedLookup } from '../../kit/outgoing/allowed-lookup.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
+import { allowedLookup } from '../../../transport/outgoing/allowed-lookup.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import type { RemoteBroker } from './uri.js';
 

@@ -1,6 +1,6 @@
 import type { ChannelModel, ConfirmChannel, Message } from 'amqplib';
 import type { Clock } from '../../../base/clock.js';
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import { keepPropertiesRaw, messageOf, publishRaw } from './raw-properties.js';

@@ -14,7 +14,7 @@ import {
   type ResourceLink,
   type ResourceOperations,
 } from '../../kit/resources/resources.js';
-import { filledText, structure, tableOf } from '../../kit/schemas/shapes.js';
+import { filledText, structure, tableOf } from '../../../input/schemas/shapes.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { resourceKey } from '../topology/records.js';
 import { putShovel, removeShovel } from './changes.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 
 export interface ShovelMessage {
   readonly exchange: string;

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { pause } from '../../kit/delivery/pause.js';
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { channelOf } from '../access/connector-access.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { propertiesByName } from '../mapping/neutral-view.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 
 /** Stands for a password wherever a URI is shown. */
 export const HIDDEN = '****';

@@ -8,8 +8,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../kit/schemas/settings.js';
-import { filledText } from '../../kit/schemas/shapes.js';
+} from '../../../input/schemas/settings.js';
+import { filledText } from '../../../input/schemas/shapes.js';
 
 const DEFAULT_PORTS = { plain: 61_613, tls: 61_614, webSocket: 15_674 } as const;
 

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { BodyClaim } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
-import { peerNameOf } from '../../kit/net/tls-gate.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ContentBudget, type BudgetedLine } from '../connection/content-budget.js';
 import type { PeerSocket } from '../connection/peer-socket.js';
@@ -20,7 +20,7 @@ import { refusalOf } from './refusals.js';
 import { StompSession } from './session.js';
 import { FrameParser } from './wire/frame-parser.js';
 import type { Frame } from './wire/frame.js';
-import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 
 export interface StompLine {
   readonly listener: string;

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { isLoopbackHost } from '../../kit/net/loopback.js';
+import { isLoopbackHost } from '../../../transport/net/loopback.js';
 import type { Credentials } from '../access/access-policy.js';
 import type { Login } from '../translated/connection.js';
 import { stringField } from '../wire/field-table.js';

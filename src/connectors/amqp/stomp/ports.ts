@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Address, ConnectorContext } from '../../kit/connector.js';
-import { listenOrYield, type ListenerPlan } from '../../kit/net/listener-plan.js';
-import { TcpListener, type PeerConnection } from '../../kit/net/tcp-listener.js';
+import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
+import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { StompConfig } from './config.js';
 

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
-import { browserGuard } from '../../kit/browser-guard/guard.js';
-import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../kit/http/http-listener.js';
-import { Http1Server } from '../../kit/http1/server.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
-import { WebSocketStream } from '../../kit/net/web-socket-stream.js';
+import { budgetWebSocket } from '../../../transport/bodies/web-socket-budget.js';
+import { browserGuard } from '../../../transport/browser-guard/guard.js';
+import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../../transport/http/http-listener.js';
+import { Http1Server } from '../../../transport/http1/server.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { WebSocketStream } from '../../../transport/net/web-socket-stream.js';
 import { webSockets } from '../../kit/on-demand.js';
 import { STOMP_LIMITS } from './config.js';
 import { StompConnection } from './connection.js';

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { peerAddress } from '../../kit/net/client-connection.js';
-import { isSecure } from '../../kit/net/tls-gate.js';
+import { peerAddress } from '../../../transport/net/client-connection.js';
+import { isSecure } from '../../../transport/net/tls-gate.js';
 import type { Identity } from '../access/access-policy.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';

@@ -1,14 +1,14 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
-import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
-import { browserGuard } from '../../kit/browser-guard/guard.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../kit/http/http-listener.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
+import { budgetWebSocket } from '../../../transport/bodies/web-socket-budget.js';
+import { browserGuard } from '../../../transport/browser-guard/guard.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../../transport/http/http-listener.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { PeerSocket } from '../connection/peer-socket.js';
-import { WebSocketStream } from '../../kit/net/web-socket-stream.js';
+import { WebSocketStream } from '../../../transport/net/web-socket-stream.js';
 
 /** The name of AMQP 0-9-1 among WebSocket subprotocols. */
 const SUBPROTOCOL = 'amqp';

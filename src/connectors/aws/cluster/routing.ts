@@ -2,13 +2,13 @@ import { within } from '../../../base/within.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import { Forwarder } from '../../kit/forwarding/forwarder.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
 import type { Service } from '../errors.js';
 import { queueChannel } from '../names.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { routeOf, type Route } from './routes.js';
-import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../transport/net/consumer-connection.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { stringifyExactJson } from '../../../base/exact-json.js';
-import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../kit/files/form.js';
-import { declarationsSetting } from '../../kit/schemas/settings.js';
-import { filledText, httpUrl, structure, tableOf, whole } from '../../kit/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
+import { declarationsSetting } from '../../../input/schemas/settings.js';
+import { filledText, httpUrl, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
 import { accountIdText, regionText } from '../namespaces/schema.js';
 import { QUEUE_ATTRIBUTES_BY_NAME, type QueueAttribute } from '../sqs/queues/queue-attribute-table.js';
 

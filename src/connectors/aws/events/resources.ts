@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import { endpointName } from '../../kit/outgoing/post-events.js';
+import { endpointName } from '../../../transport/outgoing/post-events.js';
 import {
   linkTo,
   registryCollection,

@@ -1,7 +1,7 @@
 import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
 import { tryParseJson } from '../../../base/json.js';
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/schemas/read.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { QUEUE_ATTRIBUTES_BY_NAME } from '../sqs/queues/queue-attribute-table.js';
 import { AwsError } from '../wire/error.js';
 

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { tryParseObject } from '../../../base/json.js';
-import { readTextFile } from '../../kit/files/read-file.js';
-import { asText } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/schemas/read.js';
+import { readTextFile } from '../../../input/files/read-file.js';
+import { asText } from '../../../input/files/scalars.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { tableOf } from './intrinsics.js';
 
 /** Levels of stages inside stages. */

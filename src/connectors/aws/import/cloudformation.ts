@@ -1,7 +1,7 @@
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import { closestName, didYouMean } from '../../kit/files/suggest.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import { closestName, didYouMean } from '../../../input/files/suggest.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.js';
 import { filterCriteriaOf } from './filters.js';

@@ -1,8 +1,8 @@
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asText } from '../../kit/files/scalars.js';
-import { didYouMean, likelyName } from '../../kit/files/suggest.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asText } from '../../../input/files/scalars.js';
+import { didYouMean, likelyName } from '../../../input/files/suggest.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { parseHocon } from './hocon.js';
 import { redrivePolicy, type Plan } from './plan.js';

@@ -1,5 +1,5 @@
-import { asBoolean, asText } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/schemas/read.js';
+import { asBoolean, asText } from '../../../input/files/scalars.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { listOf, nameProperty, tableOf, unresolved } from './intrinsics.js';
 import type { StackReader } from './stack-reader.js';
 

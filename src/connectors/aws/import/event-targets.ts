@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { stringifyExactJson } from '../../../base/exact-json.js';
-import { asNumber, asText } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/schemas/read.js';
+import { asNumber, asText } from '../../../input/files/scalars.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { awsConfigSchema, type AwsConfig } from '../config.js';
 import { destinationOf } from '../events/targets/target.js';
 import { listOf, tableOf } from './intrinsics.js';

@@ -1,6 +1,6 @@
 import { stringifyExactJson } from '../../../base/exact-json.js';
-import { asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { listOf, tableOf, unresolved } from './intrinsics.js';
 
 /** Whether a key holds a filter or its scope, however it is spelt and wherever it stands. */

@@ -1,8 +1,8 @@
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import { didYouMean, likelyName } from '../../kit/files/suggest.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import { didYouMean, likelyName } from '../../../input/files/suggest.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { typedAttributes } from './attributes.js';
 import { lostFilterKey, unfiltered } from './filters.js';
 import { nameInArn, redrivePolicy, type Plan } from './plan.js';

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
-import { checkNesting, type ExpansionBudget } from '../../kit/files/expansion.js';
-import { ContentError } from '../../kit/files/problem.js';
+import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.js';
+import { ContentError } from '../../../input/files/problem.js';
 
 /** The cost of resolving one node of the syntax tree, apart from copying its value. */
 const NODE_STEPS = 10;

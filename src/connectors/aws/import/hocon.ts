@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, extname, resolve } from 'node:path';
-import { ExpansionBudget } from '../../kit/files/expansion.js';
-import { ContentError, pastingError } from '../../kit/files/problem.js';
-import { readTextFile } from '../../kit/files/read-file.js';
-import type { Environment } from '../../kit/files/variables.js';
+import { ExpansionBudget } from '../../../input/files/expansion.js';
+import { ContentError, pastingError } from '../../../input/files/problem.js';
+import { readTextFile } from '../../../input/files/read-file.js';
+import type { Environment } from '../../../input/files/variables.js';
 import type { ForeignFile } from '../../kit/importer.js';
 import { boundHoconNodes } from './hocon-limits.js';
 

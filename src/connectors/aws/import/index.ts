@@ -1,4 +1,4 @@
-import { ContentError } from '../../kit/files/problem.js';
+import { ContentError } from '../../../input/files/problem.js';
 import type { ForeignFile, Importer } from '../../kit/importer.js';
 import { importStack } from './cloudformation.js';
 import { importElasticMq, isElasticMq } from './elasticmq.js';

@@ -1,9 +1,9 @@
 import { stringifyExactJson } from '../../../base/exact-json.js';
-import { ExpansionBudget } from '../../kit/files/expansion.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
+import { ExpansionBudget } from '../../../input/files/expansion.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
 
 export const QUEUE = 'AWS::SQS::Queue';

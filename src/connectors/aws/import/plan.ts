@@ -1,7 +1,7 @@
-import { asNumber, asText } from '../../kit/files/scalars.js';
+import { asNumber, asText } from '../../../input/files/scalars.js';
 import type { ImportedFile } from '../../kit/importer.js';
-import { isTable, readShape, type Table } from '../../kit/schemas/read.js';
-import { httpUrl } from '../../kit/schemas/shapes.js';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
+import { httpUrl } from '../../../input/schemas/shapes.js';
 import { awsConfigSchema } from '../config.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';

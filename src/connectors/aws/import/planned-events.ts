@@ -1,6 +1,6 @@
 import type * as v from 'valibot';
 import { BrokerError } from '../../../core/errors.js';
-import { readShape, type Table } from '../../kit/schemas/read.js';
+import { readShape, type Table } from '../../../input/schemas/read.js';
 import { archiveDefinition, destinationDefinition, ruleDefinition } from '../events/declared/schema.js';
 import { targetInput } from '../events/declared/targets.js';
 import { checkEndpoint } from '../events/destinations/auth-parameters.js';

@@ -1,4 +1,4 @@
-import { readShape, type Table } from '../../kit/schemas/read.js';
+import { readShape, type Table } from '../../../input/schemas/read.js';
 import { functionEntry } from '../triggers/schema.js';
 
 /** What a file says about a function. */

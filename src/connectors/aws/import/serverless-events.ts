@@ -1,5 +1,5 @@
-import { asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { EVENT_BUS, isCall, listOf, tableOf, TOPIC } from './intrinsics.js';
 
 /** Merges as the framework does: maps by key and lists by position. The call of a function is replaced as a whole. */

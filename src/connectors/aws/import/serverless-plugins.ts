@@ -1,5 +1,5 @@
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { listOf, QUEUE, tableOf } from './intrinsics.js';
 

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { checkNesting, ExpansionBudget } from '../../kit/files/expansion.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { readTextFile } from '../../kit/files/read-file.js';
-import { asText } from '../../kit/files/scalars.js';
-import { parseYaml } from '../../kit/files/yaml.js';
+import { checkNesting, ExpansionBudget } from '../../../input/files/expansion.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { readTextFile } from '../../../input/files/read-file.js';
+import { asText } from '../../../input/files/scalars.js';
+import { parseYaml } from '../../../input/files/yaml.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import {
   DEFAULT_ACCOUNT,
   DEFAULT_REGION,

@@ -1,5 +1,5 @@
-import { asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { lostFilterKey, unfiltered } from './filters.js';
 import { SAM_FUNCTION } from './functions.js';
 import { listOf, tableOf, UNRESOLVED } from './intrinsics.js';

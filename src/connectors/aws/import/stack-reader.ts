@@ -1,4 +1,4 @@
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { isFilterKey, lostFilterKey, unfiltered } from './filters.js';
 import { listOf, shortEventName, tableOf, Unresolved, unresolved, type Intrinsics } from './intrinsics.js';
 import type { Plan } from './plan.js';

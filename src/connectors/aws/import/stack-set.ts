@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { ContentError } from '../../kit/files/problem.js';
-import { FileError } from '../../kit/files/read-file.js';
-import { asText } from '../../kit/files/scalars.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { FileError } from '../../../input/files/read-file.js';
+import { asText } from '../../../input/files/scalars.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
 import { nameProperty, tableOf } from './intrinsics.js';
 import { isServerless, readServerless } from './serverless.js';

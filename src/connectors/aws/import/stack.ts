@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readForeignFile } from '../../kit/files/foreign-file.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { asText } from '../../kit/files/scalars.js';
+import { readForeignFile } from '../../kit/foreign-file.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asText } from '../../../input/files/scalars.js';
 import type { ImportOptions } from '../../kit/importer.js';
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { cdkAssetOf } from './cdk-output.js';
 import {
   DEFAULT_REGION,

@@ -1,8 +1,8 @@
 import { basename, parse } from 'node:path';
-import { parseForeignYaml } from '../../kit/files/foreign-file.js';
-import { asText } from '../../kit/files/scalars.js';
+import { parseForeignYaml } from '../../kit/foreign-file.js';
+import { asText } from '../../../input/files/scalars.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { cdkStackOf } from './cdk-output.js';
 import { environmentRegion, tableOf } from './intrinsics.js';
 

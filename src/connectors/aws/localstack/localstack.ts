@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { realTime } from '../../../base/clock.js';
 import type { ConnectorContext } from '../../kit/connector.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
 import type { AwsConfig } from '../config.js';
 import { LAZY_SERVICES } from '../services/list.js';

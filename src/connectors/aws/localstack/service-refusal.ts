@@ -1,4 +1,4 @@
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { credentialOf } from '../wire/request.js';
 import { escapeXml } from '../wire/xml.js';
 

@@ -14,7 +14,7 @@ import {
   type MessageFormat,
   type Redrive,
 } from '../../kit/resources/message-format.js';
-import { isTable } from '../../kit/schemas/read.js';
+import { isTable } from '../../../input/schemas/read.js';
 import { attributeTexts, SQS_VIEW } from './event-views.js';
 import { brokerErrorOf } from '../requests/in-process-call.js';
 import { groupOfChannel } from '../names.js';

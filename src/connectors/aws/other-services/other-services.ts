@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { finished } from 'node:stream/promises';
 import { realTime, type Clock } from '../../../base/clock.js';
 import { within } from '../../../base/within.js';
-import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../kit/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../../transport/http/http-listener.js';
 import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
 import { serviceErrorOf, serviceOf } from '../localstack/service-refusal.js';
 import type { AwsServices } from '../operation.js';

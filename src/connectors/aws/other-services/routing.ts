@@ -1,7 +1,7 @@
 import { isReservedPath } from '../inspection/paths.js';
 import { SERVED } from '../localstack/localstack.js';
 import { serviceOf } from '../localstack/service-refusal.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { pathOf, QUEUE_PATH } from '../wire/request.js';
 import { bucketOfHost } from './s3/address.js';
 

@@ -7,7 +7,7 @@ import {
   type Attribute,
 } from '../../kit/portable/message.js';
 import type { PortableReader } from '../../kit/resources/route-ends.js';
-import { isTable } from '../../kit/schemas/read.js';
+import { isTable } from '../../../input/schemas/read.js';
 import { groupOfChannel } from '../names.js';
 import { sqsViewOf } from '../sqs/messages/sqs-view.js';
 import { decodeAttributes, type MessageAttribute } from '../wire/message-attributes.js';

@@ -1,4 +1,4 @@
-import type { GetKind } from '../../kit/browser-guard/guard.js';
+import type { GetKind } from '../../../transport/browser-guard/guard.js';
 
 /** The links that SNS sends to subscribers. Their token or subscription id cannot be guessed. */
 const SNS_LINK =

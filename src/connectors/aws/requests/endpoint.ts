@@ -2,8 +2,8 @@ import { LinkedList } from '../../../base/linked-list.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
-import { Lockstep } from '../../kit/http/lockstep.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import { Lockstep } from '../../../transport/http/lockstep.js';
 import { AccessDenied, type Origin } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { accessError, requireAccess } from '../access/requirements.js';
@@ -38,7 +38,7 @@ import type { Claim } from '../services/lazy-services.js';
 import type { RunningService } from '../services/service.js';
 import { replyServiceError, serviceError } from '../services/service-errors.js';
 import type { BatchResult } from './batch.js';
-import { originOfConnection, originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',

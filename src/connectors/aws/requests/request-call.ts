@@ -1,13 +1,13 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
-import { isSecure } from '../../kit/net/tls-gate.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import { isSecure } from '../../../transport/net/tls-gate.js';
 import type { Input } from './input.js';
 import type { AwsServices, Call } from '../operation.js';
 import { originOf } from '../urls.js';
 import type { OwnPlace } from '../urls.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
+import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
 
 /** A client's request: received by this node, or forwarded by another one. */
 export type Exchange = HttpExchange | ForwardedExchange;

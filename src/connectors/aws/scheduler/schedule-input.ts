@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { readShape } from '../../kit/schemas/read.js';
-import { oneOf, textLike, whole } from '../../kit/schemas/shapes.js';
+import { readShape } from '../../../input/schemas/read.js';
+import { oneOf, textLike, whole } from '../../../input/schemas/shapes.js';
 import { queueNameOfArn } from '../names.js';
 import type { Input } from '../requests/input.js';
 import { invalid } from './errors.js';

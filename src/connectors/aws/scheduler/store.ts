@@ -3,7 +3,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { nameOfKey } from '../../kit/access/namespaces.js';
 import type { Listing } from '../../kit/resources/listing.js';
-import { whole } from '../../kit/schemas/shapes.js';
+import { whole } from '../../../input/schemas/shapes.js';
 import type { AwsConfig } from '../config.js';
 import { requireTargetAccess, warnIfUnsupported } from '../events/targets/access.js';
 import { keyOf, namespaceOf } from '../namespaces/namespaces.js';

@@ -1,6 +1,6 @@
 import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
 import { tryParseObject } from '../../../base/json.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import type { TargetDescription } from '../events/targets/target.js';
 import { FIFO_SUFFIX, queueNameOfUrl } from '../names.js';
 import type { Namespace } from '../namespaces/schema.js';

@@ -2,7 +2,7 @@ import type { Delivery } from '../../../core/queue-types.js';
 import type { MessageBatch } from '../../kit/delivery/batch-source.js';
 import { requeue } from '../../kit/delivery/outcome.js';
 import { pause } from '../../kit/delivery/pause.js';
-import { postDetails, waitDetails } from '../../kit/outgoing/post-events.js';
+import { postDetails, waitDetails } from '../../../transport/outgoing/post-events.js';
 import { inProcessCall } from '../requests/in-process-call.js';
 import type { AwsServices, Call } from '../operation.js';
 import type { Queue } from '../sqs/queues/queue-registry.js';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import * as v from 'valibot';
-import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import { declarationsSetting } from '../../kit/schemas/settings.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
+import { declarationsSetting } from '../../../input/schemas/settings.js';
 import {
   filledList,
   httpUrl,
@@ -10,7 +10,7 @@ import {
   jsonAsText,
   textLike,
   whole,
-} from '../../kit/schemas/shapes.js';
+} from '../../../input/schemas/shapes.js';
 
 /** Lambda's limits. */
 export const TIMEOUT_SECONDS_MAX = 900;

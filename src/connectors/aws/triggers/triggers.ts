@@ -1,7 +1,7 @@
 import { within } from '../../../base/within.js';
 import type { ConnectorContext } from '../../kit/connector.js';
-import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
+import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
 import { shownUrl, type Endpoint } from '../../kit/resources/resources.js';
 import { queueKeyOfArn } from '../names.js';
 import type { AwsServices } from '../operation.js';

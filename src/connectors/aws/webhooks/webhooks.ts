@@ -5,9 +5,9 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import type { AllowList } from '../../kit/outgoing/allow-list.js';
-import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
+import type { AllowList } from '../../../transport/outgoing/allow-list.js';
+import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
 import { deliveryChannel, topicArn } from '../names.js';
 import { configFor } from '../namespaces/namespaces.js';
 import type { WebhookServices } from './handshakes.js';
@@ -24,7 +24,7 @@ import { WebhookSender } from './webhook-sender.js';
 import type { SenderContext, WebhookQueue, PostTarget, Post, WebhookCounters } from './webhook-sender.js';
 import { Slots } from '../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
-import { endpointName } from '../../kit/outgoing/post-events.js';
+import { endpointName } from '../../../transport/outgoing/post-events.js';
 
 /** The limits on requests in flight: to all endpoints together, and to one host. */
 const POSTS_MAX = 256;

@@ -1,7 +1,7 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
-import type { MapForm } from '../../kit/files/form.js';
-import { closestName } from '../../kit/files/suggest.js';
+import type { MapForm } from '../../../input/files/form.js';
+import { closestName } from '../../../input/files/suggest.js';
 import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { SUBSCRIPTION_FORM, TOPIC_FORM } from './schema.js';
 

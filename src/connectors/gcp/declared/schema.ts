@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../kit/files/form.js';
-import { declarationsSetting } from '../../kit/schemas/settings.js';
-import { filledText, oneOf, openStructure, structure, tableOf } from '../../kit/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../../input/files/form.js';
+import { declarationsSetting } from '../../../input/schemas/settings.js';
+import { filledText, oneOf, openStructure, structure, tableOf } from '../../../input/schemas/shapes.js';
 
 type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
 

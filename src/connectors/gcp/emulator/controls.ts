@@ -1,6 +1,6 @@
 import type { ConnectorContext } from '../../kit/connector.js';
-import { status } from '../../kit/grpc/status-codes.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import { status } from '../../../transport/grpc/status-codes.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import type { Actor, ConnectorResources } from '../../kit/resources/resources.js';
 import { statusOf } from '../errors.js';
 import type { Page } from '../rest/gateway.js';

@@ -1,6 +1,6 @@
 import { fromJson, type JsonObject } from '@bufbuild/protobuf';
-import { asBoolean, asNumber } from '../../kit/files/scalars.js';
-import type { Table } from '../../kit/schemas/read.js';
+import { asBoolean, asNumber } from '../../../input/files/scalars.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { filled, type ImportedFile, type ImportOptions } from '../../kit/importer.js';
 import { NotKnown, notKnown, orElse } from '../../kit/not-known.js';
 import type {

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { MessageContent } from '../../../core/ports/observer.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import { bodyInBeginning, fieldInBeginning } from '../../kit/grpc/message-beginning.js';
+import { bodyInBeginning, fieldInBeginning } from '../../../transport/grpc/message-beginning.js';
 import { UNNAMED } from '../../kit/refusals/excerpt.js';
 import { keysOf } from '../../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../../kit/refusals/refused-sends.js';

@@ -1,5 +1,5 @@
-import { clientOrigin } from '../../kit/http/client-origin.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import { clientOrigin } from '../../../transport/http/client-origin.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import type { Page } from '../rest/gateway.js';
 import { TOKEN_ISSUER, type TokenSigner } from './token-signer.js';
 

@@ -1,7 +1,7 @@
 import type { Log } from '../../../base/log.js';
 import { within } from '../../../base/within.js';
-import { parseAllowList } from '../../kit/outgoing/allow-list.js';
-import { OutgoingHttp } from '../../kit/outgoing/http-client.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
+import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
 import { isHeldByTransforms } from '../transforms/transforms-off.js';

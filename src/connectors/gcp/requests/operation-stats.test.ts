@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { status } from '../../kit/grpc/status-codes.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { AllOperationStats } from './operation-stats.js';
 
 describe('stats of operations', () => {

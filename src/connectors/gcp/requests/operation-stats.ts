@@ -1,5 +1,5 @@
 import { DurationHistogram } from '../../../base/duration-histogram.js';
-import { status, type StatusCode } from '../../kit/grpc/status-codes.js';
+import { status, type StatusCode } from '../../../transport/grpc/status-codes.js';
 import type { MetricFamily } from '../../kit/connector.js';
 
 const CODE_NAMES: readonly string[] = Object.keys(status);

@@ -1,6 +1,6 @@
 import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
-import type { StatusCode } from '../../kit/grpc/status-codes.js';
+import type { StatusCode } from '../../../transport/grpc/status-codes.js';
 import { StatusError } from '../errors.js';
 import { ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.js';
 import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';

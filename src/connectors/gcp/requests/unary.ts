@@ -1,7 +1,7 @@
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { ServiceHandlers, UnaryCall, UnaryHandler } from '../../kit/grpc/service-calls.js';
-import { status } from '../../kit/grpc/status-codes.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
+import type { ServiceHandlers, UnaryCall, UnaryHandler } from '../../../transport/grpc/service-calls.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { statusOf } from '../errors.js';
 import type { OperationStats } from './operation-stats.js';
 import type { GcpServices } from '../services.js';

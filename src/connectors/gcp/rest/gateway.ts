@@ -6,12 +6,12 @@ import {
   type DescService,
   type Message,
 } from '@bufbuild/protobuf';
-import type { ServiceHandlers, UnaryHandler } from '../../kit/grpc/service-calls.js';
-import { defineService, type AnyMessageCodec } from '../../kit/grpc/service-definition.js';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import type { ServiceHandlers, UnaryHandler } from '../../../transport/grpc/service-calls.js';
+import { defineService, type AnyMessageCodec } from '../../../transport/grpc/service-definition.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { whenRefused, type CredentialCheck, type Shown } from '../../kit/access/identity.js';
-import type { WholeRequest } from '../../kit/http/whole-request.js';
+import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { brokerErrorOf, statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
 import { readRestRequest } from './request-reader.js';
@@ -20,7 +20,7 @@ import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
 import { REST_ROUTES, type RestRoute } from './routes.js';
 import type { BrokerError } from '../../../core/errors.js';
-import { originOfSocket } from '../../kit/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 
 export interface RestService {
   readonly service: DescService;

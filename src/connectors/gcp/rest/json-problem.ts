@@ -1,6 +1,6 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
-import { status } from '../../kit/grpc/status-codes.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { StatusError } from '../errors.js';
 import { STATUS_DETAILS_TRAILER } from '../requests/status-details.js';
 import { BadRequestSchema } from '../wire/gen/google/rpc/error_details_pb.js';

@@ -1,8 +1,8 @@
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
-import { inflate, InflateError } from '../../kit/bodies/inflate.js';
-import { status } from '../../kit/grpc/status-codes.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
-import type { WholeRequest } from '../../kit/http/whole-request.js';
+import { inflate, InflateError } from '../../../transport/bodies/inflate.js';
+import { status } from '../../../transport/grpc/status-codes.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
+import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { invalidArgument, StatusError } from '../errors.js';
 import { replyError } from './responses.js';
 

@@ -1,7 +1,7 @@
 import { createRegistry, fromBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
 import { isObject } from '../../../base/json.js';
-import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc/status-codes.js';
-import type { HeadRequest } from '../../kit/http/head-step.js';
+import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.js';
+import type { HeadRequest } from '../../../transport/http/head-step.js';
 import { STATUS_DETAILS_TRAILER } from '../requests/status-details.js';
 import { BadRequestSchema, ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.js';
 import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';

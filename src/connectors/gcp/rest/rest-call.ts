@@ -1,10 +1,10 @@
-import type { UnaryCall } from '../../kit/grpc/service-calls.js';
-import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { WholeRequest } from '../../kit/http/whole-request.js';
+import type { UnaryCall } from '../../../transport/grpc/service-calls.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { statusOf } from '../errors.js';
 import { replyError } from './responses.js';
-import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
+import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
 
 /** An HTTP request as the unary call that it stands for. */
 export class RestCall implements UnaryCall<unknown, unknown> {

@@ -1,6 +1,6 @@
 import { StepLimitError } from '../../../base/step-budget.js';
 import { invalidArgument } from '../errors.js';
-import { status } from '../../kit/grpc/status-codes.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { statusWithInfo } from '../requests/status-details.js';
 import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';

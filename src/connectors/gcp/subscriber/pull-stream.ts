@@ -1,7 +1,7 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Consumer, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
-import type { BidiCall } from '../../kit/grpc/service-calls.js';
+import type { BidiCall } from '../../../transport/grpc/service-calls.js';
 import { GCP_LIMITS } from '../config.js';
 import { resourceNotFound, statusOf, STREAM_CLOSED } from '../errors.js';
 import type { HandedMessage } from '../extensions.js';
@@ -13,7 +13,7 @@ import { encodeDeliveries, transformed } from './received.js';
 import type { LiveSubscription, SubscriptionStream } from './subscriptions.js';
 import { reportHanded } from '../messages/message-events.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../transport/net/consumer-connection.js';
 
 export type StreamingPullCall = BidiCall<StreamingPullRequestView, Buffer>;
 

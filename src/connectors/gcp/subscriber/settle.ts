@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
-import { status } from '../../kit/grpc/status-codes.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { GCP_LIMITS } from '../config.js';
 import { badAckDeadline, badAckId, invalidArgument, shortAckDeadline, StatusError } from '../errors.js';
 import type { GcpServices } from '../services.js';

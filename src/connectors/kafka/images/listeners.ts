@@ -1,4 +1,4 @@
-import { asBoolean } from '../../kit/files/scalars.js';
+import { asBoolean } from '../../../input/files/scalars.js';
 import { DEFAULT_PORT, SECURITY_PROTOCOLS, type ListenerDefinition } from '../config.js';
 import { whyClosed } from '../network/listeners.js';
 import type { Variables } from './variables.js';

@@ -1,4 +1,4 @@
-import { FileError, readTextFile } from '../../kit/files/read-file.js';
+import { FileError, readTextFile } from '../../../input/files/read-file.js';
 import type { Variables } from './variables.js';
 
 /** Bitnami's image has this login unless it is given others. */

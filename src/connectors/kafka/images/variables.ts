@@ -1,4 +1,4 @@
-import type { Environment } from '../../kit/files/variables.js';
+import type { Environment } from '../../../input/files/variables.js';
 import type { ForeignValue } from '../../kit/foreign-settings.js';
 
 /** Only a broker's container has one of these. */

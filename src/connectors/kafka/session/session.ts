@@ -1,7 +1,7 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { peerAddress } from '../../kit/net/client-connection.js';
+import { peerAddress } from '../../../transport/net/client-connection.js';
 import { cut } from '../../kit/refusals/excerpt.js';
 import { listenersOf } from '../network/listeners.js';
 import type { Shared } from '../shared.js';

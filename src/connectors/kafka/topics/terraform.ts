@@ -1,6 +1,6 @@
-import { tryJson } from '../../kit/files/json.js';
-import { asNumber, asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { tryJson } from '../../../input/files/json.js';
+import { asNumber, asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
 import { notKnown } from '../../kit/not-known.js';
 import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';

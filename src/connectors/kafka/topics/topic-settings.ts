@@ -1,4 +1,4 @@
-import { closestName } from '../../kit/files/suggest.js';
+import { closestName } from '../../../input/files/suggest.js';
 import type { KafkaConfig } from '../config.js';
 import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
 

@@ -2,7 +2,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogReaders, LogWait, ReaderLag } from '../../../core/ports/log-readers.js';
 import { STUCK_AFTER_MS } from '../../../core/waiting-types.js';
-import { closestName } from '../../kit/files/suggest.js';
+import { closestName } from '../../../input/files/suggest.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
 import { topicsOf, type GroupDescription } from '../groups/group.js';

@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogReaders } from '../../../core/ports/log-readers.js';
 import { PLAIN_VIEW, type MessageEvents, type ProtocolView } from '../../../core/ports/observer.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { connectionOf } from '../../kit/net/consumer-connection.js';
+import { connectionOf } from '../../../transport/net/consumer-connection.js';
 import type { CommitEvent, GroupCoordinator } from '../groups/coordinator.js';
 import { GROUP_LIMITS } from '../groups/limits.js';
 import { onController, type ControllerService } from '../network/on-controller.js';

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import type { Log } from '../../../base/log.js';
-import { switchSetting } from '../schemas/settings.js';
+import { switchSetting } from '../../../input/schemas/settings.js';
 
 /** The `namespaces` group, which the descriptors of all connectors with namespaces share. */
 export const namespaceSettings = v.object({

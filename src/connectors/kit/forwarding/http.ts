@@ -1,7 +1,7 @@
 // The encoding of forwarded HTTP requests and their answers. Nodes of different releases exchange these bytes.
 import { BrokerError } from '../../../core/errors.js';
-import type { HttpExchange } from '../http/http-listener.js';
-import { Pieces } from '../http1/pieces.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import { Pieces } from '../../../transport/http1/pieces.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 
 /** Set by the node that received the request, which has also authenticated it. */

@@ -1,17 +1,22 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
-import type { ClientConnection } from '../net/client-connection.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
 import { ANONYMOUS, watchShown } from '../access/identity.js';
-import { HANDED_OVER, joinedSockets } from '../net/shared-port.js';
-import type { PeerConnection } from '../net/tcp-listener.js';
-import { peerNameOf } from '../net/tls-gate.js';
+import { HANDED_OVER, joinedSockets } from '../../../transport/net/shared-port.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import type { Session, SessionContext } from './protocol.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { withMethods } from '../access/with-methods.js';
-import { connectionOf, takingFrom, type ClientTexts, originOfSocket } from '../net/consumer-connection.js';
+import {
+  connectionOf,
+  takingFrom,
+  type ClientTexts,
+  originOfSocket,
+} from '../../../transport/net/consumer-connection.js';
 import { type Credentials, prove } from '../access/logins.js';
 
 /** With authentication, a connection that has not logged in after this long is closed. */

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { BrokerError } from '../../../core/errors.js';
 import type { ChannelPrefix } from '../channel-prefixes.js';
-import type { ClientConnection } from '../net/client-connection.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type {
   Address,
   Connector,
@@ -12,9 +12,9 @@ import type {
 } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
 import { applyDeclarations } from '../resources/declarations.js';
-import { listenOrYield, type ListenerPlan } from '../net/listener-plan.js';
+import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
 import type { ConnectorResources } from '../resources/resources.js';
-import { TcpListener } from '../net/tcp-listener.js';
+import { TcpListener } from '../../../transport/net/tcp-listener.js';
 import { HostedConnection } from './hosted-connection.js';
 import { ProtocolUse, USED_KIND } from './protocol-use.js';
 import type { HostedProtocol, ProtocolServer, Session, SessionContext } from './protocol.js';

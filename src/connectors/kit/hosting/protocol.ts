@@ -4,13 +4,13 @@ import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { ClientConnection } from '../net/client-connection.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext, ListeningConnector } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
 import type { Declaration } from '../resources/declarations.js';
 import type { ConnectorResources } from '../resources/resources.js';
-import type { PeerConnection } from '../net/tcp-listener.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Credentials } from '../access/logins.js';
 
 /**

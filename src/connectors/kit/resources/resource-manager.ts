@@ -15,7 +15,7 @@ import type {
   ResourceCollection,
   ResourceOperations,
 } from './resources.js';
-import { readShape } from '../schemas/read.js';
+import { readShape } from '../../../input/schemas/read.js';
 
 /** Says which resource is meant. */
 type ResourceKey = Pick<Resource, 'kind' | 'id'>;

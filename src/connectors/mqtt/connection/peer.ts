@@ -1,7 +1,7 @@
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import { connectionOf } from '../../kit/net/consumer-connection.js';
+import { connectionOf } from '../../../transport/net/consumer-connection.js';
 import type { DirectCopy } from '../publishing/copies.js';
 import type { Link } from '../sessions/link.js';
 import type { Session } from '../sessions/session.js';

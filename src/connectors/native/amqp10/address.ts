@@ -1,6 +1,6 @@
 import type { ResourceKind } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import { channelProblem } from '../rules.js';
 import { DYNAMIC_PREFIX, PATTERNS } from './config.js';
 

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import { serveConnection } from '../../kit/amqp10/connection.js';
+import { serveConnection } from '../../../transport/amqp10/connection.js';
 import type {
   Connection,
   Dialect,
@@ -8,16 +8,16 @@ import type {
   OpenRequest,
   OutgoingLink,
   Sasl,
-} from '../../kit/amqp10/dialect.js';
-import { LIMITS_BEFORE_LOGIN } from '../../kit/amqp10/limits.js';
-import { readPlain } from '../../kit/amqp10/sasl.js';
-import { refuseSelector } from '../../kit/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import { as } from '../../kit/amqp10/types/value.js';
+} from '../../../transport/amqp10/dialect.js';
+import { LIMITS_BEFORE_LOGIN } from '../../../transport/amqp10/limits.js';
+import { readPlain } from '../../../transport/amqp10/sasl.js';
+import { refuseSelector } from '../../../transport/amqp10/jms-selector.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { as } from '../../../transport/amqp10/types/value.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { connectionOf, takingFrom, originOfSocket } from '../../kit/net/consumer-connection.js';
-import { peerNameOf } from '../../kit/net/tls-gate.js';
+import { connectionOf, takingFrom, originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import { parseAddress, RESOURCE_KINDS } from './address.js';
 import { DynamicNodes } from './dynamic-nodes.js';
 import { refusalOf, type Peer, type Server } from './peer.js';

@@ -1,7 +1,7 @@
 import type { IdSource } from '../../../base/ids.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { Link, OutgoingLink, Sender, Terminus } from '../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
+import type { Link, OutgoingLink, Sender, Terminus } from '../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import { DYNAMIC_PREFIX } from './config.js';
 
 /** What may wait for the receivers of one connection's dynamic nodes. */

@@ -1,7 +1,7 @@
 import type { ConnectorContext } from '../../kit/connector.js';
 import { HostedConnection } from '../../kit/hosting/hosted-connection.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { TcpListener } from '../../kit/net/tcp-listener.js';
+import { TcpListener } from '../../../transport/net/tcp-listener.js';
 import type { NativeApi } from '../grpc/api.js';
 import type { NativeService } from '../service.js';
 import { AMQP10_LISTENER, type Amqp10Config } from './config.js';

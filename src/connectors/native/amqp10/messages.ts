@@ -1,7 +1,7 @@
 /** Converts between messages of AMQP 1.0 and native ones, whose metadata keeps the sections as `{"amqp10":{…}}`. */
 import { parseExactJson } from '../../../base/exact-json.js';
 import type { Tags } from '../../../core/message.js';
-import { messagePieces } from '../../kit/amqp10/message/build.js';
+import { messagePieces } from '../../../transport/amqp10/message/build.js';
 import {
   readBody,
   readFields,
@@ -10,12 +10,12 @@ import {
   type Body,
   type Header,
   type Properties,
-} from '../../kit/amqp10/message/read.js';
-import { splitMessage } from '../../kit/amqp10/message/sections.js';
-import { decodeValue } from '../../kit/amqp10/types/decoder.js';
-import { encodeValue } from '../../kit/amqp10/types/encoder.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from '../../kit/amqp10/types/value.js';
+} from '../../../transport/amqp10/message/read.js';
+import { splitMessage } from '../../../transport/amqp10/message/sections.js';
+import { decodeValue } from '../../../transport/amqp10/types/decoder.js';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
 import { jsonOf, tagOf, valueOf } from './json-values.js';
 
 export interface Message {

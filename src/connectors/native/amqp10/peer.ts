@@ -1,9 +1,9 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Connection } from '../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { TlsSource } from '../../kit/net/tls-gate.js';
+import type { Connection } from '../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import { CallError, nativeStatus } from '../errors.js';
 import type { NativeApi } from '../grpc/api.js';
 import type { NativeService } from '../service.js';

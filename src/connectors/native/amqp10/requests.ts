@@ -1,6 +1,6 @@
 /** Commands and queries. A requester gets its replies on a dynamic node, and a responder sends them to `responses/`. */
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import { as, of } from '../../kit/amqp10/types/value.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { as, of } from '../../../transport/amqp10/types/value.js';
 import { NO_TAGS } from '../../../core/message.js';
 import { RequestType } from '../live-mapping.js';
 import type { OutgoingRequest, OutgoingResponse } from '../wire/messages.js';

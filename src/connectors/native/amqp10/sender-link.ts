@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
 import { NO_TAGS } from '../../../core/message.js';
 import { plainContentOf } from '../../../core/ports/observer.js';
-import { ACCEPTED, RELEASED } from '../../kit/amqp10/delivery-state.js';
-import type { IncomingDelivery, IncomingLink } from '../../kit/amqp10/dialect.js';
-import { readBeginning } from '../../kit/amqp10/message/beginning.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../../kit/amqp10/types/errors.js';
+import { ACCEPTED, RELEASED } from '../../../transport/amqp10/delivery-state.js';
+import type { IncomingDelivery, IncomingLink } from '../../../transport/amqp10/dialect.js';
+import { readBeginning } from '../../../transport/amqp10/message/beginning.js';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../transport/amqp10/types/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { sendQueueMessages } from '../queues/enqueue.js';
 import type { QueueMessage } from '../wire/messages.js';

@@ -1,9 +1,9 @@
-import type { OutgoingLink, Sender } from '../../kit/amqp10/dialect.js';
-import { refuseSelector, selectorOf, type Selector } from '../../kit/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../kit/grpc/handlers.js';
-import { Listeners } from '../../kit/grpc/listeners.js';
-import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
+import { refuseSelector, selectorOf, type Selector } from '../../../transport/amqp10/jms-selector.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
+import { Listeners } from '../../../transport/grpc/listeners.js';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { CallError } from '../errors.js';
 import { privateGroup } from '../events/private-group.js';
 import {

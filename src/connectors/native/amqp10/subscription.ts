@@ -1,8 +1,8 @@
 /** Reads from a link's attach what it subscribes to. */
 import { createHash } from 'node:crypto';
-import type { AttachRequest } from '../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
-import { as } from '../../kit/amqp10/types/value.js';
+import type { AttachRequest } from '../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { as } from '../../../transport/amqp10/types/value.js';
 import { EventsStoreType, type Subscribe } from '../wire/messages.js';
 
 const START = 'x-opt-kubemq-start';

@@ -1,8 +1,8 @@
 import { realTime, type Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
-import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../kit/grpc/handlers.js';
-import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
+import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../../transport/grpc/handlers.js';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
 import { TEXTS } from '../error-texts.js';
 import { envelope, httpStatus, routerError } from '../rest/envelope.js';
 import { RestUnaryCall } from '../rest/unary-call.js';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Clock, Timer } from '../../../base/clock.js';
-import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../kit/grpc/handlers.js';
-import { Listeners } from '../../kit/grpc/listeners.js';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
+import { Listeners } from '../../../transport/grpc/listeners.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
 
 const KEEP_ALIVE_MS = 30_000;
 /** How long a subscriber may take to read the end of its stream. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
-import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { TEXTS } from '../error-texts.js';
 import { privateGroup } from '../events/private-group.js';
 import { NATIVE_LIMITS } from '../limits.js';

@@ -1,10 +1,10 @@
 import type { Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { StreamCallEvent } from '../../kit/grpc/handlers.js';
-import { Listeners } from '../../kit/grpc/listeners.js';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { StreamCallEvent } from '../../../transport/grpc/handlers.js';
+import { Listeners } from '../../../transport/grpc/listeners.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus } from '../errors.js';
 import { startPosition } from '../event-mapping.js';

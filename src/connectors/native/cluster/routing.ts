@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorContext } from '../../kit/connector.js';
-import type { MethodDefinition } from '../../kit/grpc/service-definition.js';
+import type { MethodDefinition } from '../../../transport/grpc/service-definition.js';
 import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
 import { nativeStatus } from '../errors.js';
 import { nativeApi, OPEN_METHODS, type NativeApi } from '../grpc/api.js';

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { LiveMessage, LiveSink, LiveSubscription } from '../../../core/live/types.js';
-import { FlowWriter, type WritableCall } from '../../kit/grpc/service-calls.js';
+import { FlowWriter, type WritableCall } from '../../../transport/grpc/service-calls.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus } from '../errors.js';
 import type { NativeCounters, NativeService } from '../service.js';

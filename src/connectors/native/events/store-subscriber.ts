@@ -1,7 +1,7 @@
 import { within } from '../../../base/within.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { FlowWriter, type ServerStreamCall } from '../../kit/grpc/service-calls.js';
+import { FlowWriter, type ServerStreamCall } from '../../../transport/grpc/service-calls.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeStatus } from '../errors.js';
 import { eventReceive, startPosition } from '../event-mapping.js';

@@ -1,12 +1,12 @@
-import type { GrpcServer } from '../../kit/grpc/server.js';
+import type { GrpcServer } from '../../../transport/grpc/server.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { ServiceHandlers } from '../../kit/grpc/service-calls.js';
-import { clientHandlers } from '../../kit/grpc/client-handlers.js';
-import { reflectionHandlers, reflectionService } from '../../kit/grpc/reflection.js';
+import type { ServiceHandlers } from '../../../transport/grpc/service-calls.js';
+import { clientHandlers } from '../../kit/hosting/client-handlers.js';
+import { reflectionHandlers, reflectionService } from '../../../transport/grpc/reflection.js';
 import { claimedClientId, requireAccess, stampClientId } from '../access.js';
 import { ChannelLists } from '../channels/channel-lists.js';
 import { nativeStatus } from '../errors.js';
-import type { ServiceDefinition } from '../../kit/grpc/service-definition.js';
+import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
 import { NATIVE_OPERATIONS } from '../operations/index.js';
 import type { NativeService, SubscribeToStore } from '../service.js';
 import type { Sessions } from '../sessions.js';

@@ -3,9 +3,9 @@ import {
   type ServerStreamCall,
   type ServiceHandlers,
   type UnaryCall,
-} from '../../kit/grpc/service-calls.js';
-import type { ServiceDefinition } from '../../kit/grpc/service-definition.js';
-import { status } from '../../kit/grpc/status-codes.js';
+} from '../../../transport/grpc/service-calls.js';
+import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { onOver } from '../calls.js';
 import type { Sessions } from '../sessions.js';
 import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.js';

@@ -1,5 +1,5 @@
-import type { AnyHandler, UnaryCall } from '../../kit/grpc/service-calls.js';
-import type { AnyMessageCodec, CallKind, MessageCodec } from '../../kit/grpc/service-definition.js';
+import type { AnyHandler, UnaryCall } from '../../../transport/grpc/service-calls.js';
+import type { AnyMessageCodec, CallKind, MessageCodec } from '../../../transport/grpc/service-definition.js';
 import { nativeStatus } from '../errors.js';
 import type { ClientService } from '../service.js';
 import { requestCodec, type CountingCodec } from './request-codec.js';

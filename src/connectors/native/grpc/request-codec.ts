@@ -1,7 +1,7 @@
 import { TooManyFields } from '../../../base/protobuf/reader.js';
-import { tooManyFieldsText } from '../../kit/bodies/protobuf-limits.js';
-import type { MessageCodec } from '../../kit/grpc/service-definition.js';
-import { GrpcError, status } from '../../kit/grpc/status-codes.js';
+import { tooManyFieldsText } from '../../../transport/bodies/protobuf-limits.js';
+import type { MessageCodec } from '../../../transport/grpc/service-definition.js';
+import { GrpcError, status } from '../../../transport/grpc/status-codes.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
 /** A message type whose decoder can count fields. */

@@ -1,8 +1,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
-import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { OWN_TEXTS, TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -19,7 +19,7 @@ import { channelNamer } from '../queues/channel-namer.js';
 import { decisionOf, settle } from '../queues/downstream-settlement.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { Transaction } from '../queues/transaction.js';
-import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../transport/net/consumer-connection.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 

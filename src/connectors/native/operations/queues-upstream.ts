@@ -1,5 +1,5 @@
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
 import { BrokerError } from '../../../core/errors.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';

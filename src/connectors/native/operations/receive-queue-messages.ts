@@ -9,7 +9,7 @@ import type { NativeService } from '../service.js';
 import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.js';
 import type { Caller } from '../calls.js';
 import { channelNamer } from '../queues/channel-namer.js';
-import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../transport/net/consumer-connection.js';
 
 /**
  * ReceiveQueueMessages waits for a message and removes messages as they are delivered. With IsPeek,

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { dropsConnection, InjectedFault } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { outgoingEvent } from '../event-mapping.js';
 import { publishEvent } from '../events/publish-event.js';

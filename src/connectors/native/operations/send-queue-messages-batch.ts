@@ -1,4 +1,4 @@
-import { status } from '../../kit/grpc/status-codes.js';
+import { status } from '../../../transport/grpc/status-codes.js';
 import { TEXTS } from '../error-texts.js';
 import { CallError } from '../errors.js';
 import { sendQueueMessages } from '../queues/enqueue.js';

@@ -4,7 +4,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Delivery, Settlement } from '../../../core/queue-types.js';
 import { afterJump, type Timer } from '../../../base/clock.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../kit/grpc/service-calls.js';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
 import { TEXTS } from '../error-texts.js';
 import { nativeStatus, nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -20,7 +20,7 @@ import { onOver } from '../calls.js';
 import { channelNamer } from '../queues/channel-namer.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { makeMoveTarget } from '../queues/move-target.js';
-import { takingFrom } from '../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { reportRefused } from '../refused-sends.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;

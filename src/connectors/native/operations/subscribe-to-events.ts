@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LiveMessage } from '../../../core/live/types.js';
-import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
 import { onOver } from '../calls.js';
 import { CallError, nativeStatus } from '../errors.js';
 import { liveEventReceive } from '../live-mapping.js';

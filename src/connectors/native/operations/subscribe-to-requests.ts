@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LiveRequest } from '../../../core/live/types.js';
-import type { ServerStreamCall } from '../../kit/grpc/service-calls.js';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
 import { CallError } from '../errors.js';
 import { outgoingRequest } from '../live-mapping.js';
 import { subscribeProblem } from '../rules.js';

@@ -5,7 +5,7 @@ import {
   portSetting,
   switchSetting,
   wholeSetting,
-} from '../../kit/schemas/settings.js';
+} from '../../../input/schemas/settings.js';
 import { subBuffSize } from '../config.js';
 
 /** Settings of the REST and WebSocket API: `REST_*`. */

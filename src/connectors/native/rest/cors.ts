@@ -1,4 +1,4 @@
-import type { GuardedPort } from '../../kit/browser-guard/guard.js';
+import type { GuardedPort } from '../../../transport/browser-guard/guard.js';
 import type { RestConfig } from './config.js';
 
 /** The `REST_CORS_*` settings, for the browser guard. No GET of this API changes anything, except for subscriptions. */

@@ -1,4 +1,4 @@
-import { status, type GrpcStatus, type StatusCode } from '../../kit/grpc/status-codes.js';
+import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.js';
 import { writeJson } from '../wire/json-text.js';
 
 /** The JSON envelope of every response except routing errors. */

@@ -1,7 +1,7 @@
-import type { CallMetadata } from '../../kit/grpc/handlers.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
+import type { CallMetadata } from '../../../transport/grpc/handlers.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import { connectionOfRequest } from '../../kit/net/consumer-connection.js';
+import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
 
 /** Presents an HTTP request's headers and certificate as gRPC call metadata. */
 export class RestMetadata implements CallMetadata {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../../kit/net/client-connection.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type { ServerOptions, WebSocket, WebSocketServer } from 'ws';
 import { webSockets } from '../../kit/on-demand.js';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
@@ -8,19 +8,23 @@ import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { budgetWebSocket } from '../../kit/bodies/web-socket-budget.js';
-import { browserGuard } from '../../kit/browser-guard/guard.js';
-import type { AnyHandler } from '../../kit/grpc/service-calls.js';
-import type { GrpcStatus } from '../../kit/grpc/status-codes.js';
-import { inOrder } from '../../kit/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener, type HttpExchange } from '../../kit/http/http-listener.js';
+import { budgetWebSocket } from '../../../transport/bodies/web-socket-budget.js';
+import { browserGuard } from '../../../transport/browser-guard/guard.js';
+import type { AnyHandler } from '../../../transport/grpc/service-calls.js';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import { inOrder } from '../../../transport/http/head-step.js';
+import {
+  DEFAULT_HTTP_LIMITS,
+  HttpListener,
+  type HttpExchange,
+} from '../../../transport/http/http-listener.js';
 import {
   ANONYMOUS_BODY_BYTES_MAX,
   whenRefused,
   type Shown,
   type CredentialCheck,
 } from '../../kit/access/identity.js';
-import { peerNameOf, type TlsSource } from '../../kit/net/tls-gate.js';
+import { peerNameOf, type TlsSource } from '../../../transport/net/tls-gate.js';
 import type { CloudEventsConfig } from '../cloud-events/config.js';
 import type { CloudEventsEndpoints } from '../cloud-events/endpoints.js';
 import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
@@ -34,7 +38,7 @@ import { openApiDocument } from './openapi.js';
 import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
-import { type ListenerName, originOfSocket } from '../../kit/net/consumer-connection.js';
+import { type ListenerName, originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { BrokerError } from '../../../core/errors.js';
 
 export interface RestApiOptions {

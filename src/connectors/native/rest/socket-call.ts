@@ -1,7 +1,7 @@
 import type { WebSocket } from 'ws';
-import { status, type GrpcStatus } from '../../kit/grpc/status-codes.js';
-import type { BidiCall, ServerStreamCall } from '../../kit/grpc/service-calls.js';
-import type { CallMetadata, StreamCallEvent } from '../../kit/grpc/handlers.js';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import type { BidiCall, ServerStreamCall } from '../../../transport/grpc/service-calls.js';
+import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.js';
 import { TEXTS } from '../error-texts.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { writeJson } from '../wire/json-text.js';

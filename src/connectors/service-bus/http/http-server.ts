@@ -1,13 +1,13 @@
 /** HTTP on the Service Bus port: the management API, the health check, and upgrades to WebSockets. */
 import type { Socket } from 'node:net';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
-import { browserGuard } from '../../kit/browser-guard/guard.js';
+import { browserGuard } from '../../../transport/browser-guard/guard.js';
 import type { ServerContext, SessionContext } from '../../kit/hosting/protocol.js';
-import { inOrder } from '../../kit/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../kit/http/http-listener.js';
-import { Http1Server } from '../../kit/http1/server.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
-import { isSecure } from '../../kit/net/tls-gate.js';
+import { inOrder } from '../../../transport/http/head-step.js';
+import { DEFAULT_HTTP_LIMITS, type HttpExchange } from '../../../transport/http/http-listener.js';
+import { Http1Server } from '../../../transport/http1/server.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { isSecure } from '../../../transport/net/tls-gate.js';
 import { grantOf } from '../access/grants.js';
 import type { Answer } from '../atom/call.js';
 import { operationOf } from '../atom/routes.js';

@@ -1,9 +1,9 @@
 import type { Duplex } from 'node:stream';
 import { realTime } from '../../../base/clock.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { isJoinExpected } from '../../kit/amqp10/connection.js';
+import { isJoinExpected } from '../../../transport/amqp10/connection.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import type { PeerConnection } from '../../kit/net/tcp-listener.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Shared } from '../shared.js';
 import { acceptWebSocket } from './web-sockets.js';
 

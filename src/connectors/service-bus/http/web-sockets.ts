@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocketServer } from 'ws';
-import { budgetWebSocket, type WebSocketBudgetOptions } from '../../kit/bodies/web-socket-budget.js';
-import type { HttpExchange } from '../../kit/http/http-listener.js';
-import { WebSocketStream } from '../../kit/net/web-socket-stream.js';
+import { budgetWebSocket, type WebSocketBudgetOptions } from '../../../transport/bodies/web-socket-budget.js';
+import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import { WebSocketStream } from '../../../transport/net/web-socket-stream.js';
 import { webSockets } from '../../kit/on-demand.js';
 
 /** The names of AMQP 1.0 among WebSocket subprotocols. */

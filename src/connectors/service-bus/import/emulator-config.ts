@@ -1,6 +1,6 @@
-import { ContentError } from '../../kit/files/problem.js';
-import { asText } from '../../kit/files/scalars.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asText } from '../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import type { Plan } from './plan.js';
 import { fieldsOf, refuseMisplacedRule, declaredRule } from './rules.js';
 

@@ -1,8 +1,8 @@
-import { parseJson } from '../../kit/files/json.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { FileError } from '../../kit/files/read-file.js';
+import { parseJson } from '../../../input/files/json.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { FileError } from '../../../input/files/read-file.js';
 import type { ForeignFile, Importer } from '../../kit/importer.js';
-import { isTable, type Table } from '../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../input/schemas/read.js';
 import { importTemplate } from './arm/template.js';
 import { importEmulatorConfig } from './emulator-config.js';
 import { Plan } from './plan.js';

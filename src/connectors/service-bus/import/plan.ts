@@ -1,8 +1,8 @@
 import type * as v from 'valibot';
 import { BrokerError } from '../../../core/errors.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../kit/files/scalars.js';
-import { readShape, type Table } from '../../kit/schemas/read.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import { readShape, type Table } from '../../../input/schemas/read.js';
 import { filled, type ImportedFile } from '../../kit/importer.js';
 import { checkPath, checkSettings } from '../entities/checks.js';
 import {

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
-import { ContentError } from '../../kit/files/problem.js';
-import { asText } from '../../kit/files/scalars.js';
-import { isTable, readShape, type Table } from '../../kit/schemas/read.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { asText } from '../../../input/files/scalars.js';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
 import { ruleDefinition } from '../entities/definitions.js';
 import { checkRules } from '../entities/rule-lists.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../kit/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
 import { NotKnown, notKnown } from '../../kit/not-known.js';
 import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';

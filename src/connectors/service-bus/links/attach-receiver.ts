@@ -1,6 +1,6 @@
 import type { AcquiredLock } from '../../../core/lock-types.js';
-import type { AttachAnswer, OutgoingLink } from '../../kit/amqp10/dialect.js';
-import { as, of, type Value } from '../../kit/amqp10/types/value.js';
+import type { AttachAnswer, OutgoingLink } from '../../../transport/amqp10/dialect.js';
+import { as, of, type Value } from '../../../transport/amqp10/types/value.js';
 import { SESSION_ID_CHARS_MAX, sessionChannel } from '../../kit/session-groups.js';
 import { ServiceBusError } from '../errors.js';
 import { ticksOfMs, TIME_MIN } from '../rules/ticks.js';

@@ -1,7 +1,12 @@
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
-import { ACCEPTED, RELEASED, type DeliveryState, type Outcome } from '../../kit/amqp10/delivery-state.js';
-import type { OutgoingDelivery } from '../../kit/amqp10/dialect.js';
-import { NO_FIELDS, of } from '../../kit/amqp10/types/value.js';
+import {
+  ACCEPTED,
+  RELEASED,
+  type DeliveryState,
+  type Outcome,
+} from '../../../transport/amqp10/delivery-state.js';
+import type { OutgoingDelivery } from '../../../transport/amqp10/dialect.js';
+import { NO_FIELDS, of } from '../../../transport/amqp10/types/value.js';
 import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.js';
 import type { Peer } from '../session/peer.js';
 import { notAllowed } from '../session/refusals.js';

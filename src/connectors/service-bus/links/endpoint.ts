@@ -1,7 +1,7 @@
 /** The entity behind a link or a management request, and what ends a link to it. */
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Link } from '../../kit/amqp10/dialect.js';
+import type { Link } from '../../../transport/amqp10/dialect.js';
 import type { Right } from '../access/keys.js';
 import { findEntity, requireEnabled, type Entity } from '../entities/entity.js';
 import { channelOf } from '../entities/names.js';

@@ -1,8 +1,8 @@
 import type { MessageSelector } from '../../../core/queue-types.js';
-import type { OutgoingLink } from '../../kit/amqp10/dialect.js';
-import { readSelectable, refuseSelector, selectorOf } from '../../kit/amqp10/jms-selector.js';
-import { splitMessage } from '../../kit/amqp10/message/sections.js';
-import type { Fields } from '../../kit/amqp10/types/value.js';
+import type { OutgoingLink } from '../../../transport/amqp10/dialect.js';
+import { readSelectable, refuseSelector, selectorOf } from '../../../transport/amqp10/jms-selector.js';
+import { splitMessage } from '../../../transport/amqp10/message/sections.js';
+import type { Fields } from '../../../transport/amqp10/types/value.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import type { Peer } from '../session/peer.js';
 import type { Endpoint } from './endpoint.js';

@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { LeaseToken } from '../../../core/queue-types.js';
-import { uuidBytes, uuidText } from '../../kit/amqp10/types/value.js';
+import { uuidBytes, uuidText } from '../../../transport/amqp10/types/value.js';
 import type { Endpoint } from './endpoint.js';
 
 type Lease = Pick<LeaseToken, 'sequence' | 'attempt'>;

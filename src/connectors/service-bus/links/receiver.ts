@@ -1,7 +1,7 @@
 import { realTime } from '../../../base/clock.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
 import type { Delivery, LeaseToken, MessageSelector, Settlement } from '../../../core/queue-types.js';
-import type { AttachAnswer, OutgoingLink, Sender } from '../../kit/amqp10/dialect.js';
+import type { AttachAnswer, OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Peer } from '../session/peer.js';
 import { isKind } from '../session/refusals.js';

@@ -1,6 +1,6 @@
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { AcquiredLock, GroupLock } from '../../../core/lock-types.js';
-import type { OutgoingLink } from '../../kit/amqp10/dialect.js';
+import type { OutgoingLink } from '../../../transport/amqp10/dialect.js';
 import { sessionIdOf } from '../../kit/session-groups.js';
 import type { Peer } from '../session/peer.js';
 import { isKind } from '../session/refusals.js';

@@ -1,7 +1,7 @@
 /** The management node of an entity, which answers requests about messages, locks, sessions and rules. */
-import type { Link } from '../../kit/amqp10/dialect.js';
-import type { NodeReply, NodeRequest, RequestNodes } from '../../kit/amqp10/request-nodes.js';
-import { as, NO_FIELDS, of, type FieldsInput } from '../../kit/amqp10/types/value.js';
+import type { Link } from '../../../transport/amqp10/dialect.js';
+import type { NodeReply, NodeRequest, RequestNodes } from '../../../transport/amqp10/request-nodes.js';
+import { as, NO_FIELDS, of, type FieldsInput } from '../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../errors.js';
 import type { Address } from '../links/address.js';
 import { Endpoint, holdGrant } from '../links/endpoint.js';

@@ -1,5 +1,5 @@
 import type { LeaseToken } from '../../../core/queue-types.js';
-import { as, type Fields, type FieldsInput, type Value } from '../../kit/amqp10/types/value.js';
+import { as, type Fields, type FieldsInput, type Value } from '../../../transport/amqp10/types/value.js';
 import type { Right } from '../access/keys.js';
 import { sessionChannel } from '../../kit/session-groups.js';
 import { ServiceBusError } from '../errors.js';

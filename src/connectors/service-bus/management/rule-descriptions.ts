@@ -1,5 +1,5 @@
 /** Rules as the management node's requests and replies hold them. */
-import { as, NO_FIELDS, of, optional, type Value } from '../../kit/amqp10/types/value.js';
+import { as, NO_FIELDS, of, optional, type Value } from '../../../transport/amqp10/types/value.js';
 import type { Entity } from '../entities/entity.js';
 import type { Endpoint } from '../links/endpoint.js';
 import { fromAmqp, toAmqp } from '../rules/amqp-values.js';

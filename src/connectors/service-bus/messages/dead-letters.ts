@@ -1,5 +1,5 @@
 import type { DeadLetter, DeadLetterRouter } from '../../../core/queue-types.js';
-import { of } from '../../kit/amqp10/types/value.js';
+import { of } from '../../../transport/amqp10/types/value.js';
 import { channelOf, DEAD_LETTERS } from '../entities/names.js';
 import { ServiceBusMessage, type MessageChanges } from './message.js';
 

@@ -1,9 +1,9 @@
 /** What the broker writes into a message when it delivers or shows it. */
-import { readFields, type Properties } from '../../kit/amqp10/message/read.js';
-import { writeHeader, writeProperties } from '../../kit/amqp10/message/write.js';
-import { CODES } from '../../kit/amqp10/types/composite.js';
-import { Encoder, encodeValue } from '../../kit/amqp10/types/encoder.js';
-import { of, type Fields } from '../../kit/amqp10/types/value.js';
+import { readFields, type Properties } from '../../../transport/amqp10/message/read.js';
+import { writeHeader, writeProperties } from '../../../transport/amqp10/message/write.js';
+import { CODES } from '../../../transport/amqp10/types/composite.js';
+import { Encoder, encodeValue } from '../../../transport/amqp10/types/encoder.js';
+import { of, type Fields } from '../../../transport/amqp10/types/value.js';
 import type { BrokerFacts, OtherSections } from './origin.js';
 import { HEADER_TTL_MS_MAX, timeToLiveOf, type Envelope } from './system-properties.js';
 import { textOf } from './text.js';

@@ -1,9 +1,9 @@
 import type { IdSource } from '../../../base/ids.js';
 import type { Origin, StoredMessage } from '../../../core/message.js';
-import { encodeMessage } from '../../kit/amqp10/message/build.js';
-import { readFields } from '../../kit/amqp10/message/read.js';
-import { splitMessage } from '../../kit/amqp10/message/sections.js';
-import { NO_FIELDS, of, type Fields, type Value } from '../../kit/amqp10/types/value.js';
+import { encodeMessage } from '../../../transport/amqp10/message/build.js';
+import { readFields } from '../../../transport/amqp10/message/read.js';
+import { splitMessage } from '../../../transport/amqp10/message/sections.js';
+import { NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
 import { sessionIdOf } from '../../kit/session-groups.js';
 import type { MessageChanges as ActionChanges, RuleMessage } from '../rules/message.js';
 import { bodyPieces, storedBodyOf, type StoredBody } from './body.js';

@@ -2,10 +2,10 @@
  * The stored form of everything in a message but its body and id: the body's form (one byte), the broker's facts (an AMQP list), and the
  * other sections as the client encoded them.
  */
-import { splitMessage, type Sections } from '../../kit/amqp10/message/sections.js';
-import { Decoder } from '../../kit/amqp10/types/decoder.js';
-import { encodeValue } from '../../kit/amqp10/types/encoder.js';
-import { as, of, optional } from '../../kit/amqp10/types/value.js';
+import { splitMessage, type Sections } from '../../../transport/amqp10/message/sections.js';
+import { Decoder } from '../../../transport/amqp10/types/decoder.js';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
+import { as, of, optional } from '../../../transport/amqp10/types/value.js';
 import { BODY_FORMS, type StoredBody } from './body.js';
 
 /** The protocol name in a stored message's origin. */

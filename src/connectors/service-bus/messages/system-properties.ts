@@ -1,8 +1,8 @@
 /** Where Service Bus keeps its system properties in an AMQP message. */
-import { encodeMessage } from '../../kit/amqp10/message/build.js';
-import { readFields, readHeader, readProperties } from '../../kit/amqp10/message/read.js';
-import type { Header, Properties } from '../../kit/amqp10/message/read.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from '../../kit/amqp10/types/value.js';
+import { encodeMessage } from '../../../transport/amqp10/message/build.js';
+import { readFields, readHeader, readProperties } from '../../../transport/amqp10/message/read.js';
+import type { Header, Properties } from '../../../transport/amqp10/message/read.js';
+import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
 import type { OtherSections } from './origin.js';
 import { textOf } from './text.js';
 

@@ -1,5 +1,5 @@
-import { formatDecimal } from '../../kit/amqp10/types/decimal.js';
-import { as, type Value } from '../../kit/amqp10/types/value.js';
+import { formatDecimal } from '../../../transport/amqp10/types/decimal.js';
+import { as, type Value } from '../../../transport/amqp10/types/value.js';
 import { formatIsoDuration, formatTime, ticksOfMs, TIME_MIN } from '../rules/ticks.js';
 
 const CODE_POINT_MAX = 0x10ffff;

@@ -1,5 +1,5 @@
 import type { Translator } from '../../../core/message.js';
-import { readFields } from '../../kit/amqp10/message/read.js';
+import { readFields } from '../../../transport/amqp10/message/read.js';
 import { ORIGIN_PROTOCOL, readOrigin } from './origin.js';
 import { textOf } from './text.js';
 

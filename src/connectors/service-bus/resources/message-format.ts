@@ -1,6 +1,6 @@
 import type { BrowsedMessage } from '../../../core/browse-types.js';
 import { PARKED } from '../../../core/commit-types.js';
-import { as } from '../../kit/amqp10/types/value.js';
+import { as } from '../../../transport/amqp10/types/value.js';
 import {
   changesOf,
   formerName,

@@ -1,6 +1,6 @@
 import type { IdSource } from '../../../base/ids.js';
 import { NO_TAGS } from '../../../core/message.js';
-import type { Value } from '../../kit/amqp10/types/value.js';
+import type { Value } from '../../../transport/amqp10/types/value.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import {
   attributeTags,

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../core/errors.js';
-import { decimalText, parseDecimal } from '../../kit/amqp10/types/decimal.js';
-import { of, type Value } from '../../kit/amqp10/types/value.js';
+import { decimalText, parseDecimal } from '../../../transport/amqp10/types/decimal.js';
+import { of, type Value } from '../../../transport/amqp10/types/value.js';
 import { PROPERTY_TYPES } from '../presentation.js';
 
 type PropertyType = (typeof PROPERTY_TYPES)[number];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SeededIds } from '../../../base/ids.js';
 import { StepBudget } from '../../../base/step-budget.js';
-import type { Value } from '../../kit/amqp10/types/value.js';
-import { NULL, of } from '../../kit/amqp10/types/value.js';
+import type { Value } from '../../../transport/amqp10/types/value.js';
+import { NULL, of } from '../../../transport/amqp10/types/value.js';
 import { compileRule, EXPRESSION_CHARS_MAX, VALUES_CHARS_MAX } from './compile.js';
 import { matchRules } from './match.js';
 import type { RuleMessage } from './message.js';

@@ -1,7 +1,7 @@
 /** What rules see of a message, and how an action changes a copy of it. */
 import type { IdSource } from '../../../base/ids.js';
 import { StepBudget } from '../../../base/step-budget.js';
-import type { Fields, Value as AmqpValue } from '../../kit/amqp10/types/value.js';
+import type { Fields, Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
 import { fromAmqp, toAmqp } from './amqp-values.js';
 import { convertLike } from './sql/convert.js';
 import type { Scope } from './sql/evaluate.js';

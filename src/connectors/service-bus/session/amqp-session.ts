@@ -1,13 +1,20 @@
 import type { Duplex } from 'node:stream';
 import type { LogFields } from '../../../base/log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import { serveConnection } from '../../kit/amqp10/connection.js';
-import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../../kit/amqp10/dialect.js';
-import { DEFAULT_LIMITS, type Limits } from '../../kit/amqp10/limits.js';
-import { RequestNodes, type NodeReply, type NodeRequest } from '../../kit/amqp10/request-nodes.js';
-import { readPlain } from '../../kit/amqp10/sasl.js';
-import { AmqpError } from '../../kit/amqp10/types/errors.js';
-import { as } from '../../kit/amqp10/types/value.js';
+import { serveConnection } from '../../../transport/amqp10/connection.js';
+import type {
+  Connection,
+  Dialect,
+  Link,
+  OpenAnswer,
+  OpenRequest,
+  Sasl,
+} from '../../../transport/amqp10/dialect.js';
+import { DEFAULT_LIMITS, type Limits } from '../../../transport/amqp10/limits.js';
+import { RequestNodes, type NodeReply, type NodeRequest } from '../../../transport/amqp10/request-nodes.js';
+import { readPlain } from '../../../transport/amqp10/sasl.js';
+import { AmqpError } from '../../../transport/amqp10/types/errors.js';
+import { as } from '../../../transport/amqp10/types/value.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { Grants } from '../access/grants.js';
 import { parseAddress } from '../links/address.js';

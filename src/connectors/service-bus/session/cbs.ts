@@ -1,6 +1,6 @@
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { NodeReply, NodeRequest } from '../../kit/amqp10/request-nodes.js';
-import { as, NULL, of } from '../../kit/amqp10/types/value.js';
+import type { NodeReply, NodeRequest } from '../../../transport/amqp10/request-nodes.js';
+import { as, NULL, of } from '../../../transport/amqp10/types/value.js';
 import { findEntity } from '../entities/entity.js';
 import { ServiceBusError } from '../errors.js';
 import { parseAddress } from '../links/address.js';

@@ -1,5 +1,5 @@
 import type { LogFields } from '../../../base/log.js';
-import type { ErrorInfo } from '../../kit/amqp10/types/errors.js';
+import type { ErrorInfo } from '../../../transport/amqp10/types/errors.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import type { Grants } from '../access/grants.js';
 import type { SessionLock } from '../links/session-lock.js';

@@ -1,6 +1,6 @@
 import { AccessDenied } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
-import { AmqpError } from '../../kit/amqp10/types/errors.js';
+import { AmqpError } from '../../../transport/amqp10/types/errors.js';
 import { entityNotFound, ServiceBusError, serviceBusErrorOf } from '../errors.js';
 
 /** Like `serviceBusErrorOf`, but in words for the client, where the core's are about channels or meant for the log. */

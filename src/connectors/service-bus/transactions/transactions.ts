@@ -1,8 +1,8 @@
 import { realTime, type Timer } from '../../../base/clock.js';
-import { ACCEPTED, type Outcome } from '../../kit/amqp10/delivery-state.js';
-import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../kit/amqp10/dialect.js';
-import { readCoordinatorRequest } from '../../kit/amqp10/transactions.js';
-import { AmqpError, CONDITIONS } from '../../kit/amqp10/types/errors.js';
+import { ACCEPTED, type Outcome } from '../../../transport/amqp10/delivery-state.js';
+import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../../transport/amqp10/dialect.js';
+import { readCoordinatorRequest } from '../../../transport/amqp10/transactions.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import { ServiceBusError } from '../errors.js';
 import type { Peer } from '../session/peer.js';
 import { Transaction } from './transaction.js';

@@ -1,5 +1,5 @@
-import { RELEASED } from '../../../../src/connectors/kit/amqp10/delivery-state.js';
-import { as, of, type Value } from '../../../../src/connectors/kit/amqp10/types/value.js';
+import { RELEASED } from '../../../../src/transport/amqp10/delivery-state.js';
+import { as, of, type Value } from '../../../../src/transport/amqp10/types/value.js';
 import { data, plainLogin } from '../../../support/clients/amqp10-links.js';
 import { show, type Probe, type Probes } from './probe.js';
 

@@ -1,4 +1,4 @@
-import { as, of } from '../../../../src/connectors/kit/amqp10/types/value.js';
+import { as, of } from '../../../../src/transport/amqp10/types/value.js';
 import type { Probes } from './probe.js';
 
 const [yes, no] = [of.boolean(true), of.boolean(false)];

@@ -1,6 +1,6 @@
-import { encodeMessage, type MessageParts } from '../../../../src/connectors/kit/amqp10/message/build.js';
-import { splitMessage } from '../../../../src/connectors/kit/amqp10/message/sections.js';
-import { NULL, of } from '../../../../src/connectors/kit/amqp10/types/value.js';
+import { encodeMessage, type MessageParts } from '../../../../src/transport/amqp10/message/build.js';
+import { splitMessage } from '../../../../src/transport/amqp10/message/sections.js';
+import { NULL, of } from '../../../../src/transport/amqp10/types/value.js';
 import { data } from '../../../support/clients/amqp10-links.js';
 import type { Probes } from './probe.js';
 

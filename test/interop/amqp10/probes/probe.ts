@@ -1,11 +1,11 @@
 import { connect, type ConfirmChannel } from 'amqplib';
-import type { DeliveryState } from '../../../../src/connectors/kit/amqp10/delivery-state.js';
+import type { DeliveryState } from '../../../../src/transport/amqp10/delivery-state.js';
 import {
   of,
   type Fields,
   type FieldsInput,
   type Value,
-} from '../../../../src/connectors/kit/amqp10/types/value.js';
+} from '../../../../src/transport/amqp10/types/value.js';
 import { Ended, LinkClient, plainLogin, type Received } from '../../../support/clients/amqp10-links.js';
 import type { WireOptions } from '../../../support/clients/amqp10-wire.js';
 

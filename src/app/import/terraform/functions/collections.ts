@@ -1,4 +1,4 @@
-import { checkNesting, type ExpansionBudget } from '../../../../connectors/kit/files/expansion.js';
+import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.js';
 import {
   Deferred,
   distinct,

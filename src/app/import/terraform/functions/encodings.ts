@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, statSync, type Stats } from 'node:fs';
 import { isAbsolute, join, posix, resolve } from 'node:path';
-import { tryJson } from '../../../../connectors/kit/files/json.js';
-import { ContentError } from '../../../../connectors/kit/files/problem.js';
-import { FileError, readTextFile } from '../../../../connectors/kit/files/read-file.js';
-import { Unquoted } from '../../../../connectors/kit/files/scalars.js';
-import { parseYaml } from '../../../../connectors/kit/files/yaml.js';
+import { tryJson } from '../../../../input/files/json.js';
+import { ContentError } from '../../../../input/files/problem.js';
+import { FileError, readTextFile } from '../../../../input/files/read-file.js';
+import { Unquoted } from '../../../../input/files/scalars.js';
+import { parseYaml } from '../../../../input/files/yaml.js';
 import { notKnown } from '../../../../connectors/kit/not-known.js';
 import type { Evaluator } from '../evaluator.js';
 import { fail, fromPlain, identityOf, mapOf, textOf, ValueSet, type Value } from '../values.js';

@@ -1,6 +1,6 @@
 import { createContext, Script } from 'node:vm';
-import type { ExpansionBudget } from '../../../../connectors/kit/files/expansion.js';
-import { ContentError } from '../../../../connectors/kit/files/problem.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.js';
+import { ContentError } from '../../../../input/files/problem.js';
 import { notKnown } from '../../../../connectors/kit/not-known.js';
 import { fromPlain, type Value } from '../values.js';
 

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import type { ExpansionBudget } from '../../../../connectors/kit/files/expansion.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.js';
 import { notKnown } from '../../../../connectors/kit/not-known.js';
 import { fail, flagOf, identityOf, isList, isMap, listOf, numberOf, textOf, type Value } from '../values.js';
 import type { Functions } from './index.js';

@@ -1,4 +1,4 @@
-import { ContentError } from '../../../../connectors/kit/files/problem.js';
+import { ContentError } from '../../../../input/files/problem.js';
 
 export interface ForExpression {
   readonly kind: 'for';

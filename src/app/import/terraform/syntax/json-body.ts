@@ -1,6 +1,6 @@
-import { parseJson } from '../../../../connectors/kit/files/json.js';
-import { ContentError } from '../../../../connectors/kit/files/problem.js';
-import { isTable, type Table } from '../../../../connectors/kit/schemas/read.js';
+import { parseJson } from '../../../../input/files/json.js';
+import { ContentError } from '../../../../input/files/problem.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { literal, type Expression } from './expression.js';
 import type { Attribute, Block, Body, Position } from './outline.js';
 import { inFile, type Syntax } from './syntax.js';

@@ -1,4 +1,4 @@
-import { ContentError, pastingError } from '../../../../connectors/kit/files/problem.js';
+import { ContentError, pastingError } from '../../../../input/files/problem.js';
 import type { Expression } from './expression.js';
 
 /** Levels of blocks, brackets and operators that enclose each other. The parser's work grows with their number. */

@@ -1,6 +1,6 @@
-import type { ExpansionBudget } from '../../../../connectors/kit/files/expansion.js';
-import { ContentError } from '../../../../connectors/kit/files/problem.js';
-import { FileError } from '../../../../connectors/kit/files/read-file.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.js';
+import { ContentError } from '../../../../input/files/problem.js';
+import { FileError } from '../../../../input/files/read-file.js';
 import { literal, TreeReader, type Expression, type SyntaxNode } from './expression.js';
 import { Outline, type Body, type Position } from './outline.js';
 import type { ParseSource } from './parser-thread.js';

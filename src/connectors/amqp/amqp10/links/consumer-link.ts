@@ -1,9 +1,14 @@
 import { realTime, type Timer } from '../../../../base/clock.js';
-import { RELEASED, type DeliveryState } from '../../../kit/amqp10/delivery-state.js';
-import type { AttachAnswer, OutgoingDelivery, OutgoingLink, Sender } from '../../../kit/amqp10/dialect.js';
-import { refuseSelector } from '../../../kit/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
-import { as, NO_FIELDS } from '../../../kit/amqp10/types/value.js';
+import { RELEASED, type DeliveryState } from '../../../../transport/amqp10/delivery-state.js';
+import type {
+  AttachAnswer,
+  OutgoingDelivery,
+  OutgoingLink,
+  Sender,
+} from '../../../../transport/amqp10/dialect.js';
+import { refuseSelector } from '../../../../transport/amqp10/jms-selector.js';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
+import { as, NO_FIELDS } from '../../../../transport/amqp10/types/value.js';
 import { channelOf } from '../../access/connector-access.js';
 import { readyCount, requirePermission } from '../../channel/checks.js';
 import type { Consumer } from '../../channel/consuming/consumer.js';

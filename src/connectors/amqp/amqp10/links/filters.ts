@@ -1,12 +1,17 @@
 /** The filters of a source: which messages to deliver, and where to start in a stream. */
-import type { AttachRequest } from '../../../kit/amqp10/dialect.js';
-import { readSelectable, selectorOf } from '../../../kit/amqp10/jms-selector.js';
-import { readFields, readHeader, readProperties, type Properties } from '../../../kit/amqp10/message/read.js';
-import { splitMessage, type Sections } from '../../../kit/amqp10/message/sections.js';
-import { compileSelector } from '../../../kit/amqp10/selector.js';
-import { decimalText } from '../../../kit/amqp10/types/decimal.js';
-import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
-import { as, of, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
+import type { AttachRequest } from '../../../../transport/amqp10/dialect.js';
+import { readSelectable, selectorOf } from '../../../../transport/amqp10/jms-selector.js';
+import {
+  readFields,
+  readHeader,
+  readProperties,
+  type Properties,
+} from '../../../../transport/amqp10/message/read.js';
+import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.js';
+import { compileSelector } from '../../../../transport/amqp10/selector.js';
+import { decimalText } from '../../../../transport/amqp10/types/decimal.js';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
+import { as, of, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
 import type { FieldValue } from '../../wire/field-table.js';
 import { fieldOf } from '../messages/field-values.js';
 

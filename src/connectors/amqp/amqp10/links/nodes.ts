@@ -1,7 +1,7 @@
 /** The queues that a link declares or needs. */
-import type { Link, Terminus } from '../../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
-import { of } from '../../../kit/amqp10/types/value.js';
+import type { Link, Terminus } from '../../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
+import { of } from '../../../../transport/amqp10/types/value.js';
 import { requirePermission } from '../../channel/checks.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import { EMPTY_TABLE, stringField } from '../../wire/field-table.js';

@@ -3,10 +3,10 @@ import {
   STORE_FEATURE_KIND,
   useStoreFeature,
 } from '../../../../core/ports/store-features.js';
-import { ACCEPTED, RELEASED, type Outcome } from '../../../kit/amqp10/delivery-state.js';
-import type { IncomingDelivery, IncomingLink } from '../../../kit/amqp10/dialect.js';
-import { readBeginning } from '../../../kit/amqp10/message/beginning.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../kit/amqp10/types/errors.js';
+import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.js';
+import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.js';
+import { readBeginning } from '../../../../transport/amqp10/message/beginning.js';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amqp10/types/errors.js';
 import { requirePermission, requirePublish } from '../../channel/checks.js';
 import { isReplyName } from '../../channel/direct-replies.js';
 import type { ChannelHost } from '../../channel/host.js';

@@ -1,5 +1,5 @@
 /** As in RabbitMQ, a connection's new token makes the broker check the permissions of all its links again. */
-import type { Link } from '../../../kit/amqp10/dialect.js';
+import type { Link } from '../../../../transport/amqp10/dialect.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { endLink } from '../errors.js';
 

@@ -1,5 +1,5 @@
-import type { OutgoingLink, Terminus } from '../../../kit/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
+import type { OutgoingLink, Terminus } from '../../../../transport/amqp10/dialect.js';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
 import { requirePermission } from '../../channel/checks.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { as, of, type Value } from '../../../kit/amqp10/types/value.js';
+import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
 import { requireVisible } from '../../channel/checks.js';
 import type { Binding } from '../../topology/types.js';
 import { EMPTY_TABLE, encodeTable, type FieldTable } from '../../wire/field-table.js';

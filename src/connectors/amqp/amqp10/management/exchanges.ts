@@ -1,4 +1,4 @@
-import { as } from '../../../kit/amqp10/types/value.js';
+import { as } from '../../../../transport/amqp10/types/value.js';
 import { ReplyError } from '../../wire/reply.js';
 import {
   argumentsIn,

@@ -1,8 +1,8 @@
 /** RabbitMQ's management over AMQP: HTTP requests as messages on a pair of links. */
-import type { Link } from '../../../kit/amqp10/dialect.js';
-import type { NodeReply, NodeRequest, RequestNodes } from '../../../kit/amqp10/request-nodes.js';
-import { AmqpError, CONDITIONS } from '../../../kit/amqp10/types/errors.js';
-import { as, NULL, of } from '../../../kit/amqp10/types/value.js';
+import type { Link } from '../../../../transport/amqp10/dialect.js';
+import type { NodeReply, NodeRequest, RequestNodes } from '../../../../transport/amqp10/request-nodes.js';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
+import { as, NULL, of } from '../../../../transport/amqp10/types/value.js';
 import { isTransient } from '../../errors.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';

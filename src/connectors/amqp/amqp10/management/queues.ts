@@ -1,4 +1,4 @@
-import { as, of, type Value } from '../../../kit/amqp10/types/value.js';
+import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
 import { readyCount, requireVisible } from '../../channel/checks.js';
 import { isReplyName } from '../../channel/direct-replies.js';
 import { recount } from '../../channel/remote-queue.js';

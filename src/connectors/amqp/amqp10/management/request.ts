@@ -1,4 +1,4 @@
-import { as, NULL, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
+import { as, NULL, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';

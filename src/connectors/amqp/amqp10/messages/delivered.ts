@@ -1,12 +1,12 @@
 /** Converts a delivery of AMQP 0-9-1 to a message of AMQP 1.0, by RabbitMQ's rules. */
-import { encodeMessage, messagePieces } from '../../../kit/amqp10/message/build.js';
+import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.js';
 import {
   readFields,
   type Header,
   type Properties as PropertiesSection,
-} from '../../../kit/amqp10/message/read.js';
-import { splitMessage } from '../../../kit/amqp10/message/sections.js';
-import { of, type Value } from '../../../kit/amqp10/types/value.js';
+} from '../../../../transport/amqp10/message/read.js';
+import { splitMessage } from '../../../../transport/amqp10/message/sections.js';
+import { of, type Value } from '../../../../transport/amqp10/types/value.js';
 import type { DeliveredContent } from '../../channel/client-writer.js';
 import { countOf, deathsOf, textOf, type DeathEntry } from '../../mapping/death-headers.js';
 import { readable } from '../../mapping/edited-properties.js';

@@ -1,7 +1,14 @@
 /** Converts between the values of AMQP 1.0 and the fields of AMQP 0-9-1, as RabbitMQ does. */
 import { isUtf8 } from 'node:buffer';
-import { formatDecimal } from '../../../kit/amqp10/types/decimal.js';
-import { as, NULL, of, uuidBytes, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
+import { formatDecimal } from '../../../../transport/amqp10/types/decimal.js';
+import {
+  as,
+  NULL,
+  of,
+  uuidBytes,
+  type Fields,
+  type Value,
+} from '../../../../transport/amqp10/types/value.js';
 import { stringField, TABLE_DEPTH_MAX, type FieldTable, type FieldValue } from '../../wire/field-table.js';
 
 const NUMBER_TAGS = {

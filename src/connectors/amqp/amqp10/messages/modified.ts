@@ -1,9 +1,9 @@
 /** Adds the annotations of a `modified` outcome to a stored message. */
 import type { BrowsedMessage, Replacement } from '../../../../core/browse-types.js';
 import type { LeaseToken } from '../../../../core/queue-types.js';
-import { encodeMessage } from '../../../kit/amqp10/message/build.js';
-import { readFields } from '../../../kit/amqp10/message/read.js';
-import { as, of, type Fields } from '../../../kit/amqp10/types/value.js';
+import { encodeMessage } from '../../../../transport/amqp10/message/build.js';
+import { readFields } from '../../../../transport/amqp10/message/read.js';
+import { as, of, type Fields } from '../../../../transport/amqp10/types/value.js';
 import { keptFields } from '../../../kit/resources/message-format.js';
 import { readable } from '../../mapping/edited-properties.js';
 import { fittingHeaders, foreignParts } from '../../mapping/foreign-message.js';

@@ -1,9 +1,14 @@
 /** Converts a message of AMQP 1.0 to a publish of AMQP 0-9-1, by RabbitMQ's rules. */
 import { isUtf8 } from 'node:buffer';
-import { readFields, readHeader, readProperties, type Properties } from '../../../kit/amqp10/message/read.js';
-import { splitMessage, type Sections } from '../../../kit/amqp10/message/sections.js';
-import { AmqpError, CONDITIONS, decodeError } from '../../../kit/amqp10/types/errors.js';
-import { as, NO_FIELDS, type Fields, type Value } from '../../../kit/amqp10/types/value.js';
+import {
+  readFields,
+  readHeader,
+  readProperties,
+  type Properties,
+} from '../../../../transport/amqp10/message/read.js';
+import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.js';
+import { AmqpError, CONDITIONS, decodeError } from '../../../../transport/amqp10/types/errors.js';
+import { as, NO_FIELDS, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
 import { fittingHeaders } from '../../mapping/foreign-message.js';
 import type { PropertyList } from '../../mapping/publish-properties.js';
 import { ENCODED_BODY } from '../../mapping/value-bodies.js';

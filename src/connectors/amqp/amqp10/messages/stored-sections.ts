@@ -8,8 +8,8 @@
  *
  * A piece is the content of a data section, that of a string or binary value, or the whole of any other body.
  */
-import { readDescriptor, type Sections } from '../../../kit/amqp10/message/sections.js';
-import { Decoder } from '../../../kit/amqp10/types/decoder.js';
+import { readDescriptor, type Sections } from '../../../../transport/amqp10/message/sections.js';
+import { Decoder } from '../../../../transport/amqp10/types/decoder.js';
 import { ENCODED_BODY, plainValueOf } from '../../mapping/value-bodies.js';
 
 const HEAD_BYTES = 8;

@@ -7,7 +7,7 @@ import type { AmqpChannel } from '../amqp-channel.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
 import { queueName, requirePermission, usableQueue } from '../checks.js';
 import { recount } from '../remote-queue.js';
-import { takingFrom } from '../../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts

@@ -1,4 +1,4 @@
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { Binding } from '../../topology/types.js';
 import type { InProcessClient } from '../in-process-client.js';
 import { fieldTable, flagOr, read, textOr } from '../json-input.js';

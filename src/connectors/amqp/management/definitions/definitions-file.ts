@@ -1,11 +1,11 @@
 import { jsonLimitProblem, type JsonLimits } from '../../../../base/json-limits.js';
 import { isObject } from '../../../../base/json.js';
-import { conform } from '../../../kit/files/conform.js';
-import { decodeText } from '../../../kit/files/encoding.js';
-import { PLAIN_NAME, type Form, type MapForm } from '../../../kit/files/form.js';
-import { parseJson } from '../../../kit/files/json.js';
-import { otherFormatOf } from '../../../kit/files/other-formats.js';
-import { ContentError, textOfPath, type Problem } from '../../../kit/files/problem.js';
+import { conform } from '../../../../input/files/conform.js';
+import { decodeText } from '../../../../input/files/encoding.js';
+import { PLAIN_NAME, type Form, type MapForm } from '../../../../input/files/form.js';
+import { parseJson } from '../../../../input/files/json.js';
+import { otherFormatOf } from '../../../../input/files/other-formats.js';
+import { ContentError, textOfPath, type Problem } from '../../../../input/files/problem.js';
 import {
   BINDING_ARGUMENTS,
   EXCHANGE_ARGUMENTS,

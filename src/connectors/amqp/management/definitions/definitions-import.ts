@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
 import { withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { isPluginKey } from '../../mapping/policy-definition.js';
 import { isArgumentOf, queueTypeOf } from '../../mapping/queue-type.js';
 import { putShovel } from '../../shovels/changes.js';

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stringifyExactJson } from '../../../../base/exact-json.js';
 import type { Log } from '../../../../base/log.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { FREE_ACCESS } from '../../access/access-policy.js';
 import type { LocalAccess } from '../../access/local-access.js';
 import type { ConnectionContext } from '../../connection/context.js';

@@ -1,6 +1,6 @@
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { percentEncode } from '../../../../base/percent.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { putShovel, removeShovel, shovelsOf } from '../../shovels/changes.js';
 import { InvalidShovel } from '../../shovels/plan.js';
 import { SHOVEL_COMPONENT } from '../../shovels/records.js';

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { isJsonTooDeep } from '../../../../base/json-depth.js';
 import { isObject } from '../../../../base/json.js';
 import { requireRegex } from '../../../../base/regex/bounded-regex.js';
-import { readShape, type Table } from '../../../kit/schemas/read.js';
+import { readShape, type Table } from '../../../../input/schemas/read.js';
 import { definitionProblem, erlangTerm } from '../../mapping/policy-definition.js';
 import type { Policy, PolicySide } from '../../topology/policy-set.js';
 import { APPLY_TO } from '../../topology/policy-set.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { Identity } from '../../access/access-policy.js';
 
 /** One request of the management API. */

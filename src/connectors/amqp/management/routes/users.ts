@@ -1,4 +1,4 @@
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { UserRecord } from '../../access/local-access.js';
 import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.js';
 import type { Api } from '../api.js';

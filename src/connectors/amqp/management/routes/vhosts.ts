@@ -1,5 +1,5 @@
 import { isObject } from '../../../../base/json.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { QUEUE_TYPES } from '../../mapping/queue-type.js';
 import { removeShovel, shovelsOf } from '../../shovels/changes.js';
 import { resourceKey, type VhostRecord } from '../../topology/records.js';

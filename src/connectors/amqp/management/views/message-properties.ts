@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { Properties } from '../../wire/properties.js';
 import { fieldTable, read, shortText, wholeNumber } from '../json-input.js';
 

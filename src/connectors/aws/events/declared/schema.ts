@@ -1,7 +1,14 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith } from '../../../kit/files/form.js';
-import { declarationsSetting, listSetting } from '../../../kit/schemas/settings.js';
-import { filledText, httpUrl, structure, jsonAsText, tableOf, whole } from '../../../kit/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, writtenWith } from '../../../../input/files/form.js';
+import { declarationsSetting, listSetting } from '../../../../input/schemas/settings.js';
+import {
+  filledText,
+  httpUrl,
+  structure,
+  jsonAsText,
+  tableOf,
+  whole,
+} from '../../../../input/schemas/shapes.js';
 import { accountIdText, regionText } from '../../namespaces/schema.js';
 
 /** JSON, written as text or as a map. The operations check its content. */

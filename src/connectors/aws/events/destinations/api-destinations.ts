@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { parseAllowList } from '../../../kit/outgoing/allow-list.js';
+import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import { keyOf } from '../../namespaces/namespaces.js';
 import type { AwsServices, Call } from '../../operation.js';
 import { optionalText } from '../../requests/input.js';

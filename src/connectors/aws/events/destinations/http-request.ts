@@ -1,7 +1,7 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import type { OutgoingPost } from '../../../kit/outgoing/http-client.js';
+import type { OutgoingPost } from '../../../../transport/outgoing/http-client.js';
 import type { AuthParameters, DestinationRecord, HttpParameter, OAuthParameters } from '../records.js';
 import { permanentFailure, type Failure, type HandOver } from '../targets/target.js';
 

@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import type { LoopSignals } from '../../../kit/delivery/delivery-loop.js';
-import { postDetails, type PostResult } from '../../../kit/outgoing/post-events.js';
+import { postDetails, type PostResult } from '../../../../transport/outgoing/post-events.js';
 import { topicResource } from '../../access/requirements.js';
 import type { AwsServices } from '../../operation.js';
 import { servicesOfKey } from '../../requests/in-process-call.js';

@@ -1,4 +1,4 @@
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { orElse } from '../../../kit/not-known.js';
 import type { TerraformBlock, TerraformResource } from '../../../kit/terraform.js';
 import type { Plan } from '../plan.js';

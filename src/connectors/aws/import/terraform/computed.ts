@@ -1,6 +1,6 @@
-import { tryJson } from '../../../kit/files/json.js';
-import { asText } from '../../../kit/files/scalars.js';
-import { isTable, type Table } from '../../../kit/schemas/read.js';
+import { tryJson } from '../../../../input/files/json.js';
+import { asText } from '../../../../input/files/scalars.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { filled, type ImportOptions } from '../../../kit/importer.js';
 import { notKnown, orElse } from '../../../kit/not-known.js';
 import type {

@@ -1,5 +1,5 @@
-import { asBoolean } from '../../../kit/files/scalars.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import { asBoolean } from '../../../../input/files/scalars.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { TerraformBlock, TerraformProject, TerraformResource } from '../../../kit/terraform.js';
 import type { Plan } from '../plan.js';
 import type { Common } from './common.js';

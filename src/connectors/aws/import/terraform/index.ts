@@ -1,5 +1,5 @@
-import { asBoolean, asNumber } from '../../../kit/files/scalars.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import { asBoolean, asNumber } from '../../../../input/files/scalars.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import { notKnown } from '../../../kit/not-known.js';
 import type { TerraformMapping, TerraformProject, TerraformResource } from '../../../kit/terraform.js';
 import { FIFO_SUFFIX } from '../../names.js';

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
 import { realTime } from '../../../../base/clock.js';
 import { BrokerError } from '../../../../core/errors.js';
-import type { HeadRequest } from '../../../kit/http/head-step.js';
+import type { HeadRequest } from '../../../../transport/http/head-step.js';
 import { callerConfig } from '../../namespaces/caller-namespace.js';
 import { defaultRegion } from '../../namespaces/namespaces.js';
 import { REGION } from '../../namespaces/schema.js';

@@ -1,5 +1,5 @@
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { Table } from '../../../kit/schemas/read.js';
+import type { Table } from '../../../../input/schemas/read.js';
 import type { AwsConfig } from '../../config.js';
 import { destinationOf } from '../../events/targets/target.js';
 import type { Namespace } from '../../namespaces/schema.js';

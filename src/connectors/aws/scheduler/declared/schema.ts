@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith } from '../../../kit/files/form.js';
-import { declarationsSetting } from '../../../kit/schemas/settings.js';
-import { filledText, structure, jsonAsText, tableOf, whole } from '../../../kit/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, writtenWith } from '../../../../input/files/form.js';
+import { declarationsSetting } from '../../../../input/schemas/settings.js';
+import { filledText, structure, jsonAsText, tableOf, whole } from '../../../../input/schemas/shapes.js';
 import { accountIdText, regionText } from '../../namespaces/schema.js';
 
 const DESTINATION_FIELDS = ['queue', 'topic', 'function', 'bus', 'arn'] as const;

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { NO_TAGS } from '../../../../core/message.js';
-import { isTable } from '../../../kit/schemas/read.js';
+import { isTable } from '../../../../input/schemas/read.js';
 import { RULE_KIND, type RuleRecord } from '../../events/records.js';
 import { handOver } from '../../events/targets/hand-over.js';
 import type { HandOver } from '../../events/targets/target.js';

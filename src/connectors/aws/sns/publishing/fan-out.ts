@@ -3,7 +3,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
 import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
-import { endpointName } from '../../../kit/outgoing/post-events.js';
+import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { archiveChannel, deliveryChannel, ledgerChannel } from '../../names.js';
 import type { AwsServices, Call } from '../../operation.js';
 import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';

@@ -1,6 +1,6 @@
 import { MessageEvents } from '../../../../core/ports/observer.js';
 import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
-import { endpointName } from '../../../kit/outgoing/post-events.js';
+import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import type { Destination, Preview } from '../../../kit/resources/resources.js';
 import { requireAccess } from '../../access/requirements.js';
 import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../requests/in-process-call.js';

@@ -6,7 +6,7 @@ import {
   type EventDetails,
   type EventDraft,
 } from '../../../../core/ports/observer.js';
-import { endpointName } from '../../../kit/outgoing/post-events.js';
+import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { topicResource } from '../../access/requirements.js';
 import { attributeTexts } from '../../messages/event-views.js';
 import { queueChannel } from '../../names.js';

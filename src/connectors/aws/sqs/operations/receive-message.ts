@@ -1,6 +1,6 @@
 import type { Delivery } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
-import { Pieces } from '../../../kit/http1/pieces.js';
+import { Pieces } from '../../../../transport/http1/pieces.js';
 import { invalidParameterValue, invalidValue, SQS_ERRORS } from '../../errors.js';
 import { optionalInteger, optionalText, textsOf } from '../../requests/input.js';
 import type { Input } from '../../requests/input.js';
@@ -18,7 +18,7 @@ import type { Received } from '../receiving/receive-attempts.js';
 import { ReceivedMessage, writeReceivedMessage } from '../receiving/received-message.js';
 import { readRange, readVisibilitySeconds } from '../receiving/visibility.js';
 import { messageAttributes } from '../shapes.js';
-import { takingFrom } from '../../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 
 const WAIT_SECONDS_MAX = QUEUE_ATTRIBUTES.ReceiveMessageWaitTimeSeconds.max;
 /** Limit on the body bytes in one response. Ten messages of the maximum size fit. */

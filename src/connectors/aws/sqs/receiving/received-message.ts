@@ -1,5 +1,5 @@
 import type { Delivery } from '../../../../core/queue-types.js';
-import type { Pieces } from '../../../kit/http1/pieces.js';
+import type { Pieces } from '../../../../transport/http1/pieces.js';
 import { groupOfChannel, queueArnOfChannel } from '../../names.js';
 import { keyOfArn } from '../../namespaces/namespaces.js';
 import type { AwsConfig } from '../../config.js';

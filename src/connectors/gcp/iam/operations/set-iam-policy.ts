@@ -1,4 +1,4 @@
-import { status } from '../../../kit/grpc/status-codes.js';
+import { status } from '../../../../transport/grpc/status-codes.js';
 import { invalidArgument, StatusError } from '../../errors.js';
 import { masked } from '../../requests/field-mask.js';
 import type { GcpServices } from '../../services.js';

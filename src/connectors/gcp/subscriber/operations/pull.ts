@@ -1,7 +1,7 @@
 import { logRefusal } from '../../../../base/refusal-log.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { Delivery, Receiver } from '../../../../core/queue-types.js';
-import { timeoutMs } from '../../../kit/grpc/timeout.js';
+import { timeoutMs } from '../../../../transport/grpc/timeout.js';
 import { GCP_LIMITS } from '../../config.js';
 import { badArgument, resourceNotFound } from '../../errors.js';
 import { reportHanded } from '../../messages/message-events.js';
@@ -12,7 +12,7 @@ import type { CallEvents } from '../../requests/unary.js';
 import type { PullRequestView } from '../../wire/acknowledge.js';
 import { encodeDeliveries, transformed } from '../received.js';
 import type { LiveSubscription } from '../subscriptions.js';
-import { takingFrom } from '../../../kit/net/consumer-connection.js';
+import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 
 const NO_TRAILER = new Uint8Array(0);
 

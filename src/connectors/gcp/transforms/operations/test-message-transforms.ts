@@ -1,5 +1,5 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { status } from '../../../kit/grpc/status-codes.js';
+import { status } from '../../../../transport/grpc/status-codes.js';
 import { badArgument, invalidArgument } from '../../errors.js';
 import { parseProject } from '../../names/resource-names.js';
 import type { MessageTransform, PubsubMessage } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';

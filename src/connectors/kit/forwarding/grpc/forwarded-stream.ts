@@ -1,4 +1,4 @@
-import type { GrpcStatus } from '../../grpc/status-codes.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 import { HeldCall } from './held-call.js';
 import type { RoutedMethod, Subscription } from './methods.js';
 import type { RecordStream } from './record-stream.js';

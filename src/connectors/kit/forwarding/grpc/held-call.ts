@@ -1,5 +1,5 @@
-import type { GrpcStatus } from '../../grpc/status-codes.js';
-import type { CallMetadata, StreamCallEvent } from '../../grpc/handlers.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
+import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.js';
 import { Inbox } from './inbox.js';
 import type { Bidi } from './methods.js';
 

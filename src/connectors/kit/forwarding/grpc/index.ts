@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../../core/errors.js';
-import type { ServiceHandlers } from '../../grpc/service-calls.js';
+import type { ServiceHandlers } from '../../../../transport/grpc/service-calls.js';
 import type { AnyCall, RoutedMethod, RoutedService, RoutingOptions } from './methods.js';
 import type { Router } from './router.js';
 

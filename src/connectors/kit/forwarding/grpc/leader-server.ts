@@ -5,7 +5,7 @@ import {
   type Placement,
   type RoutingTarget,
 } from '../../../../core/ports/placement.js';
-import { GrpcError, type GrpcStatus } from '../../grpc/status-codes.js';
+import { GrpcError, type GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 import type { ForwardedHandlers } from '../forwarder.js';
 import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
 import { RecordStream } from './record-stream.js';

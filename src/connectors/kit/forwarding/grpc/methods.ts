@@ -6,9 +6,9 @@ import type {
   ServerStreamCall,
   ServiceHandlers,
   UnaryCall,
-} from '../../grpc/service-calls.js';
-import type { MethodDefinition, ServiceDefinition } from '../../grpc/service-definition.js';
-import type { GrpcStatus } from '../../grpc/status-codes.js';
+} from '../../../../transport/grpc/service-calls.js';
+import type { MethodDefinition, ServiceDefinition } from '../../../../transport/grpc/service-definition.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 
 export type Unary = UnaryCall<unknown, unknown>;
 export type Subscription = ServerStreamCall<unknown, unknown>;

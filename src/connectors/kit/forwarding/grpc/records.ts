@@ -1,6 +1,6 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus, StatusCode } from '../../grpc/status-codes.js';
-import type { CallMetadata } from '../../grpc/handlers.js';
+import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.js';
+import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../../../core/errors.js';
 import type { Placement, RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus } from '../../grpc/status-codes.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 import { clientIdOf } from '../../access/identity.js';
 import { Forwarder } from '../forwarder.js';
 import { forwardStream } from './forwarded-stream.js';
@@ -9,7 +9,7 @@ import { LeaderServer } from './leader-server.js';
 import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.js';
 import { RecordStream } from './record-stream.js';
 import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader } from './records.js';
-import { takingFrom } from '../../net/consumer-connection.js';
+import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 
 const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
 

@@ -1,6 +1,6 @@
-import type { GrpcStatus } from '../../grpc/status-codes.js';
-import type { CallMetadata, StreamCallEvent } from '../../grpc/handlers.js';
-import { Listeners } from '../../grpc/listeners.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
+import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.js';
+import { Listeners } from '../../../../transport/grpc/listeners.js';
 import { Inbox } from './inbox.js';
 import type { Bidi, RoutedMethod, Subscription, Unary } from './methods.js';
 import type { RecordStream } from './record-stream.js';

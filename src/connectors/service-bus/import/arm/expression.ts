@@ -1,4 +1,4 @@
-import { checkNesting } from '../../../kit/files/expansion.js';
+import { checkNesting } from '../../../../input/files/expansion.js';
 import { notKnown } from '../../../kit/not-known.js';
 
 /** A property or an index is a call of `INDEX` with the collection and the key. Names are in lower case. */

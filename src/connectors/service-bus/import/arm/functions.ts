@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ExpansionBudget } from '../../../kit/files/expansion.js';
-import { tryJson } from '../../../kit/files/json.js';
-import { isTable, type Table } from '../../../kit/schemas/read.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.js';
+import { tryJson } from '../../../../input/files/json.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown } from '../../../kit/not-known.js';
 import { INDEX } from './expression.js';
 import { allKnown, field, flagOf, gapFor, known, listOf, numberOf, tableOf, textOf } from './values.js';

@@ -1,5 +1,5 @@
-import { checkNesting, type ExpansionBudget } from '../../../kit/files/expansion.js';
-import { isTable, type Table } from '../../../kit/schemas/read.js';
+import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
 import { INDEX, parseExpression, type Expression } from './expression.js';
 import { FUNCTIONS } from './functions.js';

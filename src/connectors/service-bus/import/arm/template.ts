@@ -1,7 +1,7 @@
-import { ExpansionBudget } from '../../../kit/files/expansion.js';
-import { tryJson } from '../../../kit/files/json.js';
-import { ContentError } from '../../../kit/files/problem.js';
-import { isTable, type Table } from '../../../kit/schemas/read.js';
+import { ExpansionBudget } from '../../../../input/files/expansion.js';
+import { tryJson } from '../../../../input/files/json.js';
+import { ContentError } from '../../../../input/files/problem.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
 import type { EntityKind } from '../../entities/entity.js';
 import type { Plan } from '../plan.js';

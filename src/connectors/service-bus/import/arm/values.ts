@@ -1,4 +1,4 @@
-import { isTable, type Table } from '../../../kit/schemas/read.js';
+import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown } from '../../../kit/not-known.js';
 
 /** Each unknown part of a text is replaced by its reason between these characters, which are reserved for private use. */

@@ -1,5 +1,5 @@
 import type { MessageRef } from '../../../../core/browse-types.js';
-import { as, of } from '../../../kit/amqp10/types/value.js';
+import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../../errors.js';
 import { browse } from '../browse.js';
 import { heldSession, sessionIdIn, type ManagementOperation } from '../request.js';

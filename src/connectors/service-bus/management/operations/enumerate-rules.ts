@@ -1,4 +1,4 @@
-import { of } from '../../../kit/amqp10/types/value.js';
+import { of } from '../../../../transport/amqp10/types/value.js';
 import { sortedRules } from '../../entities/rule-lists.js';
 import type { ManagementOperation } from '../request.js';
 import { subscriptionAt, writeRule } from '../rule-descriptions.js';

@@ -1,4 +1,4 @@
-import { as, of } from '../../../kit/amqp10/types/value.js';
+import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { sessionIdOf } from '../../../kit/session-groups.js';
 import { notAllowed } from '../../session/refusals.js';
 import type { ManagementOperation } from '../request.js';

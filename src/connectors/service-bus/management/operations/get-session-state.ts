@@ -1,4 +1,4 @@
-import { of, optional } from '../../../kit/amqp10/types/value.js';
+import { of, optional } from '../../../../transport/amqp10/types/value.js';
 import { underLock } from '../../links/settlement.js';
 import { bufferOf } from '../../messages/origin.js';
 import { heldSession, type ManagementOperation } from '../request.js';

@@ -1,4 +1,4 @@
-import { as, of } from '../../../kit/amqp10/types/value.js';
+import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { requireEnabled } from '../../entities/entity.js';
 import { present } from '../../links/present.js';
 import { browse } from '../browse.js';

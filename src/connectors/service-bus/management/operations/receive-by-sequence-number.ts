@@ -1,4 +1,4 @@
-import { as, of } from '../../../kit/amqp10/types/value.js';
+import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../../errors.js';
 import { LockTokens } from '../../links/lock-tokens.js';
 import { lockedUntilOf, present } from '../../links/present.js';

@@ -1,4 +1,4 @@
-import { as } from '../../../kit/amqp10/types/value.js';
+import { as } from '../../../../transport/amqp10/types/value.js';
 import { withoutRule } from '../../entities/rule-lists.js';
 import type { ManagementOperation } from '../request.js';
 import { subscriptionAt } from '../rule-descriptions.js';

@@ -1,5 +1,5 @@
 import { afterJump } from '../../../../base/clock.js';
-import { of } from '../../../kit/amqp10/types/value.js';
+import { of } from '../../../../transport/amqp10/types/value.js';
 import { lockLost } from '../../links/settlement.js';
 import { notAllowed } from '../../session/refusals.js';
 import { leasesIn, type ManagementOperation } from '../request.js';

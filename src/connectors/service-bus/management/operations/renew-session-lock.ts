@@ -1,4 +1,4 @@
-import { of } from '../../../kit/amqp10/types/value.js';
+import { of } from '../../../../transport/amqp10/types/value.js';
 import { heldSession, type ManagementOperation } from '../request.js';
 
 export const renewSessionLock: ManagementOperation = {

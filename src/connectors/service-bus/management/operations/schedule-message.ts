@@ -1,4 +1,4 @@
-import { as, of } from '../../../kit/amqp10/types/value.js';
+import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { reportRefused } from '../../links/sender.js';
 import { ServiceBusMessage } from '../../messages/message.js';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';

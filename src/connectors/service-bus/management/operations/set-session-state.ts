@@ -1,4 +1,4 @@
-import { as, type Value } from '../../../kit/amqp10/types/value.js';
+import { as, type Value } from '../../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../../errors.js';
 import { underLock } from '../../links/settlement.js';
 import { heldSession, type ManagementOperation } from '../request.js';

@@ -1,4 +1,4 @@
-import { as, NO_FIELDS, of } from '../../../kit/amqp10/types/value.js';
+import { as, NO_FIELDS, of } from '../../../../transport/amqp10/types/value.js';
 import {
   commitSettlements,
   countSettled,

@@ -1,0 +1,128 @@
+import type { Command } from 'commander';
+import { SystemClock } from '../../../base/clock.js';
+import { SystemIds } from '../../../base/ids.js';
+import type { Log } from '../../../base/log.js';
+import { createLog, standardOutput } from '../../../ops/logging.js';
+import { warnIfExposed } from '../../../ops/security/exposure.js';
+import { enabledConnectors, loadConnectors } from '../../serving/connectors.js';
+import { DESCRIPTORS } from '../../serving/connectors.js';
+import { SETTINGS } from '../../settings.js';
+import type { Instance, RunningBroker } from '../../start.js';
+import { VERSION } from '../../version.js';
+import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
+import { growWithUse } from '../../process/v8-settings.js';
+import { addSettings, configOf, warningsOf } from '../options.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { stopOnSignal } from '../terminal/stop-signals.js';
+
+const ALIVE_MS = 60_000;
+
+const SWITCH_VARIABLES = SETTINGS.filter(({ key }) =>
+  DESCRIPTORS.some(({ switches }) => switches.includes(key)),
+).map(({ environment }) => environment);
+const NO_CONNECTOR =
+  'No connector is enabled, so only the admin API and the console are served. Start with --all to enable every protocol, ' +
+  `or set one of these to true: ${SWITCH_VARIABLES.join(', ')}`;
+
+export function serveCommand(program: Command, terminal: Terminal): void {
+  const command = program.command('serve').description('run the broker until SIGTERM or SIGINT');
+  addSettings(command).action(async () => {
+    await serve(command, terminal);
+  });
+}
+
+export function devCommand(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('dev')
+    .description('run the broker for development and tests: every protocol, in memory, on this machine only');
+  addSettings(command)
+    .setOptionValue('profile', 'dev')
+    .action(async () => {
+      await serve(command, terminal);
+    });
+}
+
+/** Runs until a signal has drained the broker; a second signal ends the process at once. */
+async function serve(command: Command, terminal: Terminal): Promise<void> {
+  const loaded = await configOf(command, terminal);
+  const { config } = loaded;
+  const output = standardOutput();
+  const log = createLog(config.log, output);
+  crashOnBugs(log);
+  for (const { message, fields } of warningsOf(loaded, terminal)) log.warn(message, fields);
+  warnIfExposed(config, log);
+
+  // Loaded here, so that the other commands do not wait for the whole broker.
+  const { createInstance } = await import('../../start.js');
+  const { runUntilStopped, StartFailed, StoreLost } = await import('../../process/run.js');
+  const banner = config.log.banner ? (await import('../../dev/banner.js')).banner : undefined;
+  await loadConnectors(config);
+  if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
+  const clock = new SystemClock();
+  const make = (isPatient: boolean): Instance =>
+    createInstance({
+      config,
+      clock,
+      ids: new SystemIds(),
+      log,
+      isPatient,
+      waitsForNats: true,
+      onStandby: growWithUse,
+      onStopRequest: () => stopped.ask(),
+    });
+  let instance: Instance | undefined;
+  const stopped = stopOnSignal(() => instance?.stop() ?? Promise.resolve(), {
+    clock,
+    log,
+    environment: terminal.environment,
+  });
+  releaseMemoryAfterBursts(clock);
+  process.on('SIGHUP', () => instance?.reload());
+  // No timer of the broker keeps the process alive by itself, and now and then there is nothing else to wait for.
+  const alive = setInterval(() => undefined, ALIVE_MS);
+  try {
+    await runUntilStopped({
+      make: (isPatient) => (instance = make(isPatient)),
+      stopAsked: () => stopped.asked(),
+      stopped: stopped.done,
+      onReady: (running) => {
+        growWithUse();
+        log.info('ready', readyFields(running));
+        if (banner !== undefined) output.write(banner(running, terminal.environment));
+      },
+      clock,
+      log,
+    });
+  } catch (error) {
+    if (error instanceof StoreLost)
+      throw new CommandFailure(EXIT.failed, [`stopped, because ${error.message}`]);
+    if (!(error instanceof StartFailed)) throw error;
+    throw new CommandFailure(EXIT.failed, [`cannot start: ${error.message}`]);
+  } finally {
+    clearInterval(alive);
+  }
+  log.info('stopped');
+}
+
+function readyFields(running: RunningBroker): Readonly<Record<string, unknown>> {
+  const { engine, path } = running.config.store;
+  const addresses = running.addresses.map(({ name, host, port }) => [
+    name,
+    `${host.includes(':') ? `[${host}]` : host}:${port}`,
+  ]);
+  return {
+    version: VERSION,
+    store: engine === 'disk' ? path : engine,
+    addresses: Object.fromEntries(addresses),
+  };
+}
+
+/** A bug must not leave a broker that answers wrongly: the store is crash-safe, so crash and say why. */
+function crashOnBugs(log: Log): void {
+  const crash = (what: string) => (error: unknown) => {
+    log.error(what, { error });
+    process.exit(EXIT.failed);
+  };
+  process.on('uncaughtException', crash('uncaught exception'));
+  process.on('unhandledRejection', crash('unhandled rejection'));
+}

@@ -1,0 +1,91 @@
+import { readFileSync } from 'node:fs';
+import { InvalidArgumentError } from 'commander';
+import { reasonOf } from '../../../base/file-error.js';
+import { ContentError } from '../../../input/files/problem.js';
+import { linesOf } from '../terminal/input-lines.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { Warnings } from '../broker/warnings.js';
+
+export interface SendOptions {
+  readonly to: 'queue' | 'log' | 'events' | 'exchange';
+  readonly vhost: string;
+  readonly routingKey?: string;
+  readonly dryRun?: boolean;
+  readonly jsonl?: boolean;
+  readonly file?: string;
+  readonly lines?: boolean;
+  readonly tag: Readonly<Record<string, string>>;
+  readonly tagType?: Readonly<Record<string, string>>;
+  readonly property?: Readonly<Record<string, string>>;
+  readonly metadata?: string;
+  readonly delay?: number;
+  readonly expire?: number;
+  readonly group?: string;
+  readonly dedupId?: string;
+  readonly json?: boolean;
+}
+
+export interface Outgoing {
+  readonly body: string;
+  readonly bodyEncoding: 'text' | 'base64';
+}
+
+/** Collects the values of a repeatable `name=value` option. */
+export function pairs(
+  text: string,
+  before: Readonly<Record<string, string>> | undefined,
+): Record<string, string> {
+  const at = text.indexOf('=');
+  if (at < 1) throw new InvalidArgumentError('It must be name=value.');
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
+}
+
+export async function* bodies(
+  terminal: Terminal,
+  message: string | undefined,
+  { file, lines, jsonl }: SendOptions,
+): AsyncGenerator<Outgoing> {
+  if (message !== undefined) {
+    if (file !== undefined)
+      throw new CommandFailure(EXIT.usage, ['Give either a message argument or --file, not both.']);
+    yield { body: message, bodyEncoding: 'text' };
+    return;
+  }
+  const input = file === undefined || file === '-' ? standardInput(terminal, lines) : [readBody(file)];
+  if (lines === true) {
+    const warnings = new Warnings(terminal);
+    const warn = (): void =>
+      warnings.print([
+        'The input is not UTF-8, so its lines are converted to UTF-8. Without --lines, bytes stay as they are.',
+      ]);
+    try {
+      for await (const body of linesOf(input, jsonl === true ? undefined : warn))
+        yield { body, bodyEncoding: 'text' };
+    } catch (error) {
+      if (!(error instanceof ContentError)) throw error;
+      throw new CommandFailure(EXIT.failed, [
+        `${jsonl === true ? '--jsonl' : '--lines'} needs text: ${error.message}`,
+      ]);
+    }
+    return;
+  }
+  const chunks: Buffer[] = [];
+  for await (const chunk of input) chunks.push(chunk);
+  yield { body: Buffer.concat(chunks).toString('base64'), bodyEncoding: 'base64' };
+}
+
+function standardInput(terminal: Terminal, lines: boolean | undefined): AsyncIterable<Buffer> {
+  if (terminal.typed === true) {
+    const what = lines === true ? 'one message per line' : 'the message';
+    terminal.error(`Type ${what}, then press Ctrl-D on an empty line.\n`);
+  }
+  return terminal.input();
+}
+
+export function readBody(file: string, option = '--file'): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    throw new CommandFailure(EXIT.failed, [`${option}: ${file} cannot be read: ${reasonOf(error)}`]);
+  }
+}

@@ -1,0 +1,156 @@
+import { Option, type Command } from 'commander';
+import * as v from 'valibot';
+import { addApi, ApiClient, inPath } from '../client/api-client.js';
+import { seconds } from './message-commands.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { Progress } from '../terminal/progress.js';
+import { needsProtocol, publish } from './publish.js';
+import { fieldsOf, responses } from '../client/response-fields.js';
+import { bodies, pairs, type Outgoing, type SendOptions } from './send-input.js';
+import { countOf } from '../terminal/table.js';
+import { Warnings, warningsField } from '../broker/warnings.js';
+
+const stored = v.object({ ...fieldsOf(responses.SendResults, 'results', 'topic'), ...warningsField });
+const published = v.object(fieldsOf(responses.LivePublishResult, 'subscribers'));
+
+type SendResponse = v.InferOutput<typeof stored> & v.InferOutput<typeof published>;
+
+/** What the requests of one command add up to. */
+interface Total {
+  sent: number;
+  subscribers: number;
+  topic: SendResponse['topic'];
+}
+
+/** Messages and characters of one call of the API. */
+const CALL_MESSAGES_MAX = 1000;
+const CALL_CHARACTERS_MAX = 8 * 1024 * 1024;
+
+/** `polymq send <channel> [message]`. */
+export function sendCommand(program: Command, terminal: Terminal): void {
+  const command = addApi(program.command('send <channel> [message]'), terminal)
+    .description(
+      'send a message to a queue or publish it to a topic; the body is the argument, a file or standard input',
+    )
+    .addOption(
+      new Option('--to <kind>', 'kind of channel; topics are recognized by their names')
+        .choices(['queue', 'log', 'events', 'exchange'])
+        .default('queue'),
+    )
+    .option('--file <path>', 'read the body from this file (- for standard input)')
+    .option('-l, --lines', 'send each line of the file or of standard input as a separate message')
+    .option(
+      '-t, --tag <name=value>',
+      'add a tag, which becomes an attribute on a topic (repeatable)',
+      pairs,
+      {},
+    )
+    .option('--tag-type <name=type>', 'give a tag a type (repeatable)', pairs)
+    .option('--property <name=value>', "set a property of the protocol's messages (repeatable)", pairs)
+    .option('-m, --metadata <text>', 'set the metadata field of the native API')
+    .option('--delay <seconds>', 'queues only: delay the delivery by this long', seconds)
+    .option(
+      '--expire <seconds>',
+      'queues only: discard the message if it is not received within this time',
+      seconds,
+    )
+    .option('--group <id>', 'the group in which the message keeps its order')
+    .option('--dedup-id <id>', 'drop the message if it repeats this id')
+    .option('--routing-key <key>', 'with --to exchange: the routing key')
+    .option('--vhost <name>', 'with --to exchange: the virtual host', '/')
+    .option(
+      '--jsonl',
+      'send the messages that `polymq search --json` printed, from the file or standard input',
+    )
+    .option('--dry-run', 'show where the message would go and where it would not, and store nothing')
+    .option('--json', 'print the result as JSON')
+    .action(async (channel: string, message: string | undefined) => {
+      const options = command.opts<SendOptions>();
+      if (options.to !== 'queue' && (options.delay ?? options.expire) !== undefined)
+        throw new CommandFailure(EXIT.usage, ['--delay and --expire can be used only with queues.']);
+      if (options.dedupId !== undefined && (options.lines ?? options.jsonl) === true)
+        throw new CommandFailure(EXIT.usage, [
+          '--dedup-id cannot be used with --lines or --jsonl: every line after the first would be dropped as a duplicate.',
+        ]);
+      await ((await needsProtocol(channel, options)) ? publish : send)(new ApiClient(command), terminal, {
+        channel,
+        message,
+        options,
+      });
+    });
+}
+
+async function send(
+  api: ApiClient,
+  terminal: Terminal,
+  { channel, message, options }: { channel: string; message: string | undefined; options: SendOptions },
+): Promise<void> {
+  const progress = new Progress(terminal, 'sent');
+  const warnings = new Warnings(terminal);
+  const total: Total = { sent: 0, subscribers: 0, topic: undefined };
+  let batch: Outgoing[] = [];
+  let characters = 0;
+  const flush = async (): Promise<void> => {
+    if (batch.length === 0) return;
+    const response = await sendBatch(api, channel, batch, options);
+    warnings.print(response.warnings);
+    throwIfRejected(response, total.sent);
+    total.sent += batch.length;
+    total.subscribers = Math.max(total.subscribers, response.subscribers);
+    total.topic = response.topic;
+    batch = [];
+    characters = 0;
+    progress.show(total.sent, terminal.clock.now());
+  };
+  for await (const one of bodies(terminal, message, options)) {
+    batch.push(one);
+    characters += one.body.length;
+    if (batch.length >= CALL_MESSAGES_MAX || characters >= CALL_CHARACTERS_MAX) await flush();
+  }
+  await flush();
+  progress.end();
+  const { sent, subscribers, topic } = total;
+  const json = { sent, ...(options.to === 'events' && { subscribers }), topic, ...warnings.json };
+  terminal.out(`${options.json === true ? JSON.stringify(json) : summaryOf(total, channel, options)}\n`);
+}
+
+function summaryOf({ sent, subscribers, topic }: Total, channel: string, { to }: SendOptions): string {
+  if (topic !== undefined) return `${countOf(sent)} published to ${topic.type} ${topic.name}`;
+  const text = `${countOf(sent)} sent to ${channel}`;
+  // Live events are not stored, so it matters whether anyone was listening.
+  return to === 'events' ? `${text}, for ${subscribers} subscriber${subscribers === 1 ? '' : 's'}` : text;
+}
+
+async function sendBatch(
+  api: ApiClient,
+  channel: string,
+  batch: readonly Outgoing[],
+  { to, tag, metadata, delay, expire, group, dedupId }: SendOptions,
+): Promise<SendResponse> {
+  const messages = batch.map((one) => ({
+    ...one,
+    ...(Object.keys(tag).length === 0 ? {} : { tags: tag }),
+    ...(delay === undefined ? {} : { delayMs: Math.round(delay * 1000) }),
+    ...(expire === undefined ? {} : { expirationMs: Math.max(1, Math.round(expire * 1000)) }),
+    metadata,
+    groupId: group,
+    deduplicationId: dedupId,
+  }));
+  if (to === 'events') {
+    const { subscribers } = await api.post(published, `events/${inPath(channel)}`, { messages });
+    return { results: [], warnings: [], subscribers };
+  }
+  const path = to === 'queue' ? `queues/${inPath(channel)}/messages` : `logs/${inPath(channel)}/events`;
+  return { ...(await api.post(stored, path, { messages })), subscribers: 0 };
+}
+
+/** `before`: the number of messages that earlier requests of this command have sent. */
+function throwIfRejected({ results }: SendResponse, before: number): void {
+  const errors = results.flatMap((result) => ('error' in result ? [result.error] : []));
+  if (errors.length === 0) return;
+  const first = before + results.findIndex((result) => 'error' in result) + 1;
+  throw new CommandFailure(EXIT.failed, [
+    `${errors.length} of ${before + results.length} messages were rejected, starting with message ${first}:`,
+    ...new Set(errors),
+  ]);
+}

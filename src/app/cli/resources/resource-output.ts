@@ -1,0 +1,220 @@
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import { escapeLine } from '../../../base/terminal-text.js';
+import { isTable } from '../../../input/schemas/read.js';
+import type { Terminal } from '../terminal/output.js';
+import { size, table, type Column } from '../terminal/table.js';
+import { receiverLine } from '../traces/receiver-text.js';
+import { fieldsOf, responses } from '../client/response-fields.js';
+
+const statsShape = v.record(v.string(), v.number());
+const names = { kind: v.string(), id: v.string(), type: v.string(), name: v.string() };
+const summary = v.looseObject({ ...names, stats: statsShape, subscriptions: v.optional(v.number()) });
+const field = v.looseObject({ path: v.array(v.string()), type: v.string(), help: v.string() });
+const kind = v.looseObject({
+  kind: v.string(),
+  type: v.string(),
+  actions: v.array(v.string()),
+  fields: v.array(field),
+});
+
+export const problems = v.array(v.looseObject({ message: v.string() }));
+export const kindsAnswer = v.object({ kinds: v.array(kind) });
+export const listAnswer = v.object({ resources: v.array(summary), total: v.number() });
+export const historyAnswer = v.object({ points: v.array(statsShape) });
+export const detail = v.looseObject({
+  ...summary.entries,
+  related: v.array(v.looseObject({ ...names, relation: v.string(), direction: v.string() })),
+  consumers: v.array(v.looseObject({ name: v.string(), kind: v.string() })),
+  ...fieldsOf(
+    responses.ResourceDetail,
+    'receivers',
+    'partitions',
+    'readers',
+    'state',
+    'nextTimes',
+    'members',
+    'offsets',
+    'offsetsTotal',
+  ),
+  problems,
+});
+
+type Stats = v.InferOutput<typeof statsShape>;
+
+/** Prints one JSON object per row with `--json`, and otherwise a table. */
+export function printRows<Row>(
+  terminal: Terminal,
+  command: Command,
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
+): void {
+  if (command.opts()['json'] === true) for (const row of rows) terminal.out(`${JSON.stringify(row)}\n`);
+  else terminal.out(table(rows, columns));
+}
+
+export function printKinds(
+  terminal: Terminal,
+  command: Command,
+  kinds: readonly v.InferOutput<typeof kind>[],
+  showsFields: boolean,
+): void {
+  if (showsFields) {
+    printRows(
+      terminal,
+      command,
+      kinds.flatMap(({ fields }) => fields),
+      [
+        { heading: 'FIELD', value: (row) => row.path.join('.') },
+        {
+          heading: 'TYPE',
+          value: (row) => (Array.isArray(row['choices']) ? row['choices'].join('|') : row.type),
+        },
+        {
+          heading: 'DEFAULT',
+          value: (row) => (row['required'] === true ? '(required)' : textOf(row['default'] ?? '')),
+        },
+        { heading: 'HELP', value: (row) => row.help },
+      ],
+    );
+    return;
+  }
+  printRows(terminal, command, kinds, [
+    { heading: 'KIND', value: (row) => row.kind },
+    { heading: 'TYPE', value: (row) => row.type },
+    { heading: 'ACTIONS', value: (row) => row.actions.join(', ') },
+  ]);
+}
+
+export function printList(
+  terminal: Terminal,
+  command: Command,
+  resources: readonly v.InferOutput<typeof summary>[],
+): void {
+  printRows(terminal, command, resources, [
+    { heading: 'KIND', value: (row) => row.kind },
+    { heading: 'NAME', value: (row) => row.name },
+    ...statsColumns((row: (typeof resources)[number]) => row.stats),
+    { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
+    ...['events', 'lag', 'backlog']
+      .filter((name) => resources.some(({ stats }) => name in stats))
+      .map((name) => ({
+        heading: name === 'events' ? 'STORED' : name.toUpperCase(),
+        value: (row: (typeof resources)[number]) => row.stats[name] ?? '',
+      })),
+  ]);
+}
+
+export function printHistory(terminal: Terminal, command: Command, points: readonly Stats[]): void {
+  printRows(terminal, command, points, [
+    { heading: 'TIME', value: (row) => new Date(row['at'] ?? 0).toISOString() },
+    ...statsColumns((row: Stats) => row),
+    { heading: 'DEAD LETTERS/S', value: (row) => row['deadLetterRate'] ?? 0 },
+  ]);
+}
+
+export function printDetail(
+  terminal: Terminal,
+  command: Command,
+  resource: v.InferOutput<typeof detail>,
+): void {
+  if (command.opts()['json'] === true) {
+    terminal.out(`${JSON.stringify(resource)}\n`);
+    return;
+  }
+  const { type, name, id, channel, addresses, definition, stats, subscriptions, related, consumers } =
+    resource;
+  const sections = {
+    [`${type} ${name}`]: [...linesOf({ id, channel }), ...linesOf(addresses)],
+    Settings: linesOf(definition),
+    Now: linesOf({ state: resource.state, ...stats, subscriptions }),
+    'Next times': resource.nextTimes?.map((time) => new Date(time).toISOString()) ?? [],
+    ...partitionSections(resource),
+    Links: related.map((one) => {
+      const other = `${one.type} ${one.name}${one['missing'] === true ? ' (missing)' : ''}`;
+      return one.direction === 'out' ? `${one.relation}: ${other}` : `${one.relation} of ${other}`;
+    }),
+    Consumers: resource.receivers?.map(receiverLine) ?? consumers.map((one) => `${one.kind} ${one.name}`),
+    Problems: resource.problems.map(({ message }) => message),
+  };
+  for (const [heading, lines] of Object.entries(sections))
+    if (lines.length > 0) terminal.out(`${[heading, ...lines].map(escapeLine).join('\n  ')}\n`);
+}
+
+/** The tables of a topic with partitions and of a consumer group. */
+function partitionSections(resource: v.InferOutput<typeof detail>): Record<string, readonly string[]> {
+  const { partitions = [], readers = [], members = [], offsets = [], offsetsTotal = 0 } = resource;
+  const lines = <Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] =>
+    rows.length === 0
+      ? []
+      : table(
+          rows,
+          Object.entries(columns).map(([heading, value]) => ({ heading, value })),
+        )
+          .trimEnd()
+          .split('\n');
+  return {
+    Partitions: lines(partitions, {
+      PARTITION: (row) => row.partition,
+      START: (row) => row.start,
+      END: (row) => row.end,
+      SIZE: (row) => size(row.bytes),
+      'OPEN TRANSACTION AT': (row) => row.openTransactionAt ?? '',
+    }),
+    Groups: lines(readers, {
+      GROUP: (row) => row.name,
+      MEMBERS: (row) => row.consumers,
+      LAG: (row) => row.lag ?? '',
+    }),
+    Members: lines(members, {
+      'CLIENT ID': (row) => row.clientId,
+      HOST: (row) => row.host,
+      ASSIGNMENT: (row) => row.assignment.map((one) => `${one.topic} ${one.partitions.join()}`).join('; '),
+      ID: (row) => row.id,
+    }),
+    Offsets: [
+      ...lines(offsets, {
+        TOPIC: (row) => row.topic,
+        PARTITION: (row) => row.partition,
+        COMMITTED: (row) => row.committed ?? '',
+        END: (row) => row.end,
+        LAG: (row) => row.lag ?? '',
+        MEMBER: (row) => row.member ?? '',
+      }),
+      ...(offsetsTotal > offsets.length ? [`${offsetsTotal - offsets.length} more are not shown.`] : []),
+    ],
+  };
+}
+
+/** A duration for people: 45 s, 12 min or 3 h. */
+export function duration(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  return seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${Math.round(seconds / 3600)} h`;
+}
+
+function statsColumns<Row>(statsOf: (row: Row) => Stats): readonly Column<Row>[] {
+  const column = (heading: string, name: string): Column<Row> => ({
+    heading,
+    value: (row) => statsOf(row)[name] ?? '',
+  });
+  const age = (ms = 0): string => (ms === 0 ? '' : duration(ms));
+  return [
+    column('READY', 'ready'),
+    column('IN FLIGHT', 'inFlight'),
+    { heading: 'OLDEST', value: (row) => age(statsOf(row)['oldestAgeMs']) },
+    column('IN/S', 'inRate'),
+    column('OUT/S', 'outRate'),
+  ];
+}
+
+/** One `path: value` for each value in nested objects. */
+function linesOf(value: unknown, path: readonly string[] = []): readonly string[] {
+  if (isTable(value))
+    return Object.entries(value).flatMap(([name, inner]) => linesOf(inner, [...path, name]));
+  return value === undefined ? [] : [`${path.join('.')}: ${textOf(value)}`];
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}

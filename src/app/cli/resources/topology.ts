@@ -1,0 +1,78 @@
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import { escapeLine } from '../../../base/terminal-text.js';
+import { addApi, ApiClient, withQuery } from '../client/api-client.js';
+import type { Terminal } from '../terminal/output.js';
+import { problems } from './resource-output.js';
+
+const node = v.looseObject({
+  id: v.string(),
+  type: v.string(),
+  name: v.string(),
+  stats: v.looseObject({
+    ready: v.optional(v.number()),
+    inRate: v.optional(v.number()),
+    lag: v.optional(v.number()),
+  }),
+  problems,
+});
+const edge = v.looseObject({
+  from: v.string(),
+  to: v.string(),
+  relation: v.string(),
+  label: v.optional(v.string()),
+  rate: v.optional(v.number()),
+  backlog: v.optional(v.number()),
+});
+const topology = v.object({
+  nodes: v.array(node),
+  edges: v.array(edge),
+  total: v.number(),
+  truncated: v.boolean(),
+});
+
+/** `polymq topology`, which prints each resource with where its messages go, and what is probably wrong. */
+export function topologyCommand(program: Command, terminal: Terminal): void {
+  const command = addApi(program.command('topology [search]'), terminal)
+    .description('show where messages flow and what is probably wrong, optionally only around [search]')
+    .option('--focus <node>', 'show only the neighbourhood of one node, given as KIND:ID')
+    .option('--depth <edges>', 'the size of the neighbourhood')
+    .option('-n, --max <count>', 'the most nodes to show, up to 2000', '500')
+    .option('--json', 'print the nodes and edges as one JSON object')
+    .action(async (search?: string) => {
+      const { focus, depth, max, json } = command.opts<Record<string, string | undefined>>();
+      const answer = await new ApiClient(command).get(
+        topology,
+        withQuery('topology', { search, focus, depth, max }),
+      );
+      terminal.out(json === undefined ? textOf(answer) : `${JSON.stringify(answer)}\n`);
+      if (answer.truncated)
+        terminal.error(
+          `polymq: Only a part of the ${answer.total} nodes and their edges is shown. Give a search text or --focus.\n`,
+        );
+    });
+}
+
+function textOf({ nodes, edges }: v.InferOutput<typeof topology>): string {
+  const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
+  const lines = nodes.flatMap(
+    ({ id, type, name, stats: { ready = 0, inRate = 0, lag = 0 }, problems: found }) => {
+      const stats = [
+        ...(ready > 0 ? [`${ready} ready`] : []),
+        ...(lag > 0 ? [`lag ${lag}`] : []),
+        ...(inRate > 0 ? [`${inRate}/s`] : []),
+      ];
+      return [
+        `${type} ${name}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
+        ...edges
+          .filter(({ from }) => from === id)
+          .map(({ to, relation, label, rate = 0, backlog }) => {
+            const figures = backlog === undefined ? '' : ` (${rate}/s, backlog ${backlog})`;
+            return `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]${figures}`;
+          }),
+        ...found.map(({ message }) => `  ! ${message}`),
+      ];
+    },
+  );
+  return lines.map((line) => `${escapeLine(line)}\n`).join('');
+}

@@ -1,0 +1,79 @@
+import { existsSync } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import type { Command } from 'commander';
+import * as v from 'valibot';
+import { DamagedBytes } from '../../../core/ports/journal.js';
+import type { PortableStats } from '../../../core/recovery/portable.js';
+import { BACKUP_IDLE_MS } from '../../../ops/api/limits.js';
+import { writeStoreFile } from '../../store/store-file.js';
+import { addApi, ApiClient } from '../client/api-client.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { Progress } from '../terminal/progress.js';
+import { fieldsOf, responses } from '../client/response-fields.js';
+import { errorLog, orFailure, statsLine } from './store-output.js';
+
+const openBackup = v.object(fieldsOf(responses.Backup, 'id', 'isCluster', 'partitions'));
+const snapshotBytes = v.object(fieldsOf(responses.BackupBytes, 'bytes', 'damaged'));
+
+const MIB = 1024 * 1024;
+
+/** `polymq backup <file>`. */
+export function backupCommand(program: Command, terminal: Terminal): void {
+  const command = addApi(program.command('backup <file>'), terminal)
+    .description('write a consistent export of a running broker to a new file, for `polymq store import`')
+    .action(async (file: string) => {
+      if (existsSync(file))
+        throw new CommandFailure(EXIT.failed, [`${file} already exists. Choose a new file name.`]);
+      const api = new ApiClient(command);
+      const stats = await orFailure(() => backUp(api, terminal, file), 'written');
+      terminal.out(statsLine('backed up', stats));
+    });
+}
+
+/** The file gets its name only when it is complete. */
+async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise<PortableStats> {
+  const { exportSnapshots } = await import('../../backup/export-snapshots.js');
+  const interrupted = terminal.interruption?.();
+  const backup = await api.post(openBackup, 'backups', {});
+  const path = `backups/${backup.id}`;
+  const partial = `${file}.${backup.id.slice(0, 8)}.partial`;
+  const progress = new Progress(terminal, 'MiB backed up');
+  // If this fails, so does the next read.
+  const keep = setInterval(
+    () => void api.put(v.unknown(), path, {}).catch(() => undefined),
+    BACKUP_IDLE_MS / 6,
+  );
+  const write = async (detectsDamage: boolean): Promise<PortableStats> => {
+    await rm(partial, { force: true });
+    const items = exportSnapshots({
+      backup,
+      detectsDamage,
+      fetchFrom:
+        ({ node, partition }) =>
+        (of, ranges) => {
+          if (interrupted?.aborted === true)
+            throw new CommandFailure(EXIT.failed, ['The backup was interrupted.']);
+          return api.post(snapshotBytes, `${path}/read`, { node, partition, of, ranges });
+        },
+      onProgress: (bytes, total) =>
+        progress.show(Math.ceil(bytes / MIB), terminal.clock.now(), Math.ceil(total / MIB)),
+      clock: terminal.clock,
+      log: errorLog(terminal),
+    });
+    return writeStoreFile(partial, items);
+  };
+  try {
+    const stats = await write(false).catch((error: unknown) => {
+      if (error instanceof DamagedBytes) return write(true);
+      throw error;
+    });
+    await rename(partial, file);
+    return stats;
+  } finally {
+    clearInterval(keep);
+    progress.end();
+    await rm(partial, { force: true });
+    // The backup expires by itself if the broker cannot be reached.
+    await api.delete(v.unknown(), path).catch(() => undefined);
+  }
+}

@@ -1,0 +1,120 @@
+import { isUtf8 } from 'node:buffer';
+import { closeSync, openSync, readSync } from 'node:fs';
+import { reasonOf } from '../../base/file-error.js';
+import { decodeText } from './encoding.js';
+import { ContentError } from './problem.js';
+
+const PEM_START = '-----BEGIN';
+const FILE_BYTES_MAX = 256 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
+
+/** A file that a setting or a flag names cannot be used. The message names the setting, the file and the cause. */
+export class FileError extends Error {
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'FileError';
+  }
+}
+
+function readBytes(setting: string, path: string): Buffer {
+  let bytes: Buffer | undefined;
+  try {
+    bytes = readBounded(path);
+  } catch (error) {
+    throw new FileError(`${setting}: ${path} cannot be read: ${reasonOf(error)}`, { cause: error });
+  }
+  if (bytes !== undefined) return bytes;
+  throw new FileError(
+    `${setting}: ${path} is larger than ${FILE_BYTES_MAX} bytes. Check that it is the right file`,
+  );
+}
+
+/** Undefined if the file is too large. It is read in chunks, because a pipe or a device has no size and may never end. */
+function readBounded(path: string): Buffer | undefined {
+  const file = openSync(path, 'r');
+  try {
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+    const chunks: Buffer[] = [];
+    for (let total = 0; total <= FILE_BYTES_MAX;) {
+      const count = readSync(file, chunk);
+      if (count === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(chunk.subarray(0, count)));
+      total += count;
+    }
+    return undefined;
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The text of the file that `setting` names, in any encoding that `decodeText` knows. Throws FileError. */
+export function readTextFile(setting: string, path: string): string {
+  const bytes = readBytes(setting, path);
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (!(error instanceof ContentError)) throw error;
+    throw new FileError(`${setting}: ${error.inFile(path)}`, { cause: error });
+  }
+}
+
+/** A token, a seed or a credentials file, without the white space around it and around its lines. Throws FileError. */
+export function readCredentialFile(setting: string, path: string): string {
+  const text = trimLines(readTextFile(setting, path)).trim();
+  if (text === '') throw emptyFile(setting, path);
+  return text;
+}
+
+/** The certificates or the key in a PEM file. Throws FileError. */
+export function readPemFile(setting: string, path: string): string {
+  const text = textOrUndefined(readBytes(setting, path));
+  if (text?.trim() === '') throw emptyFile(setting, path);
+  const pem = text === undefined ? undefined : pemIn(text);
+  if (pem !== undefined) return pem;
+  throw new FileError(
+    `${setting}: ${path} is not in PEM format: it has no "${PEM_START}" line. Convert DER or PKCS #12 files with openssl`,
+  );
+}
+
+/** PEM text that may be indented, base64-encoded, or on one line with `\n` for its line breaks. Undefined: it is not PEM. */
+export function pemIn(text: string): string | undefined {
+  const plain = text.includes(PEM_START) ? text : textOrUndefined(Buffer.from(text, 'base64'));
+  if (plain?.includes(PEM_START) !== true) return undefined;
+  return trimLines(plain.replace(/(?:\\r)?\\n/g, '\n').replaceAll('\ufeff', ''));
+}
+
+/**
+ * The keys that a file with a shared secret can stand for. A UTF-8 file has one: its text without the white space around it.
+ * For any other file the key depends on how the other party reads it, so the result has each reading: the decoded text, the
+ * bytes read as UTF-8, and the bytes as they are. Throws FileError.
+ */
+export function readSharedSecretFile(setting: string, path: string): readonly Buffer[] {
+  const bytes = readBytes(setting, path);
+  const asUtf8 = bytes.toString('utf8').trim();
+  const decoded = textOrUndefined(bytes)?.trim();
+  if (asUtf8 === '' || decoded === '') throw emptyFile(setting, path);
+  if (isUtf8(bytes) && !bytes.includes(0)) return [Buffer.from(asUtf8)];
+  return [...(decoded === undefined ? [] : [Buffer.from(decoded)]), Buffer.from(asUtf8), bytes];
+}
+
+function emptyFile(setting: string, path: string): FileError {
+  return new FileError(
+    `${setting}: ${path} is empty. Check the command or the mount that should have filled it`,
+  );
+}
+
+function textOrUndefined(bytes: Buffer): string | undefined {
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (error instanceof ContentError) return undefined;
+    throw error;
+  }
+}
+
+function trimLines(text: string): string {
+  return text
+    .split('\n')
+    .map((line) => line.trim())
+    .join('\n');
+}

@@ -1,0 +1,285 @@
+import type { Duplex } from 'node:stream';
+import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { SessionContext } from '../../connectors/kit/hosting/protocol.js';
+import { readError } from './delivery-state.js';
+import type { Connection, Dialect, Link, OpenAnswer } from './dialect.js';
+import { Handshake } from './endpoints/handshake.js';
+import { CLIENT_IDLE_MS_MIN, sendHeartbeats, watchSilence } from './endpoints/heartbeat.js';
+import { Intake, type IntakeOwner } from './endpoints/intake.js';
+import { readPerformative, Sessions } from './endpoints/sessions.js';
+import type { ConnectionState } from './endpoints/shared.js';
+import { FRAME_BYTES_MIN, FRAME_TYPES, FrameReader, framingError } from './frames/frame-reader.js';
+import { Output } from './frames/output.js';
+import { endingValue, openValue, readOpen, type Open } from './frames/performatives.js';
+import { FieldReader } from './frames/traffic.js';
+import { DEFAULT_LIMITS, type Limits } from './limits.js';
+import { readDescriptor } from './message/sections.js';
+import { CODES } from './types/composite.js';
+import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
+import { TransactionParts } from './transaction-parts.js';
+
+/** The time for a client to read the `close` and end its side of the stream. */
+const LINGER_MS = 2_000;
+
+export type TransportContext = Pick<SessionContext, 'bodies' | 'clock' | 'log'>;
+
+type Join = (createDialect: (connection: Connection) => Dialect, limits: Partial<Limits>) => Connection;
+
+const expectedJoins = new WeakMap<Duplex, Join>();
+
+/** For a stream that is being served already: its next `serveConnection` calls `join`, which adds the dialect to that connection. */
+export function expectJoin(stream: Duplex, join: Join): void {
+  expectedJoins.set(stream, join);
+}
+
+/** Whether the stream is AMQP 1.0 whose first bytes have been read, so that it must go to `serveConnection` without a look at them. */
+export function isJoinExpected(stream: Duplex): boolean {
+  return expectedJoins.has(stream);
+}
+
+/** Serves AMQP 1.0 on a stream, which may be paused and must begin with the client's protocol header. */
+export function serveConnection(
+  stream: Duplex,
+  context: TransportContext,
+  createDialect: (connection: Connection) => Dialect,
+  limits: Partial<Limits> = {},
+): Connection {
+  const join = expectedJoins.get(stream);
+  expectedJoins.delete(stream);
+  if (join !== undefined) return join(createDialect, limits);
+  return new ConnectionEndpoint(stream, context, createDialect, { ...DEFAULT_LIMITS, ...limits });
+}
+
+class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
+  limits: Limits;
+  readonly output: Output;
+  readonly intake: Intake;
+  linkCount = 0;
+  isDraining = false;
+  isClosed = false;
+  #drainError: ErrorInfo | undefined;
+  readonly #stream: Duplex;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #reader = new FrameReader();
+  readonly #sessions = new Sessions(this);
+  readonly transactionParts = new TransactionParts();
+  readonly #dialect: Dialect;
+  readonly #handshake: Handshake;
+  #timers: Timer[] = [];
+  #isOpen = false;
+  /** The dialect is deciding about the login or the `open`. */
+  #isWaiting = false;
+  #hasHeard = false;
+
+  constructor(
+    stream: Duplex,
+    { bodies, clock, log }: TransportContext,
+    createDialect: (connection: Connection) => Dialect,
+    limits: Limits,
+  ) {
+    this.limits = limits;
+    this.#stream = stream;
+    this.#clock = realTime(clock);
+    this.#log = log;
+    this.output = new Output(stream, (error) => this.close(error));
+    this.intake = new Intake(stream, bodies, this);
+    this.#dialect = createDialect(this);
+    this.#handshake = new Handshake(this.#dialect.sasl, this.output);
+    const { handshakeMs } = this.limits;
+    const description = `The connection was not opened within ${handshakeMs} ms`;
+    this.#timers.push(this.#clock.after(handshakeMs, () => this.#force(description)));
+    stream.on('data', (chunk: Buffer) => this.#onData(chunk));
+    stream.on('drain', () => {
+      this.intake.set('backlog', false);
+      this.output.onDrain();
+    });
+    stream.on('end', () => this.#finish(undefined));
+    stream.on('error', () => this.destroy());
+    stream.on('close', () => this.destroy());
+    if (stream.destroyed) queueMicrotask(() => this.destroy());
+    stream.resume();
+  }
+
+  setLimits(limits: Partial<Limits>): void {
+    const { frameBytesMax, idleMs } = this.limits;
+    this.limits = { ...this.limits, ...limits, ...(this.#isOpen && { frameBytesMax, idleMs }) };
+  }
+
+  close(error?: ErrorInfo): void {
+    this.#finish(error, () => this.#writeClose(error));
+  }
+
+  drain(error?: ErrorInfo): void {
+    this.#drainError ??= error;
+    this.isDraining = true;
+    if (!this.intake.hasUnsettled) this.onAllSettled();
+  }
+
+  destroy(): void {
+    this.#stream.destroy();
+    this.#finish(undefined);
+    this.#setTimers([]);
+  }
+
+  onAllSettled(): void {
+    if (!this.isDraining) return;
+    // The wait lets the dialect send the reply that belongs to the delivery.
+    setImmediate(() => {
+      if (!this.intake.hasUnsettled)
+        this.close(
+          this.#drainError ?? {
+            condition: CONDITIONS.connectionForced,
+            description: 'The broker is stopping',
+          },
+        );
+    });
+  }
+
+  evict(): void {
+    this.#force(OVER_BUDGET_TEXT);
+  }
+
+  offer(link: Link): void | Promise<void> {
+    return this.#dialect.attach(link);
+  }
+
+  errorOf(thrown: unknown): ErrorInfo {
+    if (thrown instanceof AmqpError) return thrown;
+    this.#log.error('Internal error while serving an AMQP 1.0 connection', { error: thrown });
+    return { condition: CONDITIONS.internalError, description: "Internal error; see the broker's log" };
+  }
+
+  #onData(chunk: Buffer): void {
+    if (this.isClosed) return;
+    this.#hasHeard = true;
+    this.#reader.push(chunk);
+    this.#read();
+  }
+
+  /** A read is always worked off completely. Limits only keep the next one from happening. */
+  #read(): void {
+    try {
+      while (!this.isClosed && !this.#isWaiting) {
+        const step = this.#handshake.isDone
+          ? this.#readFrame()
+          : this.#handshake.step(this.#reader, this.limits.frameBytesMax);
+        if (step === false) break;
+        if (step !== true) this.#waitFor(step);
+      }
+    } catch (error) {
+      this.#closeFor(error);
+    }
+    this.intake.hold(this.#reader.partialBytes);
+    this.intake.set('backlog', this.output.hasBacklog);
+  }
+
+  #waitFor(decision: Promise<void>): void {
+    this.#isWaiting = true;
+    this.intake.set('dialect', true);
+    decision.then(
+      () => {
+        this.#isWaiting = false;
+        this.intake.set('dialect', false);
+        this.#read();
+      },
+      (error: unknown) => this.#closeFor(error),
+    );
+  }
+
+  /** False: the frame has not arrived. */
+  #readFrame(): boolean | Promise<void> {
+    const frame = this.#reader.frame(this.limits.frameBytesMax);
+    if (frame === undefined) return false;
+    const { type, channel, body } = frame;
+    if (type !== FRAME_TYPES.amqp) throw framingError(`A frame has the type ${type} instead of 0`);
+    if (body.length === 0) return true;
+    const fields = new FieldReader(body);
+    const code = readDescriptor(fields);
+    if (this.#isOpen === (code === CODES.open))
+      throw new AmqpError(CONDITIONS.illegalState, 'The first frame, and no other, must be an open');
+    if (code === CODES.open) return this.#open(readOpen(readPerformative(body)));
+    if (code !== CODES.close) this.#sessions.onFrame(channel, code, fields);
+    else this.#finish(readPerformative(body).get(0, readError), () => this.#writeClose(undefined));
+    return true;
+  }
+
+  async #open(open: Open): Promise<void> {
+    if (open.frameBytesMax < FRAME_BYTES_MIN)
+      throw new AmqpError(CONDITIONS.invalidField, `max-frame-size must be at least ${FRAME_BYTES_MIN}`);
+    if (open.idleMs > 0 && open.idleMs < CLIENT_IDLE_MS_MIN)
+      throw new AmqpError(CONDITIONS.invalidField, `idle-time-out must be at least ${CLIENT_IDLE_MS_MIN} ms`);
+    this.output.frameBytesMax = Math.min(open.frameBytesMax, this.limits.frameBytesMax);
+    const answer = await this.#dialect.open(open);
+    if (this.isClosed) return;
+    this.#sessions.channelMax = open.channelMax;
+    this.#setTimers(this.#heartbeatTimers(open.idleMs));
+    this.#writeOpen(answer);
+  }
+
+  #heartbeatTimers(clientIdleMs: number): Timer[] {
+    const timers = clientIdleMs > 0 ? [sendHeartbeats(this.#clock, clientIdleMs, this.output)] : [];
+    const silenceMs = 2 * this.limits.idleMs;
+    if (silenceMs === 0) return timers;
+    const takeActivity = (): boolean => {
+      const isActive = this.#hasHeard || this.intake.isPaused;
+      this.#hasHeard = false;
+      return isActive;
+    };
+    const expire = (): void => this.#force(`The client has sent nothing for ${silenceMs} ms`);
+    return [...timers, watchSilence(this.#clock, silenceMs, takeActivity, expire)];
+  }
+
+  #writeOpen(answer: OpenAnswer): void {
+    this.output.frame(0, openValue(answer, this.limits));
+    this.#isOpen = true;
+  }
+
+  /** Before the AMQP header there is no frame for an error. After it, a `close` must follow an `open`. */
+  #writeClose(error: ErrorInfo | undefined): void {
+    if (!this.#handshake.isDone) return;
+    if (!this.#isOpen) this.#writeOpen({ containerId: '' });
+    this.output.frame(0, endingValue(CODES.close, this.output.fitted(error)));
+  }
+
+  /** For a cause that passes. rhea, and with it the JavaScript SDK of Service Bus, connects again only after this condition. */
+  #force(description: string): void {
+    this.close({ condition: CONDITIONS.connectionForced, description });
+  }
+
+  #closeFor(thrown: unknown): void {
+    const error = this.errorOf(thrown);
+    if (error.condition === CONDITIONS.internalError) this.#force(error.description ?? '');
+    else this.close(error);
+  }
+
+  #finish(error: ErrorInfo | undefined, writeLast?: () => void): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    if (error !== undefined) {
+      const { condition, description } = error;
+      this.#log.debug('An AMQP 1.0 connection was closed with an error', { condition, description });
+    }
+    this.#logFailure(() => writeLast?.());
+    this.output.end();
+    this.intake.stop();
+    this.#setTimers([this.#clock.after(LINGER_MS, () => this.#stream.destroy())]);
+    this.#sessions.endAll(error);
+    this.#logFailure(() => this.#dialect.closed(error));
+  }
+
+  #logFailure(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.errorOf(error);
+    }
+  }
+
+  #setTimers(timers: Timer[]): void {
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers = timers;
+  }
+}

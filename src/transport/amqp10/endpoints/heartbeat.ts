@@ -1,0 +1,38 @@
+import type { Clock, Timer } from '../../../base/clock.js';
+import type { Output } from '../frames/output.js';
+
+/** The shortest idle timeout that a client may ask for. */
+export const CLIENT_IDLE_MS_MIN = 100;
+/** Each period is checked in this many steps, so that frames need no timestamps. */
+const STEPS = 4;
+
+function every(clock: Clock, periodMs: number, run: () => void): Timer {
+  const tick = (): void => {
+    timer = clock.after(periodMs, tick);
+    run();
+  };
+  let timer = clock.after(periodMs, tick);
+  return { cancel: () => timer.cancel() };
+}
+
+/** Writes an empty frame whenever needed, so that the client never waits for more than half of its idle timeout. */
+export function sendHeartbeats(clock: Clock, clientIdleMs: number, output: Output): Timer {
+  return every(clock, clientIdleMs / STEPS, () => {
+    if (!output.hasWritten) output.frame(0);
+    output.hasWritten = false;
+  });
+}
+
+/** Calls `expire` after a silence of `silenceMs`. `takeActivity` says whether the client was heard since its last call. */
+export function watchSilence(
+  clock: Clock,
+  silenceMs: number,
+  takeActivity: () => boolean,
+  expire: () => void,
+): Timer {
+  let silentSteps = 0;
+  return every(clock, silenceMs / STEPS, () => {
+    silentSteps = takeActivity() ? 0 : silentSteps + 1;
+    if (silentSteps >= STEPS) expire();
+  });
+}

@@ -1,0 +1,89 @@
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import { nextTurn } from '../../base/turn.js';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
+import { headRequestOf } from '../browser-guard/node-request.js';
+import { loadFastifyInSteps } from './fastify.js';
+import { TcpListener } from '../net/tcp-listener.js';
+import type { TlsSource } from '../net/tls-gate.js';
+
+const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
+
+export interface ApiListenerOptions extends BrowserSettings {
+  readonly port: number;
+  readonly clock: Clock;
+  readonly tls?: TlsSource | undefined;
+  readonly connectionsMax: number;
+  readonly kindOfGet: (url: string) => GetKind;
+  /** A drain waits for running requests. Leave it off where clients hold long polls or event streams. */
+  readonly finishesRequests?: boolean;
+}
+
+/** The port of a low-traffic HTTP API: Node's HTTP server behind the broker's TLS, connection limit and browser guard. */
+export class ApiListener extends TcpListener {
+  readonly #http: Server;
+
+  constructor(options: ApiListenerOptions, serve: RequestListener) {
+    const guard = browserGuard(options, options);
+    const responses = new WeakMap<Socket, ServerResponse>();
+    const http = createServer(HTTP_LIMITS, (request, response) => {
+      if (options.finishesRequests === true) responses.set(request.socket, response);
+      guard(headRequestOf(request, response));
+      if (!response.headersSent) serve(request, response);
+    });
+    const drain = (socket: Socket): void => {
+      const response = responses.get(socket);
+      // Node then closes the connection after the response.
+      if (response?.headersSent === false) response.setHeader('connection', 'close');
+      else socket.destroySoon();
+    };
+    super({
+      ...options,
+      tls: options.tls && { source: options.tls, protocols: ['http/1.1'] },
+      accept: (socket) => {
+        http.emit('connection', socket);
+        return { drain: () => drain(socket), destroy: () => socket.destroy() };
+      },
+    });
+    this.#http = http;
+  }
+
+  override async start(): Promise<number> {
+    const port = await super.start();
+    // Node enforces the request timeout only after this event.
+    this.#http.emit('listening');
+    return port;
+  }
+
+  override async stop(): Promise<void> {
+    await super.stop();
+    this.#http.close();
+  }
+}
+
+/** Serves requests with a Fastify application that is built at the first request, because Fastify is costly to load. */
+export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyInstance }>): RequestListener {
+  let loading: ReturnType<typeof build> | undefined;
+  return (request, response) => {
+    loading ??= loadFastifyInSteps()
+      .then(build)
+      .then(async (built) => {
+        await nextTurn();
+        await built.app.ready();
+        return built;
+      });
+    loading.then(
+      ({ app }) => {
+        // The client may have gone, or the listener stopped, while the application was loading.
+        if (!request.socket.destroyed) app.routing(request, response);
+      },
+      (error: unknown) => {
+        log.error('Failed to load an HTTP API', { error });
+        response.destroy();
+      },
+    );
+  };
+}

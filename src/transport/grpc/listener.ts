@@ -1,0 +1,238 @@
+import type { Socket } from 'node:net';
+import { realTime, type Clock, type Timer } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import { BodyBudget } from '../../base/body-budget.js';
+import type { GrpcStatus } from './status-codes.js';
+import type { PlainRequests } from './plain-request.js';
+import { GrpcServer } from './server.js';
+import { Http2Connection } from '../http2/connection.js';
+import { HTTP2_LIMITS } from '../http2/limits.js';
+import { looksLikeHttp1, PrefaceReader } from '../http2/preface.js';
+import type { CredentialCheck } from '../../connectors/kit/access/identity.js';
+import type { ClientConnection } from '../net/client-connection.js';
+import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
+import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
+import type { ListenerName } from '../net/consumer-connection.js';
+import type { OversizeCall } from './context.js';
+
+/** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
+export const GRPC_LIMITS = {
+  /** Open connections. Further ones are closed without a response. */
+  connectionsMax: 10_000,
+  /** Bytes of unfinished messages on one connection, besides one message of the largest size. */
+  heldBytesMax: 64 * 1024 * 1024,
+  /** How often the connections' keep-alive and idle timeouts are checked. */
+  tickMs: 1_000,
+} as const;
+
+export interface GrpcListenerOptions {
+  /** Lets traces name its connections. */
+  readonly name?: ListenerName | undefined;
+  readonly host: string;
+  /** Additional ports that serve the same services. */
+  readonly extraPorts?: readonly number[] | undefined;
+  /** 0 picks a free port. */
+  readonly port: number;
+  /**
+   * Largest message accepted, in bytes. Should be above the protocol's own limit, so that the protocol answers and not
+   * the transport (which says RESOURCE_EXHAUSTED).
+   */
+  readonly maxReceiveBytes: number;
+  /** The setting that `maxReceiveBytes` comes from. The refusal names it. */
+  readonly sizeSetting?: string;
+  /** Told of each request message that is refused for its size, which no handler sees. */
+  readonly onOversize?: (call: OversizeCall) => void;
+  /** The broker's memory for partly received requests. Absent: no limit. */
+  readonly bodies?: BodyBudget | undefined;
+  /** Refuses calls by their metadata, before their messages are read. Absent: anybody may call. */
+  readonly check?: CredentialCheck<GrpcStatus> | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Connections begin with a TLS handshake. */
+  readonly tls?: TlsSource | undefined;
+  /**
+   * Takes over a connection that begins as HTTP/1, e.g. by `server.emit('connection', socket)`, and ends it when the listener
+   * drains. Without it such connections are refused.
+   */
+  readonly http1?: (socket: Socket) => void;
+  /** Serves HTTP/2 requests that are not gRPC. Without it, they get status 415. */
+  readonly plain?: PlainRequests;
+}
+
+/** A port that serves gRPC over HTTP/2 with prior knowledge. */
+export interface GrpcListener {
+  /** Add services before `listen`. */
+  readonly server: GrpcServer;
+  /** Binds; resolves with the port. Rejects when the address is taken. */
+  listen(): Promise<number>;
+  /** Serves a socket that was accepted and decrypted elsewhere: by a listener in front of this one, or by another node. */
+  accept(socket: Socket): void;
+  /**
+   * Stops accepting connections and calls, lets running calls finish, and closes what is left after `graceMs`. A
+   * connector must end its long-lived streams itself, or they last for the whole grace period.
+   */
+  drain(graceMs: number): Promise<void>;
+  /** Closes all connections immediately. Idempotent. */
+  stop(): Promise<void>;
+  /** Open connections. */
+  connections(): number;
+  list(protocol: string): Iterable<ClientConnection>;
+}
+
+/**
+ * Creates a gRPC listener. Invalid HTTP/2 ends only the connection that sent it. Clients may send keep-alive pings at
+ * any rate within the limit on control frames (the native API allows one every 5 s).
+ */
+export function createGrpcListener(options: GrpcListenerOptions): GrpcListener {
+  return new Listener(options);
+}
+
+const REFUSE_HTTP1 =
+  'HTTP/1.1 505 HTTP Version Not Supported\r\nConnection: close\r\nContent-Length: 0\r\n\r\n';
+
+class Listener implements GrpcListener {
+  readonly server: GrpcServer;
+  readonly #options: GrpcListenerOptions;
+  readonly #tcp: TcpListener;
+  /** Each socket's connection. It is undefined until the first bytes have identified the protocol. */
+  readonly #sockets = new Map<Socket, Http2Connection | 'http1' | undefined>();
+  #ticks: Timer | undefined;
+
+  constructor(options: GrpcListenerOptions) {
+    const clock = realTime(options.clock);
+    this.#options = { ...options, clock };
+    const { maxReceiveBytes, log, plain, check, bodies = new BodyBudget(Infinity, clock) } = options;
+    const { heldBytesMax } = GRPC_LIMITS;
+    this.server = new GrpcServer({
+      maxReceiveBytes,
+      sizeSetting: options.sizeSetting,
+      onOversize: options.onOversize,
+      heldBytesMax,
+      bodies,
+      check,
+      clock,
+      log,
+      plain,
+    });
+    const { host, port, tls } = options;
+    const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];
+    this.#tcp = new TcpListener({
+      name: options.name,
+      host,
+      port,
+      extraPorts: options.extraPorts,
+      connectionsMax: GRPC_LIMITS.connectionsMax,
+      keepAlive: true,
+      clock,
+      log,
+      tls: tls === undefined ? undefined : { source: tls, protocols },
+      accept: (socket) => this.#open(socket),
+    });
+  }
+
+  async listen(): Promise<number> {
+    const port = await this.#tcp.start();
+    this.#tickLater();
+    return port;
+  }
+
+  accept(socket: Socket): void {
+    this.#tcp.serve(socket);
+  }
+
+  connections(): number {
+    return this.#tcp.connections;
+  }
+
+  list(protocol: string): Iterable<ClientConnection> {
+    return this.#tcp.list(protocol);
+  }
+
+  async drain(graceMs: number): Promise<void> {
+    await this.#tcp.drain(graceMs);
+    await this.#tcp.stop();
+    this.#ticks?.cancel();
+  }
+
+  async stop(): Promise<void> {
+    this.#ticks?.cancel();
+    this.server.stop();
+    await this.#tcp.stop();
+  }
+
+  #open(socket: Socket): PeerConnection {
+    this.#sockets.set(socket, undefined);
+    // Connection resets are normal. The `close` event that follows does the clean-up.
+    socket.on('error', () => undefined);
+    socket.once('close', () => this.#onClose(socket));
+    this.#detectProtocol(socket);
+    return { drain: () => this.#drainSocket(socket), destroy: () => void socket.destroy() };
+  }
+
+  #drainSocket(socket: Socket): void {
+    const connection = this.#sockets.get(socket);
+    if (connection === undefined) socket.destroy();
+    else if (connection !== 'http1') connection.drain();
+  }
+
+  #onClose(socket: Socket): void {
+    const connection = this.#sockets.get(socket);
+    this.#sockets.delete(socket);
+    if (connection instanceof Http2Connection) connection.gone();
+  }
+
+  /** Reads the first bytes to tell HTTP/2 from HTTP/1 and from invalid input. */
+  #detectProtocol(socket: Socket): void {
+    const preface = new PrefaceReader();
+    const { clock } = this.#options;
+    const timer = clock.after(HTTP2_LIMITS.handshakeMs, () => socket.destroy());
+    const read = (chunk: Buffer): void => {
+      const greeting = preface.push(chunk);
+      if (greeting.kind === 'unknown-yet') return;
+      timer.cancel();
+      socket.off('data', read);
+      if (greeting.kind === 'http2') this.#serve(socket, greeting.rest);
+      else this.#refuse(socket, greeting.bytes);
+    };
+    socket.on('data', read);
+    socket.once('close', () => timer.cancel());
+  }
+
+  #serve(socket: Socket, rest: Buffer): void {
+    const { clock, log } = this.#options;
+    const open = this.server.connection(socket, peerNameOf(socket, this.#options.tls));
+    const connection = new Http2Connection({ socket, limits: HTTP2_LIMITS, clock, log, open });
+    this.#sockets.set(socket, connection);
+    socket.on('data', (chunk: Buffer) => connection.read(chunk));
+    if (rest.length > 0) connection.read(rest);
+  }
+
+  #refuse(socket: Socket, bytes: Buffer): void {
+    const { http1 } = this.#options;
+    if (!looksLikeHttp1(bytes)) {
+      socket.destroy();
+      return;
+    }
+    if (http1 !== undefined) {
+      this.#sockets.set(socket, 'http1');
+      socket.pause();
+      socket.unshift(bytes);
+      http1(socket);
+      socket.resume();
+      return;
+    }
+    socket.resume();
+    socket.end(REFUSE_HTTP1);
+    this.#options.clock.after(HTTP2_LIMITS.lingerMs, () => socket.destroy());
+  }
+
+  #tickLater(): void {
+    this.#ticks = this.#options.clock.after(GRPC_LIMITS.tickMs, () => {
+      const now = this.#options.clock.now();
+      for (const connection of this.#sockets.values()) {
+        if (connection instanceof Http2Connection) connection.tick(now);
+      }
+      this.#tickLater();
+    });
+  }
+}

@@ -1,0 +1,154 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import type { BodyBudget } from '../../base/body-budget.js';
+import type { ServiceDefinition } from './service-definition.js';
+import type { GrpcStatus } from './status-codes.js';
+import { fieldOf, type RequestHead } from '../http2/request-head.js';
+import type { Http2Stream, StreamServer } from '../http2/stream.js';
+import { ANONYMOUS_BODY_BYTES_MAX, type CredentialCheck } from '../../connectors/kit/access/identity.js';
+import { BidiServerCall } from './bidi-call.js';
+import type { CallContext } from './context.js';
+import { Deadlines } from './deadlines.js';
+import { GuardedStream } from './guarded-stream.js';
+import type { ServiceHandlers } from './handlers.js';
+import { statusOnly } from './header-blocks.js';
+import { NotGrpcRequest } from './not-grpc-request.js';
+import { PlainRequest, type PlainRequests } from './plain-request.js';
+import { isRefusal, routeOf, type Refusal, type Route, type ServedMethod } from './route.js';
+import { ServerStreamServerCall, UnaryServerCall } from './single-request-calls.js';
+import { originOfSocket } from '../net/consumer-connection.js';
+
+export interface GrpcServerOptions {
+  readonly maxReceiveBytes: number;
+  readonly sizeSetting?: string | undefined;
+  readonly onOversize?: CallContext['onOversize'];
+  /** Bytes of unfinished messages on one connection. */
+  readonly heldBytesMax: number;
+  readonly bodies: BodyBudget;
+  /** Refuses calls by their metadata. Absent: anybody may call. */
+  readonly check?: CredentialCheck<GrpcStatus> | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Serves requests that are not gRPC. Without it, they get status 415. */
+  readonly plain?: PlainRequests | undefined;
+}
+
+/** Holds a listener's services and routes requests to their handlers. */
+export class GrpcServer {
+  readonly #options: GrpcServerOptions;
+  readonly #methods = new Map<string, ServedMethod>();
+  readonly #deadlines: Deadlines;
+
+  constructor(options: GrpcServerOptions) {
+    this.#options = options;
+    this.#deadlines = new Deadlines(options.clock);
+  }
+
+  /** Adds a service. Methods without a handler answer UNIMPLEMENTED. The `open` ones need no credentials. */
+  addService(
+    service: ServiceDefinition,
+    handlers: ServiceHandlers,
+    open?: ReadonlySet<string> | 'all',
+  ): void {
+    const { check, maxReceiveBytes } = this.#options;
+    for (const [name, method] of Object.entries(service)) {
+      const handler = handlers[name];
+      if (handler === undefined) continue;
+      const isExempt = check !== undefined && (open === 'all' || open?.has(name) === true);
+      this.#methods.set(method.path, {
+        method,
+        handler,
+        check: isExempt ? undefined : check,
+        requestBytesMax: isExempt ? Math.min(maxReceiveBytes, ANONYMOUS_BODY_BYTES_MAX) : maxReceiveBytes,
+        sizeSetting: isExempt ? undefined : this.#options.sizeSetting,
+      });
+    }
+  }
+
+  /** Returns the function that opens the calls of one connection. `peerName` is the name in its client certificate. */
+  connection(
+    socket: Socket,
+    peerName?: string,
+  ): (stream: Http2Stream, head: RequestHead) => StreamServer | undefined {
+    const { maxReceiveBytes, heldBytesMax, bodies, log, plain } = this.#options;
+    const context: CallContext = {
+      bodies,
+      uncountedBytes: 0,
+      heldBytesMax: heldBytesMax + maxReceiveBytes,
+      deadlines: this.#deadlines,
+      log,
+      onOversize: this.#options.onOversize,
+      socket,
+      heldBytes: 0,
+      peerName,
+    };
+    // A client's calls usually have identical headers, which the connection decodes to the same object.
+    let lastHead: RequestHead | undefined;
+    let lastRoute: Route | Refusal = 'not-grpc';
+    return (stream, head) => {
+      if (head !== lastHead) {
+        lastRoute = routeOf(head, this.#methods);
+        lastHead = head;
+      }
+      if (!isRefusal(lastRoute)) return admitCall(stream, head, lastRoute, context);
+      if (lastRoute === 'not-grpc') {
+        if (plain === undefined) return new NotGrpcRequest(stream);
+        const request = new PlainRequest(stream, head, plain, context);
+        stream.server = request;
+        request.open();
+        return request;
+      }
+      stream.respond(statusOnly(lastRoute), true);
+      return undefined;
+    };
+  }
+
+  stop(): void {
+    this.#deadlines.stop();
+  }
+}
+
+/** Opens the call if its credentials are valid. */
+function admitCall(
+  stream: Http2Stream,
+  head: RequestHead,
+  route: Route,
+  context: CallContext,
+): StreamServer | undefined {
+  const verdict = route.check?.({
+    authorization: fieldOf(head.fields, 'authorization'),
+    peerName: context.peerName,
+    origin: originOfSocket(context.socket),
+  });
+  if (verdict === undefined) return openCall(stream, head, route, context);
+  if (verdict instanceof Promise)
+    return new GuardedStream(stream, verdict, opener(stream, head, route, context));
+  stream.respond(statusOnly(verdict), true);
+  return undefined;
+}
+
+/** A separate function, so that only calls that wait for verification allocate a closure context. */
+function opener(
+  stream: Http2Stream,
+  head: RequestHead,
+  route: Route,
+  context: CallContext,
+): () => StreamServer {
+  return () => openCall(stream, head, route, context);
+}
+
+function openCall(stream: Http2Stream, head: RequestHead, route: Route, context: CallContext): StreamServer {
+  switch (route.method.kind) {
+    case 'unary':
+      return new UnaryServerCall(stream, head, route, context);
+    case 'server-stream':
+      return new ServerStreamServerCall(stream, head, route, context);
+    case 'bidi': {
+      const call = new BidiServerCall(stream, head, route, context);
+      stream.server = call;
+      call.open();
+      return call;
+    }
+  }
+}

@@ -1,0 +1,301 @@
+import { Agent, request as httpRequest } from 'node:http';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
+import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import { connect, isIP } from 'node:net';
+import { realTime, type Clock } from '../../base/clock.js';
+import { nextTurn } from '../../base/turn.js';
+import type { AllowList } from './allow-list.js';
+import { allowedLookup, type Lookup } from './allowed-lookup.js';
+
+export interface OutgoingHttpOptions {
+  readonly clock: Clock;
+  readonly allow: AllowList;
+  /** The setting that `allow` comes from, for the reason of a refusal. */
+  readonly allowSetting?: string;
+  /** The limit on open connections to one host. */
+  readonly connectionsPerHostMax: number;
+  /** Certificates trusted beside the system's, in PEM. */
+  readonly trusted?: string | undefined;
+}
+
+/** One POST to an external server. */
+export interface OutgoingPost {
+  /** `http:` or `https:`; user and password in it become basic authentication. */
+  readonly url: URL;
+  /** Default: POST. */
+  readonly method?: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | Uint8Array;
+  /** The time limit from the request's first byte to the end of the response. */
+  readonly timeoutMs: number;
+  /** Aborts the request. */
+  readonly signal: AbortSignal;
+  /** Treats the interim status 102 (Processing) as the final response. */
+  readonly processingAnswers?: boolean;
+  /** Asks for the response in the outcome. A longer body fails the call. Absent: the body is discarded. */
+  readonly responseBytesMax?: number;
+  /** Asks for `unsent` in a failed outcome, and for `sent` in an aborted one. */
+  readonly reportsUnsent?: boolean;
+}
+
+export interface PostResponse {
+  readonly headers: IncomingHttpHeaders;
+  readonly body: string;
+}
+
+/** The result of a POST. */
+export type PostOutcome =
+  | { readonly kind: 'answered'; readonly status: number; readonly response?: PostResponse }
+  /**
+   * There was no response. If `allowed` is false, the host is not on the allow-list, so a retry would fail too. With
+   * `unsent`, no connection was made, so the server has not seen the request.
+   */
+  | { readonly kind: 'failed'; readonly reason: string; readonly allowed: boolean; readonly unsent?: boolean }
+  /** `sent`: the server may have seen the request. */
+  | { readonly kind: 'aborted'; readonly sent?: boolean };
+
+type Outcome =
+  | {
+      readonly kind: 'answered';
+      readonly status: number;
+      readonly location: string | undefined;
+      readonly response?: PostResponse;
+    }
+  | {
+      readonly kind: 'failed';
+      readonly reason: string;
+      readonly allowed: boolean;
+      /** A kept connection turned out to be closed before the request was written to it. */
+      readonly stale?: boolean;
+      readonly unsent?: boolean;
+    }
+  | Extract<PostOutcome, { readonly kind: 'aborted' }>;
+
+/**
+ * A response body that was not asked for is discarded up to this size, to keep the connection. A longer one closes the
+ * connection.
+ */
+const ANSWER_BYTES_MAX = 64 * 1024;
+const ANSWER_HEADER_BYTES_MAX = 16 * 1024;
+/** Redirects are followed on the same scheme, host and port only. */
+const REDIRECTS_MAX = 3;
+const STATUS_PROCESSING = 102;
+/**
+ * Shorter than common servers keep an idle connection (2 seconds for Gunicorn). A request that crosses the server's close counts as
+ * failed, because it cannot be told from one that the server has read.
+ */
+const IDLE_CONNECTION_MS = 1_000;
+const PROBE_MS = 5_000;
+
+/**
+ * Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a host name cannot lead to a
+ * forbidden address.
+ */
+export class OutgoingHttp {
+  readonly #options: OutgoingHttpOptions;
+  readonly #plain: Agent;
+  readonly #tls: TlsAgent;
+  readonly #lookup: Lookup;
+
+  constructor(options: OutgoingHttpOptions) {
+    this.#options = options;
+    this.#lookup = allowedLookup(options.allow);
+    const pool = {
+      keepAlive: true,
+      maxSockets: options.connectionsPerHostMax,
+      maxFreeSockets: 8,
+      timeout: IDLE_CONNECTION_MS,
+    };
+    this.#plain = new Agent(pool);
+    this.#tls = new TlsAgent({ ...pool, ...(options.trusted !== undefined && { ca: options.trusted }) });
+  }
+
+  /** Closes idle connections; those in use close when their call ends. */
+  close(): void {
+    this.#plain.destroy();
+    this.#tls.destroy();
+  }
+
+  /** Never rejects. */
+  post(post: OutgoingPost): Promise<PostOutcome> {
+    const outcome = this.#follow(post);
+    this.#options.clock.track?.(outcome);
+    return outcome;
+  }
+
+  async #follow(post: OutgoingPost): Promise<PostOutcome> {
+    let { url } = post;
+    for (let redirects = 0; ; redirects++) {
+      let outcome = await this.#once({ ...post, url });
+      // Each stale connection leaves the pool, so this ends with a new connection at the latest.
+      while (outcome.kind === 'failed' && outcome.stale === true)
+        outcome = await this.#once({ ...post, url });
+      if (outcome.kind !== 'answered' || outcome.location === undefined) return outcome;
+      const next = URL.canParse(outcome.location, url.href) ? new URL(outcome.location, url.href) : undefined;
+      if (next === undefined || next.origin !== url.origin || redirects >= REDIRECTS_MAX) {
+        return {
+          kind: 'failed',
+          reason: `redirected (${outcome.status}) to another origin, to an invalid URL or too many times`,
+          allowed: true,
+        };
+      }
+      url = next;
+    }
+  }
+
+  /** Whether the allow-list refuses the URL's host. A name that cannot be resolved now is not refused. */
+  refuses(url: URL): Promise<boolean> {
+    const host = hostOf(url);
+    if (isIP(host) > 0) return Promise.resolve(!this.#options.allow.allowsAddress(host));
+    return new Promise((done) => this.#lookup(host, {}, (error) => done(error?.code === 'EBLOCKED')));
+  }
+
+  /** Whether the URL's host is allowed and accepts a TCP connection. Sends nothing. */
+  canConnect(url: URL, signal: AbortSignal): Promise<boolean> {
+    const host = hostOf(url);
+    if (signal.aborted || (isIP(host) > 0 && !this.#options.allow.allowsAddress(host)))
+      return Promise.resolve(false);
+    const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
+    return new Promise((done) => {
+      const socket = connect({ host, port, lookup: this.#lookup, timeout: PROBE_MS });
+      const end = (isConnected: boolean): void => {
+        signal.removeEventListener('abort', fail);
+        socket.destroy();
+        done(isConnected);
+      };
+      const fail = (): void => end(false);
+      signal.addEventListener('abort', fail);
+      socket
+        .on('connect', () => end(true))
+        .on('error', fail)
+        .on('timeout', fail);
+    });
+  }
+
+  #once(post: OutgoingPost): Promise<Outcome> {
+    const { url, signal } = post;
+    const host = hostOf(url);
+    const { allow, allowSetting = 'the allow-list', clock } = this.#options;
+    const notAllowed = `the host is not allowed by ${allowSetting}`;
+    if (signal.aborted) return Promise.resolve({ kind: 'aborted' });
+    if (isIP(host) > 0 && !allow.allowsAddress(host)) {
+      return Promise.resolve({ kind: 'failed', reason: notAllowed, allowed: false });
+    }
+    return new Promise((done) => {
+      const call = this.#begin(url, post);
+      let ended = false;
+      let isKept = false;
+      let isSent = false;
+      const send = (): void => {
+        if (ended) return;
+        isSent = true;
+        call.end(post.body);
+      };
+      call.on('socket', (socket) => {
+        isKept = call.reusedSocket || (!socket.connecting && !socket.destroyed);
+        // If the server has closed a kept connection already, the poll shows it while the request can still be repeated safely.
+        if (isKept) void afterPoll().then(() => socket.destroyed || send());
+        else socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', send);
+      });
+      const end = (outcome: Outcome): void => {
+        if (ended) return;
+        ended = true;
+        timer.cancel();
+        signal.removeEventListener('abort', abort);
+        done(post.reportsUnsent === true ? withProgress(outcome, isSent) : outcome);
+      };
+      const abort = (): void => {
+        end({ kind: 'aborted' });
+        call.destroy();
+      };
+      const timer = realTime(clock).after(post.timeoutMs, () => {
+        end({ kind: 'failed', reason: `no response within ${post.timeoutMs} ms`, allowed: true });
+        call.destroy();
+      });
+      signal.addEventListener('abort', abort);
+      call.on('error', (error: NodeJS.ErrnoException) => {
+        const allowed = error.code !== 'EBLOCKED';
+        const stale = isKept && !isSent && { stale: true };
+        end({ kind: 'failed', reason: allowed ? reasonOf(error) : notAllowed, allowed, ...stale });
+      });
+      call.on('response', (answer) => readAnswer(answer, post.responseBytesMax, end));
+      if (post.processingAnswers === true) {
+        call.on('information', ({ statusCode }) => {
+          if (statusCode !== STATUS_PROCESSING) return;
+          end({ kind: 'answered', status: statusCode, location: undefined });
+          call.destroy();
+        });
+      }
+    });
+  }
+
+  #begin(url: URL, { method = 'POST', headers, body }: OutgoingPost): ClientRequest {
+    const tls = url.protocol === 'https:';
+    const options: RequestOptions = {
+      method,
+      agent: tls ? this.#tls : this.#plain,
+      headers: { ...headers, 'Content-Length': Buffer.byteLength(body) },
+      maxHeaderSize: ANSWER_HEADER_BYTES_MAX,
+      lookup: this.#lookup,
+    };
+    if (url.username !== '' || url.password !== '') {
+      options.auth = `${decoded(url.username)}:${decoded(url.password)}`;
+    }
+    const bare = new URL(url);
+    bare.username = '';
+    bare.password = '';
+    return tls ? tlsRequest(bare, options) : httpRequest(bare, options);
+  }
+}
+
+function withProgress(outcome: Outcome, isSent: boolean): Outcome {
+  if (outcome.kind === 'failed' && !isSent) return { ...outcome, unsent: true };
+  return outcome.kind === 'aborted' && isSent ? { ...outcome, sent: true } : outcome;
+}
+
+/** Resolves after the event loop has polled its sockets. One tick is not enough if it begins in the middle of a poll. */
+async function afterPoll(): Promise<void> {
+  await nextTurn();
+  await nextTurn();
+}
+
+function hostOf(url: URL): string {
+  return url.hostname.replace(/^\[|\]$/g, '');
+}
+
+function readAnswer(
+  answer: IncomingMessage,
+  keptBytesMax: number | undefined,
+  end: (outcome: Outcome) => void,
+): void {
+  const status = answer.statusCode ?? 0;
+  const location = status === 307 || status === 308 ? answer.headers.location : undefined;
+  const kept: Buffer[] = [];
+  let bytes = 0;
+  answer.on('data', (chunk: Buffer) => {
+    bytes += chunk.length;
+    if (keptBytesMax !== undefined) kept.push(chunk);
+    if (bytes <= (keptBytesMax ?? ANSWER_BYTES_MAX)) return;
+    if (keptBytesMax === undefined) end({ kind: 'answered', status, location });
+    else end({ kind: 'failed', reason: `the response is longer than ${keptBytesMax} bytes`, allowed: true });
+    answer.destroy();
+  });
+  answer.on('end', () => {
+    const response = { headers: answer.headers, body: Buffer.concat(kept).toString('utf8') };
+    end({ kind: 'answered', status, location, ...(keptBytesMax !== undefined && { response }) });
+  });
+  answer.on('error', (error) => end({ kind: 'failed', reason: reasonOf(error), allowed: true }));
+  answer.on('aborted', () => end({ kind: 'failed', reason: 'the response was truncated', allowed: true }));
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+function reasonOf(error: NodeJS.ErrnoException): string {
+  return error.code ?? error.message;
+}
