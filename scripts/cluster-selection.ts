@@ -66,7 +66,14 @@ export const SHORT_RUN = [
   ...files('interop/service-bus', ['administration', 'messaging', 'routing']),
   ...files('interop/stomp', ['stomp']),
   ...files('interop/messages', ['messages']),
-  ...files('interop/security', ['access-amqp', 'access-api', 'access-aws', 'access-native', 'access-pubsub']),
+  ...files('interop/security', [
+    'access-amqp',
+    'access-api',
+    'access-aws',
+    'access-native',
+    'access-pubsub',
+    'users',
+  ]),
   ...files('system/clients/security', ['tls']),
 ];
 

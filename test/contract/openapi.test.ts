@@ -64,7 +64,7 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
     const successes = [...OPERATIONS].flatMap(([route, { responses }]) =>
       Object.keys(responses).flatMap((status) => (status.startsWith('2') ? [`${route} ${status}`] : [])),
     );
-    // test/system/deploy/monitoring.test.ts has a cluster, and test/interop/security/oidc.test.ts an identity provider.
+    // test/system/deploy/monitoring.test.ts has a cluster, and test/system/browser/users.test.ts an identity provider.
     expect(successes.filter((one) => !seen.has(one))).toEqual([
       'GET /api/v1/cluster 200',
       'POST /api/v1/sign-in/start 200',

@@ -140,7 +140,7 @@ export const authenticationSettings = v.object({
 /** Settings of what clients may do: `AUTHORIZATION_…`. */
 export const authorizationSettings = v.object({
   enable: switchSetting('Allow clients only the operations that a rule of the access policy permits.'),
-  policyData: textSetting('', 'The access policy as a JSON array of rules. See docs/security.md.'),
+  policyData: textSetting('', 'The access policy as a JSON array of rules. See docs/access-rules.md.'),
   filePath: textSetting(
     '',
     'Path of a JSON or YAML file with the access policy, instead of `AUTHORIZATION_POLICY_DATA`.',

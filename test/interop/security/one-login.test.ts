@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
@@ -45,6 +45,14 @@ const RULES = {
 };
 const SIGNING_KEYS = { CONNECTORS_AWS_CREDENTIALS: LIST, CONNECTORS_SERVICE_BUS_KEYS: LIST };
 
+const quiet = {
+  environment: {},
+  out: () => undefined,
+  error: () => undefined,
+  input: () => Readable.from([]),
+  clock: new SystemClock(),
+};
+
 interface Setup {
   readonly broker: DevBroker;
   readonly root?: Person;
@@ -67,14 +75,10 @@ const configured = (variables: Record<string, string>) => async (): Promise<Setu
 
 async function secured(): Promise<Setup> {
   const folder = folderWith({});
-  const quiet = {
-    environment: {},
-    out: () => undefined,
-    error: () => undefined,
-    input: () => Readable.from([]),
-    clock: new SystemClock(),
-  };
   expect(await runProgram(['secure', folder], quiet)).toBe(0);
+  if (process.platform !== 'win32')
+    for (const name of ['polymq.yaml', 'server.key', 'admin.env'])
+      expect(statSync(join(folder, name)).mode & 0o077).toBe(0);
   const broker = await startDev({ ...ALL_PORTS, POLYMQ_CONFIG: join(folder, 'polymq.yaml') });
   const token = /TOKEN=(.*)/.exec(readFileSync(join(folder, 'admin.env'), 'utf8'))![1]!;
   const api = [
@@ -225,4 +229,18 @@ describe('every listener and dialect', { timeout: 120_000 }, () => {
     const status = await fetch(broker.url('api', '/api/v1/security'));
     expect(await status.json()).toMatchObject({ openPorts: open.map((listener) => ({ listener })) });
   });
+});
+
+it('names the open ports at the start', async () => {
+  const { logged, running } = await startDev({ CONNECTORS_AWS_CREDENTIALS: LIST });
+  expect(logged.find((line) => line.startsWith('Some ports'))).toContain(
+    `${running.address('mqtt').port} (mqtt)`,
+  );
+});
+
+it('`polymq secure` writes nothing if one of its files exists', async () => {
+  const folder = folderWith({ 'server.key': 'mine' });
+  expect(await runProgram(['secure', folder], quiet)).toBe(1);
+  expect(readdirSync(folder)).toEqual(['server.key']);
+  expect(readFileSync(join(folder, 'server.key'), 'utf8')).toBe('mine');
 });

@@ -3,6 +3,7 @@ import { passwordToken, type Identity as LoginService } from '../../kit/access/i
 import { prove } from '../../kit/access/logins.js';
 import type { Credentials, Identity } from './access-policy.js';
 import type { LocalAccess } from './local-access.js';
+import { BrokerError } from '../../../core/errors.js';
 
 /** The protocol in the origin of a connection to the port that other connectors share. */
 export const SHARED_PORT = 'amqp';
@@ -60,7 +61,11 @@ async function checkPassword(
     identity,
     { token },
     { peerName: undefined, origin: countedOrigin(credentials, origin) },
-  ).catch(() => undefined);
+  ).catch((error: unknown) => {
+    // Clients do not retry a refused login, so a login that could not be checked must not look like one.
+    if (BrokerError.from(error).kind === 'unavailable') throw error;
+    return undefined;
+  });
   return user === undefined ? undefined : { user, tags: [], origin };
 }
 

@@ -1,0 +1,86 @@
+import { chromium } from 'playwright-core';
+import { expect, it, onTestFinished } from 'vitest';
+import { startProvider } from '../../support/broker/identity-provider.js';
+import { startServer, urlOf } from '../../support/broker/server.js';
+import { DESKTOP } from '../../support/console/console-pages.js';
+import { program } from '../../support/harness/foreign.js';
+
+const found = program('chromium');
+
+it.skipIf(found === undefined)(
+  'signs in with a password and with a provider, and manages users',
+  { timeout: 180_000 },
+  async () => {
+    const provider = await startProvider();
+    const oidc = { issuer: provider.issuer, clientId: 'console', clientSecret: 'a secret: 100%' };
+    const users = [
+      { name: 'root', password: 'root-secret', admin: true },
+      { name: 'alice', admin: true },
+    ];
+    const running = await startServer({
+      alone: true,
+      config: { authentication: { enable: true, users, oidc } },
+    });
+    onTestFinished(() => running.stop(0));
+    provider.configure([provider.key], urlOf(running, 'api'));
+    const browser = await chromium.launch({ executablePath: found ?? '', args: ['--no-sandbox'] });
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage({ viewport: DESKTOP });
+    // The provider's login page asks for a font from the internet.
+    await page.route(
+      ({ hostname }) => hostname !== '127.0.0.1',
+      (route) => route.abort(),
+    );
+    const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+    const fill = (label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
+    const see = (text: string) => page.getByText(text).first().waitFor();
+
+    await page.goto(`${urlOf(running, 'api')}/#/users`);
+    for (const [password, answer] of [
+      ['wrong', 'This login is invalid'],
+      ['root-secret', 'Declared in the configuration'],
+    ] as const) {
+      await fill('User', 'root');
+      await fill('Password', password);
+      await press('Sign in');
+      await see(answer);
+    }
+    await press('Add user');
+    await fill('Name', 'shop');
+    await fill('Write', 'sqs.orders\nmqtt.shop/*');
+    await press('Add');
+    await see('AWS_ACCESS_KEY_ID=shop');
+    await press('Close');
+    await press('Rotate shop');
+    await press('Rotate secret');
+    await see('Save these now');
+    await press('Close');
+    await see('Old secret ends');
+    await press('Sign out');
+
+    await press('Continue with single sign-on');
+    await page.locator('[name=login]').fill('alice');
+    await page.locator('[name=password]').fill('any');
+    await press('Sign-in');
+    await press('Continue');
+    await press('Edit shop');
+    expect(page.url()).toBe(`${urlOf(running, 'api')}/#/users`);
+    await fill('Write', 'sqs.orders');
+    await press('Save');
+    await press('Remove shop');
+    await press('Remove user');
+    await page.getByRole('link', { name: 'Audit log' }).click();
+    await see('remove shop');
+    expect(await page.locator('tr', { hasText: 'change shop -write:mqtt.shop/*' }).innerText()).toContain(
+      'alice',
+    );
+
+    const partly = await startServer({
+      alone: true,
+      config: { connectors: { mqtt: { users: [{ name: 'a', password: 'b' }] } } },
+    });
+    onTestFinished(() => partly.stop(0));
+    await page.goto(urlOf(partly, 'api'));
+    await see(`${partly.address('aws').port} (aws)`);
+  },
+);
