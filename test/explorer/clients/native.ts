@@ -19,8 +19,11 @@ async function checked<T extends { readonly Error: string }>(call: Promise<T>): 
   return result;
 }
 
-function decode({ Body, Tags }: Pick<ReceivedEvent, 'Body' | 'Tags'>): Received {
-  return { body: fromBytes(Body), attributes: fromTable(Tags) };
+/** Through an alias, the headers of an AMQP message are in its metadata. */
+function decode({ Body, Tags, Metadata }: Pick<ReceivedEvent, 'Body' | 'Tags' | 'Metadata'>): Received {
+  const headers = Metadata.startsWith('{"amqp_headers":') ? JSON.parse(Metadata).amqp_headers : {};
+  const texts = Object.entries(headers).map(([name, value]) => [name, String(value)]);
+  return { body: fromBytes(Body), attributes: fromTable({ ...Tags, ...Object.fromEntries(texts) }) };
 }
 
 export const nativeClient: Client = {

@@ -53,12 +53,6 @@ export interface Kind {
 export const REFERENCES = ['from', 'to', 'deadLetter'] as const;
 type Reference = (typeof REFERENCES)[number];
 
-/** A message that a route has got from its source, or has taken to its target. */
-export interface Passage {
-  readonly route: Resource;
-  readonly copy: Copy;
-}
-
 const MOVES_PER_STEP_MAX = 400;
 const DEDUPLICATION_MINUTES = 5;
 
@@ -82,7 +76,6 @@ export class Model {
   /** What happens during this step. */
   during: 'crash' | 'jump' | undefined;
   /** Of this step. */
-  passages: Passage[] = [];
   moves = 0;
   stores = 0;
   readonly #kinds: Readonly<Record<string, Kind>>;

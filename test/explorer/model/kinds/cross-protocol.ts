@@ -111,7 +111,6 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
     },
     offer(self, copy, model) {
       const got = convert(copy, model.kind(self.from!).protocol);
-      model.passages.push({ route: self, copy: got });
       model.store(self, got);
     },
     run(self, model) {
@@ -126,7 +125,6 @@ export const CROSS_PROTOCOL_KINDS: Readonly<Record<string, Kind>> = {
         return;
       }
       for (const copy of model.take(holder)) {
-        model.passages.push({ route: self, copy });
         if (!matches(self.filter, copy)) continue;
         // A log's backlog does not show a record that the route has yet to read.
         if (model.kind(self.from!).role === 'log') model.visibly(() => move(self, copy, model));
