@@ -11,6 +11,7 @@ const { values: flags } = parseArgs({
   options: {
     messages: { type: 'string', default: '50000' },
     rounds: { type: 'string', default: '3' },
+    only: { type: 'string', default: '' },
     'no-rabbitmq': { type: 'boolean', default: false },
   },
 });
@@ -161,8 +162,10 @@ for (const pair of PAIRS)
     ['no key', 0],
     ['one key', 1],
     ['1,000 keys', 1_000],
-  ] as const)
-    if (keys > 0 || pair[0] !== 'MQTT') rows.set(`${pair.join(' to ')}, ${title}`, route(pair, keys));
+  ] as const) {
+    const row = `${pair.join(' to ')}, ${title}`;
+    if ((keys > 0 || pair[0] !== 'MQTT') && row.includes(flags.only)) rows.set(row, route(pair, keys));
+  }
 const own = await measure(polymq, rows);
 const print = ([title, rate]: [string, number]): void =>
   console.log(

@@ -92,7 +92,7 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
     partition,
     own,
   };
-  for (const name of PROPERTY_NAMES) {
+  for (const name of Object.values(given.properties).some(Boolean) ? PROPERTY_NAMES : []) {
     const value = given.properties[name];
     if (!value) continue;
     if ((!isBare || own) && writer.holds?.(name, value, message) === true) properties[name] = value;

@@ -56,7 +56,9 @@ export class Planner {
     const steps: Step[] = [];
     for (const taken of messages) {
       try {
-        const step = this.#stop(taken) ?? (await this.#move(taken, target));
+        // Most writers answer at once, which saves three promises for each message.
+        const planned = this.#stop(taken) ?? this.#move(taken, target);
+        const step = planned instanceof Promise ? await planned : planned;
         if (step.result.event === 'moved') {
           const queues = step.prepared?.queues ?? own;
           if (!admission.knows(queues)) await admission.measure(queues);
@@ -113,7 +115,7 @@ export class Planner {
     return { taken, result: { event: 'dropped', dropReason: 'loop', reason } };
   }
 
-  async #move(given: Taken, target: OpenTarget): Promise<Step> {
+  #move(given: Taken, target: OpenTarget): Step | Promise<Step> {
     const { key, filter } = this.#record.definition;
     const resource = target.resourceFor(given.message.key);
     const place = given.seen.length === 0 || resource.role === 'queue' ? '' : placeName(resource);
@@ -125,21 +127,31 @@ export class Planner {
         : { ...given, seen: isNew || place === '' ? [] : [...given.seen, place] };
     if (!isNew && given.seen.includes(place))
       return filtered(taken, `${this.#label} would echo it to '${resource.channel}', where it came from`);
-    try {
-      return await this.#prepare(taken, target, resource, false);
-    } catch (caught) {
+    // What the route has added must not cost the message.
+    const retryBare = (caught: unknown): Step | Promise<Step> => {
       if (this.#parts.manager.brokerErrorOf(resource.kind, caught).kind !== 'invalid-argument') throw caught;
-      // What the route has added must not cost the message.
       return this.#prepare(taken, target, resource, true);
+    };
+    try {
+      const step = this.#prepare(taken, target, resource, false);
+      return step instanceof Promise ? step.catch(retryBare) : step;
+    } catch (caught) {
+      return retryBare(caught);
     }
   }
 
-  async #prepare(taken: Taken, target: OpenTarget, resource: Resource, isBare: boolean): Promise<Step> {
+  #prepare(taken: Taken, target: OpenTarget, resource: Resource, isBare: boolean): Step | Promise<Step> {
     const { message, note, omitted } = fit(target, taken, isBare);
     const { channel, sequence, storedAt } = taken.stored;
     const moveId = (): string =>
       hash('sha256', `${this.#record.id} ${channel} ${sequence} ${storedAt}`).slice(0, 32);
-    const prepared = await target.writer.prepare(message, { resource, note, moveId });
+    const prepared = target.writer.prepare(message, { resource, note, moveId });
+    return prepared instanceof Promise
+      ? prepared.then((ready) => this.#moved(taken, resource, ready, omitted))
+      : this.#moved(taken, resource, prepared, omitted);
+  }
+
+  #moved(taken: Taken, resource: Resource, prepared: Prepared, omitted: readonly string[]): Step {
     const loss =
       omitted.length === 0 ? '' : `, without what the target has no room for: ${omitted.join(', ')}`;
     const result = {

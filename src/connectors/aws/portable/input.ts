@@ -1,8 +1,9 @@
 // What SendMessage and Publish have in common.
-import { isUtf8 } from 'node:buffer';
+import { isAscii, isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../../core/errors.js';
 import {
   attributeTags,
+  bufferOf,
   formatBytes,
   NO_BODY,
   type Attribute,
@@ -28,7 +29,10 @@ export const RULES = {
   holdsKey: isLegalId,
   takesAttribute: ({ name, value }: Attribute) =>
     /^[\w.-]+$/.test(name) && isAttributeName(name) && value !== '' && isLegalText(value),
-  takesBody: (body: Uint8Array) => body.length > 0 && isUtf8(body) && isLegalText(formatBytes(body)),
+  takesBody: (body: Uint8Array) =>
+    body.length > 0 &&
+    isUtf8(body) &&
+    isLegalText(bufferOf(body).toString(isAscii(body) ? 'latin1' : 'utf8')),
 } satisfies Partial<PortableWriter>;
 
 /** Throws `invalid-argument`. */

@@ -1,4 +1,4 @@
-import type { PortableMessage } from '../../kit/portable/message.js';
+import { bufferOf, type PortableMessage } from '../../kit/portable/message.js';
 import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
 import { queueDoesNotExist } from '../errors.js';
 import type { AwsServices } from '../operation.js';
@@ -20,19 +20,30 @@ export function queueWriter(services: AwsServices, { resource, senderId }: Write
     prepare(given, { note, moveId }) {
       const message = asRawDelivery(given);
       const trace = message.properties['trace-context'];
-      const checked = checkMessage(call, queue, {
-        MessageBody: decodeBody(message),
-        MessageAttributes: attributesInput(message),
-        MessageSystemAttributes: trace
-          ? { AWSTraceHeader: { DataType: 'String', StringValue: trace } }
-          : undefined,
-        MessageGroupId: groupIdOf(message),
-        MessageDeduplicationId: queue.fifo ? moveId() : undefined,
-      });
+      const body = validBody(message);
+      const checked = checkMessage(
+        call,
+        queue,
+        {
+          MessageBody: body === undefined ? decodeBody(message) : undefined,
+          MessageAttributes: attributesInput(message),
+          MessageSystemAttributes: trace
+            ? { AWSTraceHeader: { DataType: 'String', StringValue: trace } }
+            : undefined,
+          MessageGroupId: groupIdOf(message),
+          MessageDeduplicationId: queue.fifo ? moveId() : undefined,
+        },
+        body,
+      );
       const copy = Object.assign(prepareMessage(call, checked).message, { note });
       return { id: copy.id ?? '', publish: () => ({ sends: [copy] }) };
     },
   };
+}
+
+/** The body itself if SQS takes it, which saves encoding it again. */
+function validBody({ body }: PortableMessage): Buffer | undefined {
+  return body !== null && RULES.takesBody(body) ? bufferOf(body) : undefined;
 }
 
 /** SNS allows characters that SQS does not. A subscribed queue shows such a body in Base64, and so does this one. */

@@ -53,10 +53,14 @@ export interface PortableMessage {
 
 export const NO_BODY: Uint8Array = Buffer.alloc(0);
 
+/** A view, not a copy. */
+export function bufferOf(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** Bytes as text, in Base64 unless they are UTF-8. */
 export function formatBytes(bytes: Uint8Array): string {
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
-  return buffer.toString(isUtf8(buffer) ? 'utf8' : 'base64');
+  return bufferOf(bytes).toString(isUtf8(bytes) ? 'utf8' : 'base64');
 }
 
 /** An empty text is no key. */
