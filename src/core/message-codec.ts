@@ -45,19 +45,20 @@ export function mintIdOf(channelId: number, partition: number): number {
 /** A note is stored behind the client id, so releases without notes can still read the message. */
 const NOTE_SEPARATOR = '\0note\0';
 
-/** The client id and the note as one text. */
+/** The client id and the note as one text. Only the last separator counts, so a client id cannot pass for a note. */
 export function joinSender({ clientId, note }: OutgoingMessage): string | undefined {
-  return note === undefined ? clientId : (clientId ?? '') + NOTE_SEPARATOR + note;
+  if (note === undefined && clientId?.includes(NOTE_SEPARATOR) !== true) return clientId;
+  return (clientId ?? '') + NOTE_SEPARATOR + (note ?? '');
 }
 
 export function clientIdIn(sender: string): string {
-  const at = sender.indexOf(NOTE_SEPARATOR);
+  const at = sender.lastIndexOf(NOTE_SEPARATOR);
   return at < 0 ? sender : sender.slice(0, at);
 }
 
 export function noteIn(sender: string): string | undefined {
-  const at = sender.indexOf(NOTE_SEPARATOR);
-  return at < 0 ? undefined : sender.slice(at + NOTE_SEPARATOR.length);
+  const at = sender.lastIndexOf(NOTE_SEPARATOR);
+  return at < 0 ? undefined : sender.slice(at + NOTE_SEPARATOR.length) || undefined;
 }
 
 /** Writes `message`. If it has no id, one is derived from the id of its first queue and its sequence there. */

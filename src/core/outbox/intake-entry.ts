@@ -1,4 +1,5 @@
 import { countDrops } from '../queue/reports/drops.js';
+import { isTapName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
@@ -211,11 +212,12 @@ export class IntakeEntry {
   }
 }
 
-/** Whether the queue refuses one more message. Earlier messages of this entry count as `arriving`. */
+/** Whether the queue refuses one more message. Earlier messages of this entry count as `arriving`. A tap takes all that was confirmed. */
 function isFull({ groupedQueue: { settings, base } }: Queue, bodyBytes: number): boolean {
   return (
     settings.overflow !== 'drop-head' &&
     (exceeds(settings.maxLength, base.ready + base.arriving + 1) ||
-      exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes))
+      exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)) &&
+    !isTapName(base.name)
   );
 }

@@ -1,8 +1,7 @@
 import { percentDecode } from '../../base/percent.js';
 import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
 import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { TAP_PREFIX } from '../../connectors/kit/resources/route-ends.js';
+import { TAP_PREFIX, type ChannelName } from '../../core/channel-name.js';
 import { ALIAS } from './aliases.js';
 import type { ResourceKey } from './types.js';
 import { routingOf, type ResourceView } from './view.js';

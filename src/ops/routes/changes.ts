@@ -4,6 +4,7 @@ import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Requirement } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
+import { ROUTE_OPTIONS, useStoreFeature } from '../../core/ports/store-features.js';
 import type { RouteDefinition } from './definition.js';
 import { isReadDirectly, secondRoute } from './local-source.js';
 import { findEnd, isSameEnd, nameOf, requirementOf, sourceName, targetName, type EndName } from './names.js';
@@ -11,8 +12,9 @@ import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
 import { endTaps, tapOf } from './taps.js';
-import { TAP_PREFIX } from '../../connectors/kit/resources/route-ends.js';
+import { TAP_PREFIX } from '../../core/channel-name.js';
 import { compileFilter } from './filter.js';
+import { usesKey } from './key-template.js';
 import { findPredecessor, moveDeadLetters } from './renames.js';
 import type { Change } from '../../core/registry/types.js';
 
@@ -115,6 +117,7 @@ async function storeRoute(
   if (before === undefined) requireRoomFor(parts, name);
   checkEnds(parts, definition, [formerName, ...later]);
   compileFilter(definition.filter, parts.compilePattern);
+  if (needsFeature(definition)) await broker.change([useStoreFeature(ROUTE_OPTIONS)]);
   const changes: Change[] = [
     { do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 },
   ];
@@ -133,6 +136,11 @@ async function storeRoute(
       });
   }
   await broker.change(changes);
+}
+
+function needsFeature({ to, key = '', filter, start = 'new', ...flags }: RouteDefinition): boolean {
+  const hasFlag = [flags.paused, flags.keepTypes, flags.encode].includes(true);
+  return hasFlag || start !== 'new' || filter?.body !== undefined || usesKey(key) || usesKey(to);
 }
 
 function requireAccess(parts: RouteParts, client: Client, definition: RouteDefinition): void {

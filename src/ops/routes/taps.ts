@@ -1,6 +1,6 @@
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { TAP_PREFIX, type Tap, type TapKey } from '../../connectors/kit/resources/route-ends.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import type { Tap, TapKey } from '../../connectors/kit/resources/route-ends.js';
+import { TAP_PREFIX, type ChannelName } from '../../core/channel-name.js';
 import type { Change, RegistryIndex } from '../../core/registry/types.js';
 import type { RouteParts } from './parts.js';
 import { TAP_KIND, type RouteRecord } from './records.js';

@@ -5,6 +5,7 @@ import { connectAsync, type IPublishPacket } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
+import { featuresInUse } from '../../../src/core/ports/store-features.js';
 import { urlOf } from '../../support/broker/server.js';
 import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -144,6 +145,37 @@ describe('nothing vanishes on a route', () => {
     await poll(() => shown('routes.r0.dead-letters')).toMatchObject([
       { attributes: { 'polymq-hops': '17' } },
     ]);
+  });
+
+  it.each([
+    ['sns.t', 'sns-topic'],
+    ['gcp.topic', 'pubsub-topic'],
+    ['servicebus.t', 'servicebus-topic'],
+    ['eventbridge.t', 'eventbridge-bus'],
+    ['amqp.default.t', 'amqp-exchange'],
+    ['mqtt.t', undefined],
+  ])('when its own queue is full of copies from %s', async (from, kind) => {
+    const id = kind && (await api().create(kind, { name: from.split('.').at(-1) })).id;
+    await api().create('route', { name: 'r', from, to: 'out' });
+    const channel = broker.broker
+      .queues('')
+      .find((name) => broker.broker.queueStats(name)?.settings.maxLength === 10_000_000)!;
+    await broker.broker.change([{ do: 'update-queue', channel, settings: { maxLength: 1 } }]);
+    const path = kind ? pathOf(kind, id!) : queuePath(from);
+    const answers = [];
+    for (const body of ['{"n":1}', '{"n":2}'])
+      answers.push(...(await Promise.allSettled([api().call('POST', `${path}/publish`, { body })])));
+    expect(answers[0]).toMatchObject({ status: 'fulfilled' });
+    await create('out');
+    // Pub/Sub's subscriptions never refuse a message.
+    await poll(() => bodies('out')).toHaveLength(answers[1]?.status === 'fulfilled' ? 2 : 1);
+  });
+
+  it('whose sender has a name that looks like its bookkeeping', async () => {
+    await chain(['in', 'out']);
+    const clientId = 'a\0note\0{"hops":99}';
+    await broker.broker.send([{ channel: channelName('in'), body: Buffer.from('x'), clientId }]);
+    await poll(() => bodies('out')).toEqual(['x']);
   });
 
   it('when its declaration is edited', async () => {
@@ -325,6 +357,14 @@ describe('a route', () => {
     });
     await api().call('PATCH', pathOf('route', 'r'), { paused: false });
     await poll(() => bodies('out')).toEqual(['old']);
+  });
+
+  it('closes its store to earlier releases only with an option that they would ignore', async () => {
+    broker = await startBroker({});
+    await api().create('route', { name: 'r', from: 'a', to: 'b', key: 'k', paused: false, start: 'new' });
+    expect(featuresInUse(broker.broker.registry)).toEqual([]);
+    await api().call('PATCH', pathOf('route', 'r'), { paused: true });
+    expect(featuresInUse(broker.broker.registry)).toEqual(['route-options']);
   });
 
   it('filters bodies by an event pattern', async () => {

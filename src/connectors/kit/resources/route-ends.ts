@@ -5,15 +5,6 @@ import type { PortableMessage } from '../portable/message.js';
 import type { PortableWriter, WriterRequest } from '../portable/writer.js';
 import type { Resource } from './resources.js';
 
-/** Begins the names of the queues and subscriptions that taps create. */
-export const TAP_PREFIX = 'polymq-route-';
-const TAP_NAME = new RegExp(`${TAP_PREFIX}[\\da-f]{16}`);
-
-/** Whether a name, key or channel is that of a tap's queue, to which no policy or limit of a user applies. */
-export function isTapName(name: string): boolean {
-  return TAP_NAME.test(name);
-}
-
 /** Reads a message as the clients of `resource` see it. `channel` is the queue, message group or log that holds it. */
 export type PortableReader = (
   message: StoredMessage,

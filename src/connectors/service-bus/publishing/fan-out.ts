@@ -5,7 +5,7 @@ import { deadLetteredFor } from '../messages/dead-letters.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { matchRules, type RuleMiss } from '../rules/match.js';
 import { channelFor, deadLetterTo, outgoingTo, type Sending } from './outgoing.js';
-import { isTapName } from '../../kit/resources/route-ends.js';
+import { isTapName } from '../../../core/channel-name.js';
 
 /** How many of a subscription's rules a reason names. */
 const EXPLAINED_RULES_MAX = 5;

@@ -1,4 +1,5 @@
 import { countDrops } from '../reports/drops.js';
+import { isTapName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
@@ -259,6 +260,9 @@ export class Enqueuer {
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
         refused = BrokerError.from(caught);
+        // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
+        if (refused.kind === 'limit' && isTapName(message.channel))
+          throw new BrokerError('unavailable', `A route's backlog has reached its limit: ${refused.message}`);
         outcomes[i] = { ok: false, error: refused };
       }
     }

@@ -22,7 +22,7 @@ import {
 } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
-import { isTapName } from '../../../kit/resources/route-ends.js';
+import { isTapName } from '../../../../core/channel-name.js';
 
 type Args = MethodArgs<'queue.declare'>;
 

@@ -30,7 +30,7 @@ import { deliveredBytes, queueCopy, signatureFor } from './queue-copy.js';
 import type { QueueDraft } from './queue-copy.js';
 import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
-import { isTapName } from '../../../kit/resources/route-ends.js';
+import { isTapName } from '../../../../core/channel-name.js';
 import type { Copies } from '../../../kit/portable/writer.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */

@@ -1,5 +1,5 @@
 import type { Broker } from '../../../../core/broker-api.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
+import { isTapName, type ChannelName } from '../../../../core/channel-name.js';
 import { missingParameter, queueDoesNotExist } from '../../errors.js';
 import { optionalText } from '../../requests/input.js';
 import { queueChannel } from '../../names.js';
@@ -7,7 +7,6 @@ import { queueKeyOfUrl } from '../../urls.js';
 import type { Call } from '../../operation.js';
 import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
-import { isTapName } from '../../../kit/resources/route-ends.js';
 
 export const QUEUE_KIND = 'aws.queue';
 /** The most messages that one receive returns. */
