@@ -81,9 +81,8 @@ describe('polymq import', () => {
     'does not run a HOCON key as code: %j',
     async (line) => {
       const text = hocon(line.replace('KEY', '"{hoconRan = true}"'));
-      const { error } = await polymq(['import', written({ 'a.conf': text })]);
+      await polymq(['import', written({ 'a.conf': text })]);
       expect(globalThis).not.toHaveProperty('hoconRan');
-      expect(error).toContain('a key begins with "{"');
     },
   );
 

@@ -4,7 +4,7 @@ import { didYouMean, likelyName } from '../../../input/files/suggest.js';
 import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
-import { parseHocon } from './hocon.js';
+import { parseHocon } from './hocon/index.js';
 import { redrivePolicy, type Plan } from './plan.js';
 
 const DEFAULT_PORT = '9324';
@@ -56,8 +56,8 @@ export function isElasticMq(text: string): boolean {
   );
 }
 
-export async function importElasticMq(file: ForeignFile, options: ImportOptions, plan: Plan): Promise<void> {
-  const root = await parseHocon(file, options.environment, (include, reason) =>
+export function importElasticMq(file: ForeignFile, options: ImportOptions, plan: Plan): void {
+  const root = parseHocon(file, options.environment, (include, reason) =>
     plan.skip(`include ${include}`, reason),
   );
   if (!isTable(root)) throw new ContentError('expected settings such as queues { … }');

@@ -17,7 +17,7 @@ export const importAwsFile: Importer = async (file, options, together) => {
   if (stack !== undefined && !stacks.all.includes(stack))
     return { settings: {}, notes: ['it is imported as a nested stack of another file'] };
   if (stack !== undefined) importStack(stack, stacks.all, plan);
-  else if (isElasticMq(file.text)) await importElasticMq(file, options, plan);
+  else if (isElasticMq(file.text)) importElasticMq(file, options, plan);
   else if (isGoAws(data)) importGoAws(data, options, plan);
   else return undefined;
   return plan.finish();
