@@ -38,6 +38,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
     runVitest(args.length > 0 ? args : randomizedFiles(), {
       env: { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' },
     }),
+  azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
   upgrade: (args) => runScript('test-upgrade.ts', args),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
 };

@@ -22,7 +22,8 @@ export const setSessionState: ManagementOperation = {
         'amqp:link:message-size-exceeded',
         `The session state has ${bytes.length} bytes, and the limit is that of one message, ${bytesMax}.`,
       );
-    const states = [{ lock, bytes }];
+    // As in Azure, an empty state clears it, which is how the SDK for Go sends nil.
+    const states = [{ lock, bytes: bytes?.length === 0 ? undefined : bytes }];
     if (transaction !== undefined) await transaction.enlist(endpoint, () => ({ states }));
     else await underLock(endpoint, endpoint.client.broker.commit({ states }));
     return {};
