@@ -92,10 +92,7 @@ module.exports = {
       from: { path: '^src/transport/', pathNot: '\\.test\\.ts$' },
       to: {
         path: outside('transport|input|base'),
-        pathNot: [
-          ...inCore(CORE_ORDER.slice(0, 2)),
-          '^src/connectors/kit/(access/identity|hosting/protocol)\\.ts$',
-        ],
+        pathNot: [...inCore(CORE_ORDER.slice(0, 2)), '^src/core/access/resource\\.ts$'],
       },
     },
     {
@@ -130,6 +127,19 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/app/connector-list\\.ts$' },
       to: { pathNot: '^src/connectors/[^/]+/descriptor\\.ts$' },
+    },
+    {
+      name: 'only-the-host-listens',
+      comment: 'a connector gets its connections from kit/hosting, and its WebSockets from the one acceptor',
+      severity: 'error',
+      from: {
+        path: '^src/connectors/',
+        pathNot: ['^src/connectors/kit/hosting/ports\\.ts$', '\\.test\\.ts$'],
+      },
+      to: {
+        path: ['^src/transport/net/(tcp-listener|listener-plan|bind)\\.ts$', 'node_modules/ws/'],
+        dependencyTypesNot: ['type-only'],
+      },
     },
     {
       name: 'wire-knows-bytes-only',

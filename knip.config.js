@@ -58,8 +58,6 @@ export default {
     'rabbitmqctl',
     'rabbitmq-diagnostics',
   ],
-  // The face of a connector, whole even where the product takes only a part.
-  ignoreIssues: { 'src/connectors/*/index.ts': ['exports', 'types'] },
   // Contracts and types may stand ready for the next implementation.
   ignoreExportsUsedInFile: true,
   rules: { types: 'off', enumMembers: 'off' },

@@ -11,9 +11,9 @@ const PROGRAMS = ['app/main', 'app/testing/thread'];
 /** The libraries that a start loads. All others are loaded from node_modules when they are first used. */
 const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|pino|valibot)(\/|$)/;
 
-/** The connectors that a start loads. A protocol that the kit hosts has no index, and is loaded on first use. */
+/** Each connector is loaded when it is first used, or by a start whose store needs it. */
 const CONNECTORS = readdirSync(join(dist, 'connectors'))
-  .filter((name) => name !== 'kit' && existsSync(join(dist, 'connectors', name, 'index.js')))
+  .filter((name) => name !== 'kit' && existsSync(join(dist, 'connectors', name, 'protocol.js')))
   .sort();
 
 /** What a start imports, step by step. The parts of one step can be loaded without each other. */
@@ -21,7 +21,7 @@ const START = [
   { main: ['base/clock', 'app/cli/terminal/standard-output', 'app/process/v8-settings'] },
   { program: ['app/cli/program'], settings: ['app/read-config'] },
   { serve: ['app/cli/broker/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
-  Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/index`]])),
+  Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/protocol`]])),
 ];
 
 /** These change V8's flags, or import what does. They share no chunk with code that a test broker might load into its host's process. */

@@ -15,10 +15,10 @@ const SERVE = [
   'src/journal/disk/index.ts',
 ] as const;
 
-/** The file through which each connector's code is loaded. A protocol that the kit hosts has no index. */
-const ENTRIES = CONNECTORS.map(({ name, code }) => ({
+/** The file through which each connector's code is loaded. */
+const ENTRIES = CONNECTORS.map(({ name }) => ({
   name,
-  entry: `src/connectors/${name}/${code.loads === 'on-use' ? 'protocol' : 'index'}.ts`,
+  entry: `src/connectors/${name}/protocol.ts`,
 }));
 
 let inputs: Metafile['inputs'];
@@ -69,7 +69,7 @@ function connectorsIn(files: ReadonlySet<string>): readonly string[] {
 
 describe('a broker loads what is on', () => {
   it('and with AMQP alone no other connector, and no package but those of the start', () => {
-    const files = loadedWith([...SERVE, 'src/connectors/amqp/index.ts']);
+    const files = loadedWith([...SERVE, 'src/connectors/amqp/protocol.ts']);
     expect(connectorsIn(files)).toEqual(['amqp', 'kit']);
     const packages = packagesOf(files);
     expect(packages).toContain('commander');

@@ -8,9 +8,8 @@ import { DRIVERS } from './drivers/index.js';
 import { stompDriver } from './drivers/stomp.js';
 import { openQueue } from './support/clients.js';
 
-/** These bind their own ports, so their code is loaded at the start when they are enabled. The list must not grow. */
-const LOADED_AT_START = ['native', 'aws', 'gcp', 'amqp'];
-const HOSTED = DESCRIPTORS.filter(({ name }) => !LOADED_AT_START.includes(name));
+/** The others have released metrics that are reported while they are unused. */
+const WITHOUT_IDLE_METRICS = DESCRIPTORS.filter(({ code }) => code.unrecordedKinds === undefined);
 
 /** Every process loads the descriptors and the settings, which include the tables of SQS attributes and AMQP header types, and other protocols' names, definitions and listeners. */
 const ALWAYS_LOADED =
@@ -42,15 +41,10 @@ async function spawnRecording(enabled: typeof DESCRIPTORS) {
 }
 
 describe('Free when unused', () => {
-  it('only the first four connectors load their code at the start', () => {
-    const atStart = DESCRIPTORS.filter(({ code }) => code.loads === 'at-start');
-    expect(atStart.map(({ name }) => name)).toEqual(LOADED_AT_START);
-  });
-
-  it('a process loads nothing of a disabled connector, and a hosted one at its first connection', async () => {
-    const { broker, codeOf } = await spawnRecording(HOSTED);
+  it('a process loads each connector at its first connection', async () => {
+    const { broker, codeOf } = await spawnRecording(DESCRIPTORS);
     for (const { name } of DESCRIPTORS) expect.soft(codeOf(name), name).toEqual([]);
-    for (const { name } of HOSTED) {
+    for (const { name } of DESCRIPTORS) {
       expect(codeOf(name), name).toEqual([]);
       await openQueue(
         DRIVERS.find(({ connector }) => connector === name)!,
@@ -58,18 +52,47 @@ describe('Free when unused', () => {
       );
       expect(codeOf(name), name).not.toEqual([]);
     }
-    for (const name of LOADED_AT_START) expect.soft(codeOf(name), name).toEqual([]);
   });
 
-  it('a process loads only the ports of STOMP before its first connection', async () => {
+  it.for(['aws', 'gcp', 'amqp'])(
+    'a start loads %s alone if the store has only its resources',
+    async (name) => {
+      const store = { STORE_ENGINE: 'disk', STORE_PATH: join(folderWith({}), 'store') };
+      const first = await startBroker(store);
+      await openQueue(
+        DRIVERS.find(({ connector }) => connector === name)!,
+        first,
+      );
+      await first.stop(0);
+      const loads = DESCRIPTORS.map(({ code }) => vi.spyOn(code, 'load'));
+      onTestFinished(() => loads.forEach((load) => load.mockRestore()));
+      await startBroker(store);
+      expect(DESCRIPTORS.filter((_, i) => loads[i]!.mock.calls.length > 0).map((one) => one.name)).toEqual([
+        name,
+      ]);
+    },
+  );
+
+  it('a scrape has the released metrics of connectors that nobody has used', async () => {
+    const broker = await startBroker({});
+    const text = await (await fetch(`http://127.0.0.1:${broker.address('api').port}/metrics`)).text();
+    for (const name of ['kubemq_pubsub_topics 0', 'waiting_receives', 'open_streams', 'returned_messages'])
+      expect(text).toContain(name);
+  });
+
+  it('a process loads nothing of STOMP before its first connection', async () => {
     const { broker, codeOf } = await spawnRecording(DESCRIPTORS.filter(({ name }) => name === 'amqp'));
-    expect(codeOf('amqp/stomp')).toEqual([expect.stringMatching(/ports\.ts$/)]);
+    await openQueue(
+      DRIVERS.find(({ connector }) => connector === 'amqp')!,
+      broker,
+    );
+    expect(codeOf('amqp/stomp')).toEqual([]);
     await openQueue(stompDriver, broker);
     expect(codeOf('amqp/stomp')).toContainEqual(expect.stringMatching(/session\.ts$/));
   });
 
-  it('time, probes and scrapes do not load a hosted protocol', async () => {
-    const loads = HOSTED.map(({ code }) => vi.spyOn(code, 'load'));
+  it('time, probes and scrapes do not load a connector without idle metrics', async () => {
+    const loads = WITHOUT_IDLE_METRICS.map(({ code }) => vi.spyOn(code, 'load'));
     const clock = new ManualClock();
     const broker = await startBroker({ TEST_API_ENABLE: 'true', TRACE_ENABLE: 'true' }, { clock });
     for (const path of ['/health', '/ready', '/metrics', '/ready']) {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { channelName } from '../../src/core/channel-name.js';
 import * as grpc from '../../src/connectors/kit/forwarding/grpc/records.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../src/connectors/kit/forwarding/http.js';
-import type { HttpExchange } from '../../src/transport/http/http-listener.js';
+import type { HttpExchange } from '../../src/transport/http1/exchange.js';
 
 const HTTP_REQUEST = Buffer.from(
   '\0\0\0X{"requestId":"r","origin":"http://h","method":"POST","url":"/","headers":[["host","h"]]}in',

@@ -90,11 +90,6 @@ export function runsOnController(name: string): boolean {
   return DESCRIPTORS.some((one) => one.name === name && one.runsOn === 'controller');
 }
 
-/** Imports the code of the enabled connectors that need it at the start. A disabled connector takes no memory. */
-export async function loadConnectors(config: Config): Promise<void> {
-  for (const { code } of enabledConnectors(config)) if (code.loads === 'at-start') await code.load(config);
-}
-
 /**
  * The resources of all connectors. One that is disabled, or runs on another node, still has resources in the store. They are
  * listed too, and the admin API must not take them for stray queues.

@@ -3,8 +3,9 @@ import { createClients } from '../../connectors/kit/access/clients.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
 import type { Config } from '../settings.js';
-import { CHANNELS, type Descriptor } from './connectors.js';
+import { CHANNELS, registerTranslators, type Descriptor } from './connectors.js';
 import { plannedListeners } from './listeners.js';
+import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.js';
 
 /** What the composition root has for its connectors. */
 export type ConnectorHost = HookTargets & Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf'>;
@@ -22,24 +23,29 @@ export async function openConnector(
     ownBroker: broker,
     clients: createClients(gate, host),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
-    planOf: (listener) => plannedListeners(config, host.tls).find((one) => one.name === listener),
     log: host.log.child({ component: name }),
   };
-  if (code.loads === 'at-start') {
-    const connector = (await code.load(config))(context);
-    await connector.restore?.();
-    installHooks(host, connector.hooks, channels);
-    return connector;
-  }
-  const { HostedConnector } = await import('../../connectors/kit/hosting/hosted-connector.js');
-  return new HostedConnector(context, {
+  const isPartitioned = host.placement !== undefined;
+  const isBridged = descriptor.loadInboxReader !== undefined && host.bridge?.plan !== undefined;
+  // Other nodes forward requests to it, and may do so before anything is stored.
+  const isCalledByPeers = isPartitioned && code.unrecordedKinds !== undefined;
+  const connector = new HostedConnector(context, {
     name,
     prefixes: channels,
-    listeners: plannedListeners(config, host.tls).filter(({ connector }) => connector === name),
-    sharedListeners: descriptor.sharedListeners?.map((one) => one.name),
-    connections: code.connections(config),
-    hasDeclarations: code.hasDeclarations(config),
+    listeners: plannedListeners(config, host.tls).filter((one) => one.connector === name),
+    sharedListeners: [
+      ...(descriptor.sharedListeners ?? []).map((one) => one.name),
+      ...Object.values(descriptor.dialect?.(config, host.version)?.listeners ?? {}),
+    ],
+    rulesOf: (listener) => code.connections(config, listener),
+    unrecordedKinds: code.unrecordedKinds,
+    isNeededAtStart: code.hasDeclarations(config) || isBridged || isCalledByPeers,
+    leadsAtStart: !isPartitioned || descriptor.runsOn === 'controller',
     load: () => code.load(config),
     install: (hooks) => installHooks(host, hooks, channels),
+    installTranslators: async () => registerTranslators(broker, await descriptor.loadStored()),
+    announce: (address) => descriptor.announce?.(config, address, context.log),
   });
+  await connector.restore();
+  return connector;
 }

@@ -95,7 +95,8 @@ export class Serving {
     this.backups = new Backups(parts.clock, parts.ids);
     this.#routes = new RouteHost(parts.config.routes);
     const [plan] = enabledConnectors(parts.config).flatMap((one) => one.bridge?.(parts.config) ?? []);
-    this.#bridge = { plan };
+    const [load] = enabledConnectors(parts.config).flatMap((one) => one.loadInboxReader ?? []);
+    this.#bridge = { plan, ...(load && { loadReader: () => load(plan) }) };
     const { bytesMax, part } = AUTOMATIC_REQUEST_MEMORY;
     this.#bodies = new BodyBudget(
       parts.config.requests.memoryMaxBytes || withinMemory(bytesMax, part),

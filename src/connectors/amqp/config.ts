@@ -170,8 +170,6 @@ export type AmqpConfig = v.InferOutput<typeof amqpConfigSchema>;
 
 /** Limits that are not configurable. */
 export const AMQP_LIMITS = {
-  /** Time for a client to get from the TCP connection to connection.open. */
-  handshakeTimeoutMs: 10_000,
   /** Time a client has to answer connection.close before its socket is cut. */
   closeTimeoutMs: 3_000,
   /** How long a refused login without `authentication_failure_close` is kept waiting. */

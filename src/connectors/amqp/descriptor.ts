@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { replacing } from '../../input/schemas/settings.js';
 import { describeDialect } from './amqp10/descriptor.js';
@@ -182,11 +182,35 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   // that only this connector resolves.
   runsOn: 'controller',
   code: {
-    loads: 'at-start',
-    async load({ connectors }) {
-      const { createAmqpConnector } = await import('./index.js');
-      return (context) => createAmqpConnector(context, connectors.amqp, connectors.stomp);
+    unrecordedKinds: 'amqp.',
+    hasDeclarations: ({ connectors: { amqp } }) =>
+      [
+        amqp.exchanges,
+        amqp.queues,
+        amqp.bindings,
+        amqp.users,
+        amqp.inlineDefinitions,
+        amqp.definitionsFile,
+        amqp.initialVhost,
+      ].some((given) => given.length > 0),
+    connections({ connectors: { amqp, stomp } }, listener) {
+      if (listener === 'amqp-management') return { ...HTTP_CONNECTIONS, listing: 'none' };
+      if (listener.startsWith('stomp'))
+        return {
+          max: stomp.maxConnections,
+          variable: 'CONNECTORS_STOMP_MAX_CONNECTIONS',
+          keepAlive: true,
+          listing: 'own',
+        };
+      const max = amqp.maxConnections || (listener === 'amqp-websocket' ? HTTP_CONNECTIONS.max : 0);
+      return { max, variable: 'CONNECTORS_AMQP_MAX_CONNECTIONS', listing: 'own' };
     },
+    load: async ({ connectors }) =>
+      (await import('./protocol.js')).loadProtocol(connectors.amqp, connectors.stomp),
+  },
+  async loadInboxReader(plan) {
+    const { readMessage } = await import('./bridge/messages.js');
+    return (stored) => readMessage(stored, plan?.exchange);
   },
   loadStored: async () => (await import('./stored.js')).stored,
   foreignVariables: {

@@ -7,12 +7,15 @@ import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
 import { triggerProblems, triggerSettings } from './triggers/schema.js';
 import { NO_REGION } from './namespaces/schema.js';
+import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 
 const settings = v.object({
   namespaces: namespaceSettings,
   connectors: v.object({ aws: replacing(awsConfigSchema, 'sqs', 'sns') }),
   ...triggerSettings,
 });
+
+export type AwsSettings = v.InferOutput<typeof settings>;
 
 const FIFO = '.fifo';
 const GROUP_OPTIONS: readonly SendOption[] = [
@@ -191,16 +194,32 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    loads: 'at-start',
-    async load({ connectors: { aws }, namespaces, functions, triggers }) {
-      const { createAwsConnector } = await import('./index.js');
-      const loaded =
-        functions.length + triggers.length > 0 ? await import('./triggers/triggers.js') : undefined;
-      return (context) => {
-        const running = loaded && new loaded.Triggers(context, { functions, triggers }, aws.webhookAllow);
-        return createAwsConnector(context, aws, namespaces.enable, running);
-      };
-    },
+    unrecordedKinds: 'aws.',
+    hasDeclarations: ({ connectors: { aws }, functions, triggers }) =>
+      [
+        aws.queues,
+        aws.topics,
+        aws.buses,
+        aws.apiDestinations,
+        aws.scheduleGroups,
+        aws.schedules,
+        functions,
+        triggers,
+      ].some((list) => list.length > 0),
+    connections: ({ connectors: { aws } }) => ({
+      max: aws.connectionsMax,
+      variable: 'CONNECTORS_AWS_CONNECTIONS_MAX',
+      extraPorts: aws.extraPorts.match(/\d+/g)?.map(Number),
+      checksRequests: true,
+    }),
+    load: async (given) => (await import('./protocol.js')).loadProtocol(given),
+  },
+  announce({ connectors: { aws } }, _address, log) {
+    if (aws.webhookWarning && parseAllowList(aws.webhookAllow)?.reachesInside === true)
+      log.warn(
+        'SNS subscriptions can make this broker call loopback or private addresses; restrict them with CONNECTORS_AWS_WEBHOOK_ALLOW',
+        { setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW' },
+      );
   },
   loadStored: async () => (await import('./stored.js')).stored,
   foreignVariables: {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { GRPC_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { inDev, mistakenAt, switchSetting } from '../../input/schemas/settings.js';
 import { gcpConfigSchema } from './config.js';
@@ -102,12 +102,21 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    loads: 'at-start',
-    async load({ connectors: { gcp, pubSub }, namespaces }) {
-      const { createGcpConnector } = await import('./index.js');
-      return (context) => createGcpConnector(context, pubSub, gcp.enableReflection, namespaces.enable);
-    },
+    unrecordedKinds: 'gcp.',
+    hasDeclarations: ({ connectors: { pubSub } }) =>
+      [pubSub.schemas, pubSub.topics, pubSub.subscriptions, pubSub.projects].some((list) => list.length > 0),
+    connections: ({ connectors }) => ({
+      ...GRPC_CONNECTIONS,
+      extraPorts: connectors.pubSub.extraPorts.match(/\d+/g)?.map(Number),
+    }),
+    load: async ({ connectors: { gcp, pubSub }, namespaces }) =>
+      (await import('./protocol.js')).loadProtocol(pubSub, gcp.enableReflection, namespaces.enable),
   },
+  // Tools that wait for Google's emulator look for these words.
+  announce: ({ connectors }, { host, port }, log) =>
+    log.info(`Server started, listening on ${port}`, {
+      endpoint: connectors.pubSub.advertisedEndpoint || `${host}:${port}`,
+    }),
   loadStored: async () => (await import('./stored.js')).stored,
   importer: { loadTerraform: async () => (await import('./import/terraform.js')).terraform },
 };

@@ -111,7 +111,6 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    loads: 'on-use',
     hasDeclarations: ({ connectors }) => connectors.kafka.topics.length > 0,
     connections: ({ connectors }) => ({
       max: connectors.kafka.maxConnections,

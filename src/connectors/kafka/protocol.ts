@@ -1,7 +1,7 @@
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { declarationsIn } from '../kit/resources/declarations.js';
+import { applyDeclarations, declarationsIn } from '../kit/resources/declarations.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { GroupCoordinator } from './groups/coordinator.js';
@@ -33,7 +33,7 @@ const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
 export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<Shared>> {
   return {
     createServer: (context) => createServer(config, context),
-    openSession: (context, shared) => new KafkaSession(context, shared, HANDLERS),
+    sessionsOf: (_listener, shared) => (context) => new KafkaSession(context, shared, HANDLERS),
   };
 }
 
@@ -63,17 +63,19 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     current: () => context.placement?.current(),
     forwardsRequests: context.placement !== undefined,
   };
+  const resources = runningResources(context, shared);
   return {
     hooks: {
       ...HOOKS,
       channels: { [PREFIX]: topicHooks },
       translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) },
     },
-    resources: runningResources(context, shared),
+    loadResources: async () => resources,
     slowMetrics: () => lagMetrics(context),
-    declarations: declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics),
+    declare: () =>
+      applyDeclarations(resources, declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics)),
     shared,
-    counters: shared.counters,
+    status: () => ({ counters: { ...shared.counters } }),
     async lead() {
       groups.lead();
       transactions.lead();

@@ -13,11 +13,9 @@ import type { Captures } from './resources/captures.js';
 import type { PrefixFinder } from './channel-prefixes.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { Clients } from './access/clients.js';
-import type { CoreHooks } from './core-hooks.js';
 import type { Identity } from './access/identity.js';
 import type { Lifetime } from './lifetime.js';
 import type { ConnectorResources } from './resources/resources.js';
-import type { ListenerPlan } from '../../transport/net/listener-plan.js';
 import type { PortGuest } from '../../transport/net/shared-port.js';
 import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
@@ -47,7 +45,7 @@ export interface ConnectorStatus {
   readonly families?: readonly MetricFamily[];
 }
 
-/** A running protocol front end. `start`, `drain` and `stop` are idempotent, and are called in this order. */
+/** A connector as the rest of the broker sees it. `HostedConnector` is its one implementation. `start`, `drain` and `stop` are idempotent, and are called in this order. */
 export interface Connector {
   readonly name: string;
   /** Creates the declared resources, then listens. Resolves when every port is bound. */
@@ -85,14 +83,6 @@ export interface Connector {
   declare(): Promise<void>;
 }
 
-/** A connector that binds its own ports, and whose code is loaded at the start. A new protocol is a `HostedProtocol` instead. */
-export interface ListeningConnector extends Connector {
-  /** They are installed after `restore`, and before any connector starts. */
-  readonly hooks: CoreHooks;
-  /** Reads the state that its hooks need from the registry. */
-  restore?(): Promise<void>;
-}
-
 /** A connector's part in returning to the resources that existed at one moment. */
 export interface SavedResources {
   /** Restores what the registry does not hold. It runs before the registry is restored. */
@@ -118,10 +108,8 @@ export interface ConnectorContext {
   readonly identity: Identity;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;
-  /** The other connectors that take connections on the listener of that name. Pass them to its `TcpListener`. */
+  /** The other connectors that take connections on the listener of that name.  */
   readonly guestsOf?: ((listener: string) => readonly PortGuest[]) | undefined;
-  /** How to open the listener of that name, if the configuration opens it. For a listener whose own settings do not decide that. */
-  readonly planOf?: ((listener: string) => ListenerPlan | undefined) | undefined;
   /** Memory for request bodies that are being received, shared by all ports. */
   readonly bodies: BodyBudget;
   /** Message time, which the test API moves. Use `realTime(clock)` for heartbeats, network timeouts, tokens and signatures. */

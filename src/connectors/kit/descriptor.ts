@@ -7,15 +7,16 @@ import type { RoutingTarget } from '../../core/ports/placement.js';
 import type { RegistryView } from '../../core/registry/types.js';
 import type { DialectDescription } from '../../transport/amqp10/sharing/description.js';
 import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.js';
-import type { ConnectorContext, ListeningConnector } from './connector.js';
+import type { Address } from './connector.js';
 import type { Environment } from '../../input/files/variables.js';
 import type { ForeignReader } from './foreign-settings.js';
 import type { HostedProtocol } from './hosting/protocol.js';
 import type { ImportSupport } from './importer.js';
 import type { ClientExample, ProtocolDescription } from './presentation.js';
 import type { ConnectorResources } from './resources/resources.js';
-import type { BridgePlan } from './topic-bridge.js';
+import type { BridgePlan, InboxReader } from './topic-bridge.js';
 import type { ListedUser } from './access/secrets.js';
+import type { Log } from '../../base/log.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -65,9 +66,11 @@ export interface ConnectorDescriptor<
   readonly testVariables?: Environment;
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */
   readyLine?(settings: Settings): string;
+  /** Called for each port that has been bound, to log what tools wait for. */
+  announce?(settings: Settings, address: Address, log: Log): void;
   /** All listeners that it can have. None is opened unless the connector is enabled. */
   listeners(settings: Settings): readonly ListenerDescription[];
-  /** The ports of other connectors on which it takes connections too. Only for a connector that is loaded on use. */
+  /** The ports of other connectors on which it takes connections too. */
   readonly sharedListeners?: readonly SharedListener[];
   /** Its dialect on the ports that several dialects share, if that is on. `version` is the broker's. */
   dialect?(
@@ -78,6 +81,8 @@ export interface ConnectorDescriptor<
   defaultDialect?(settings: Settings): string;
   /** The exchange of another connector that its topics are joined with, if the settings name one. */
   bridge?(settings: Settings): BridgePlan | undefined;
+  /** For the connector that has that exchange: imports the reader of the messages that it leaves for the topics. */
+  readonly loadInboxReader?: (plan: BridgePlan | undefined) => Promise<InboxReader>;
   /** The channel names that belong to the connector. Of two prefixes that overlap, the longer one comes first. */
   readonly channels: readonly ChannelPrefix[];
   /**
@@ -85,7 +90,7 @@ export interface ConnectorDescriptor<
    * connections. The channels of its `always` prefixes are kept in that partition.
    */
   readonly runsOn: 'every-node' | 'controller';
-  readonly code: LoadedOnUse<Settings> | LoadedAtStart<Settings>;
+  readonly code: ConnectorCode<Settings>;
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
   /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix, or one of them. */
@@ -112,21 +117,43 @@ interface LoginDescription<Settings> {
   ): Environment;
 }
 
-/** The kit opens the connector's ports, and imports its code when that is first needed. */
-interface LoadedOnUse<Settings> {
-  readonly loads: 'on-use';
+/** The host opens the connector's ports, and imports its code when that is first needed. */
+interface ConnectorCode<Settings> {
   load(settings: Settings): Promise<HostedProtocol>;
-  /** Whether the configuration declares resources, for which the code is needed at the start. */
+  /** Whether the configuration declares resources or background work, for which the code is needed at the start. */
   hasDeclarations(settings: Settings): boolean;
-  /** The limit on open connections for each port, and the environment variable that sets it. */
-  connections(settings: Settings): { readonly max: number; readonly variable: string };
+  connections(settings: Settings, listener: string): ConnectionRules;
+  /**
+   * For a connector that earlier releases loaded at every start: the start of all its registry kinds, such as `gcp.`. Their stores have no
+   * record of its use, their nodes call it unannounced, and their metrics include it while it is unused. See ADR-0047.
+   */
+  readonly unrecordedKinds?: string;
 }
 
-/** The connector binds its own ports, so its code is imported whenever it is enabled. */
-interface LoadedAtStart<Settings> {
-  readonly loads: 'at-start';
-  load(settings: Settings): Promise<(context: ConnectorContext) => ListeningConnector>;
+/** How the host treats the connections of one listener. */
+export interface ConnectionRules {
+  /** The limit on open connections. 0 means no limit. */
+  readonly max: number;
+  /** The environment variable that sets `max`, if one does. */
+  readonly variable?: string;
+  /** Further ports of the same listener. */
+  readonly extraPorts?: readonly number[] | undefined;
+  /** Turns on TCP keep-alive probes. */
+  readonly keepAlive?: boolean;
+  /** Each request carries credentials, so the connection has no login and no deadline for one. */
+  readonly checksRequests?: boolean;
+  /** A forwarded connection is not drained when the node that forwards it begins to stop. */
+  readonly ignoresLeaving?: boolean;
+  /** With `own`, the server numbers and lists the connections. With `none`, they are neither listed nor counted as clients. */
+  readonly listing?: 'own' | 'none';
 }
+
+export const HTTP_CONNECTIONS: ConnectionRules = { max: 10_000, checksRequests: true };
+export const GRPC_CONNECTIONS: ConnectionRules = {
+  ...HTTP_CONNECTIONS,
+  keepAlive: true,
+  ignoresLeaving: true,
+};
 
 /** For the banner of `polymq dev` and the environment of init scripts. Undefined values are left out. */
 export interface ClientSetup {

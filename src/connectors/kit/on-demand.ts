@@ -2,7 +2,6 @@ import { createRequire } from 'node:module';
 import type Avro from 'avsc';
 import type * as Croner from 'croner';
 import type Protobuf from 'protobufjs';
-import type * as WebSockets from 'ws';
 
 /* Packages that most brokers never use, loaded at their first use and in the same turn: each takes a MiB or more for good. */
 
@@ -16,4 +15,3 @@ export const quickJsPaths = (): { readonly core: string; readonly variant: strin
   core: require.resolve('quickjs-emscripten-core'),
   variant: require.resolve('@jitl/quickjs-wasmfile-release-sync'),
 });
-export const webSockets = (): typeof WebSockets => require('ws') as typeof WebSockets;

@@ -124,7 +124,6 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'controller',
   code: {
-    loads: 'on-use',
     hasDeclarations: ({ connectors: { mqtt } }) =>
       mqtt.exchange !== '' ||
       mqtt.sessions.length + mqtt.sharedSubscriptions.length + mqtt.retained.length > 0,

@@ -2,7 +2,6 @@ import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { MqttConfig } from './config.js';
 import { Connection } from './connection/connection.js';
-import { WebSockets } from './connection/web-sockets.js';
 import { TRANSLATORS, VIEW } from './messages/view.js';
 import { createParts } from './parts.js';
 import { TOPIC } from './resources/kinds.js';
@@ -11,14 +10,15 @@ import { Services } from './services.js';
 import type { Shared } from './shared.js';
 import { PREFIX } from './topics/names.js';
 import { Logins } from '../kit/access/logins.js';
+import { applyDeclarations } from '../kit/resources/declarations.js';
 
 export function loadProtocol(config: MqttConfig): HostedProtocol<Shared> {
   return {
     createServer: (context) => createServer(config, context),
-    openSession: (context, shared) =>
-      context.listener === 'mqtt-ws'
-        ? shared.webSockets.open(context, shared)
-        : new Connection(context, shared, context.socket),
+    sessionsOf: async (listener, shared, port) =>
+      listener === 'mqtt-ws'
+        ? (await import('./connection/web-sockets.js')).webSockets(port, shared)
+        : (context) => new Connection(context, shared, context.socket),
   };
 }
 
@@ -27,6 +27,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
   const services = new Services(parts);
   const { counters, writer, recent } = parts;
   const { mapping, publisher, wills, subscriptions, sessions } = services;
+  const resources = runningResources(services);
   return {
     hooks: {
       channels: { [PREFIX]: { view: VIEW, guaranteesOf: () => FIRST_IN_FIRST_OUT } },
@@ -34,15 +35,14 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       translators: TRANSLATORS,
       routers: {},
     },
-    resources: runningResources(services),
-    declarations: declarationsOf(config),
+    loadResources: async () => resources,
+    declare: () => applyDeclarations(resources, declarationsOf(config)),
     shared: {
       ...{ config, counters, writer, mapping, publisher, wills, subscriptions, sessions },
       users: new Logins(context.identity, config.users),
-      webSockets: new WebSockets(context, config.capabilities.maxPacketSizeBytes),
       hasRules: context.clients.hasRules,
     },
-    counters,
+    status: () => ({ counters: { ...counters } }),
     restore: () => services.restore(),
     lead: () => services.lead(),
     takePublishCounts: () => Array.from(recent.takeCounts(), ([id, count]) => ({ kind: TOPIC, id, count })),

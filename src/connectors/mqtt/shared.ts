@@ -1,5 +1,4 @@
 import type { MqttConfig } from './config.js';
-import type { WebSockets } from './connection/web-sockets.js';
 import type { Counters } from './counters.js';
 import type { Services } from './services.js';
 import type { Writer } from './store/writer.js';
@@ -14,6 +13,5 @@ export interface Shared extends Pick<
   readonly counters: Counters;
   readonly writer: Writer;
   readonly users: Logins;
-  readonly webSockets: WebSockets;
   readonly hasRules: boolean;
 }

@@ -1,5 +1,10 @@
 import * as v from 'valibot';
-import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
+import {
+  GRPC_CONNECTIONS,
+  HTTP_CONNECTIONS,
+  portOrDefault,
+  type ConnectorDescriptor,
+} from '../kit/descriptor.js';
 import { DELAY, type SendProperty } from '../kit/presentation.js';
 import { alsoAt } from '../../input/schemas/settings.js';
 import { cloudEventsConfigSchema } from './cloud-events/config.js';
@@ -115,17 +120,19 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   channels: [],
   runsOn: 'every-node',
   code: {
-    loads: 'at-start',
-    async load({ grpc, rest, connectors }) {
-      const { createNativeConnector } = await import('./index.js');
-      return (context) =>
-        createNativeConnector(
-          context,
-          grpc,
-          { ...rest, cloudEvents: connectors.ce },
-          { ...connectors.native, amqp10: connectors.amqp10 },
-        );
+    unrecordedKinds: 'native.',
+    hasDeclarations: ({ connectors: { native } }) => native.queues.length + native.logs.length > 0,
+    connections({ connectors }, listener) {
+      if (listener === AMQP10_LISTENER)
+        return { max: connectors.amqp10.maxConnections, variable: 'CONNECTORS_AMQP10_MAX_CONNECTIONS' };
+      return listener === 'native-grpc' ? GRPC_CONNECTIONS : HTTP_CONNECTIONS;
     },
+    load: async ({ grpc, rest, connectors }) =>
+      (await import('./protocol.js')).loadProtocol(
+        grpc,
+        { ...rest, cloudEvents: connectors.ce },
+        { ...connectors.native, amqp10: connectors.amqp10 },
+      ),
   },
   loadStored: async () => (await import('./stored.js')).stored,
 };

@@ -111,7 +111,6 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    loads: 'on-use',
     hasDeclarations: ({ connectors: { serviceBus } }) =>
       serviceBus.queues.length + serviceBus.topics.length + serviceBus.subscriptions.length > 0,
     connections: ({ connectors }) => ({

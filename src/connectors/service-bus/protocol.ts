@@ -23,11 +23,12 @@ import { openAmqpSession } from './session/amqp-session.js';
 import { newCounters, type Shared } from './shared.js';
 import { viewOf } from './tracing/view.js';
 import { PromisedSequences } from './transactions/promised-sequences.js';
+import { applyDeclarations } from '../kit/resources/declarations.js';
 
 export async function loadProtocol(config: ServiceBusConfig): Promise<HostedProtocol<Shared>> {
   return {
     createServer: (context) => createServer(config, context),
-    openSession: (context, shared) => openSession(context, shared, openAmqpSession),
+    sessionsOf: (_listener, shared) => (context) => openSession(context, shared, openAmqpSession),
   };
 }
 
@@ -59,6 +60,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     isClustered: context.placement !== undefined,
     current: () => context.placement?.current(),
   };
+  const resources = runningResources(context, shared, router);
   return {
     hooks: {
       channels: {
@@ -68,12 +70,12 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
       translators: TRANSLATORS,
       routers: { [DEAD_LETTER_SCHEME]: routeDeadLetter },
     },
-    resources: runningResources(context, shared, router),
-    declarations: declarationsOf(config),
+    loadResources: async () => resources,
+    declare: () => applyDeclarations(resources, declarationsOf(config)),
     restore: async () => forwarding.start(),
     takePublishCounts: () => sendCounts.take(),
     shared,
-    counters: shared.counters,
+    status: () => ({ counters: { ...shared.counters } }),
     clear: () => undefined,
     stop: async () => {
       await Promise.all([forwarding.stop(), usage.stop()]);

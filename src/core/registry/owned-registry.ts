@@ -36,6 +36,11 @@ export class OwnedRegistry implements RegistryView {
     return this.#registry.count(kind);
   }
 
+  hasKinds(prefix: string): boolean {
+    this.#check();
+    return this.#registry.hasKinds(prefix);
+  }
+
   /** Needs no check: watchers see only commits, and only a leader can commit. */
   watch(kind: string, seen: (key: string, entry: RegistryEntry | undefined) => void): () => void {
     return this.#registry.watch(kind, seen);

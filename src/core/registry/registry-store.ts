@@ -60,6 +60,10 @@ export class RegistryStore implements RegistryView {
     return this.#kinds.get(kind)?.entries.size ?? 0;
   }
 
+  hasKinds(prefix: string): boolean {
+    return [...this.#kinds].some(([kind, { entries }]) => kind.startsWith(prefix) && entries.size > 0);
+  }
+
   watch(kind: string, seen: Seen): () => void {
     let watchers = this.#watchers.get(kind);
     if (watchers === undefined) {

@@ -72,6 +72,8 @@ export interface RegistryView {
   /** Like `scan`, for one group of an index. */
   scanGroup<T>(index: RegistryIndex, group: string, from?: string): Iterable<RegistryEntry<T>>;
   count(kind: string): number;
+  /** Whether any entry has a kind that starts with `prefix`. */
+  hasKinds(prefix: string): boolean;
   /** Reports each committed write of the kind on any node (undefined = removed). Returns the unsubscribe. */
   watch(kind: string, seen: (key: string, entry: RegistryEntry | undefined) => void): () => void;
 }

@@ -1,8 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
-import type { SessionContext } from '../../connectors/kit/hosting/protocol.js';
 import { readError } from './delivery-state.js';
 import type { Connection, Dialect, Link, OpenAnswer } from './dialect.js';
 import { Handshake } from './endpoints/handshake.js';
@@ -23,7 +22,11 @@ import { TransactionParts } from './transaction-parts.js';
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
 
-export type TransportContext = Pick<SessionContext, 'bodies' | 'clock' | 'log'>;
+export interface TransportContext {
+  readonly bodies: BodyBudget;
+  readonly clock: Clock;
+  readonly log: Log;
+}
 
 type Join = (createDialect: (connection: Connection) => Dialect, limits: Partial<Limits>) => Connection;
 

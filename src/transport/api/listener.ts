@@ -7,60 +7,76 @@ import type { Log } from '../../base/log.js';
 import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
 import { headRequestOf } from '../browser-guard/node-request.js';
 import { loadFastifyInSteps } from './fastify.js';
-import { TcpListener } from '../net/tcp-listener.js';
+import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
 
 const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
 
-export interface ApiListenerOptions extends BrowserSettings {
-  readonly port: number;
-  readonly clock: Clock;
-  readonly tls?: TlsSource | undefined;
-  readonly connectionsMax: number;
+export interface ApiOptions extends BrowserSettings {
   readonly kindOfGet: (url: string) => GetKind;
   /** A drain waits for running requests. Leave it off where clients hold long polls or event streams. */
   readonly finishesRequests?: boolean;
 }
 
-/** The port of a low-traffic HTTP API: Node's HTTP server behind the broker's TLS, connection limit and browser guard. */
-export class ApiListener extends TcpListener {
+/** A low-traffic HTTP API: Node's HTTP server behind the browser guard, on sockets that a listener has accepted. */
+export class ApiConnections {
   readonly #http: Server;
+  readonly #responses = new WeakMap<Socket, ServerResponse>();
+  #hasServed = false;
 
-  constructor(options: ApiListenerOptions, serve: RequestListener) {
+  constructor(options: ApiOptions, serve: RequestListener) {
     const guard = browserGuard(options, options);
-    const responses = new WeakMap<Socket, ServerResponse>();
-    const http = createServer(HTTP_LIMITS, (request, response) => {
-      if (options.finishesRequests === true) responses.set(request.socket, response);
+    this.#http = createServer(HTTP_LIMITS, (request, response) => {
+      if (options.finishesRequests === true) this.#responses.set(request.socket, response);
       guard(headRequestOf(request, response));
       if (!response.headersSent) serve(request, response);
     });
-    const drain = (socket: Socket): void => {
-      const response = responses.get(socket);
-      // Node then closes the connection after the response.
-      if (response?.headersSent === false) response.setHeader('connection', 'close');
-      else socket.destroySoon();
-    };
+  }
+
+  serve(socket: Socket): PeerConnection {
+    // Node enforces the request timeout only after this event.
+    if (!this.#hasServed) this.#http.emit('listening');
+    this.#hasServed = true;
+    this.#http.emit('connection', socket);
+    return { drain: () => this.#drain(socket), destroy: () => socket.destroy() };
+  }
+
+  stop(): void {
+    this.#http.close();
+  }
+
+  #drain(socket: Socket): void {
+    const response = this.#responses.get(socket);
+    // Node then closes the connection after the response.
+    if (response?.headersSent === false) response.setHeader('connection', 'close');
+    else socket.destroySoon();
+  }
+}
+
+export interface ApiListenerOptions extends ApiOptions {
+  readonly port: number;
+  readonly clock: Clock;
+  readonly tls?: TlsSource | undefined;
+  readonly connectionsMax: number;
+}
+
+/** The port of the admin API, which belongs to no connector. */
+export class ApiListener extends TcpListener {
+  readonly #api: ApiConnections;
+
+  constructor(options: ApiListenerOptions, serve: RequestListener) {
+    const api = new ApiConnections(options, serve);
     super({
       ...options,
       tls: options.tls && { source: options.tls, protocols: ['http/1.1'] },
-      accept: (socket) => {
-        http.emit('connection', socket);
-        return { drain: () => drain(socket), destroy: () => socket.destroy() };
-      },
+      accept: (socket) => api.serve(socket),
     });
-    this.#http = http;
-  }
-
-  override async start(): Promise<number> {
-    const port = await super.start();
-    // Node enforces the request timeout only after this event.
-    this.#http.emit('listening');
-    return port;
+    this.#api = api;
   }
 
   override async stop(): Promise<void> {
     await super.stop();
-    this.#http.close();
+    this.#api.stop();
   }
 }
 

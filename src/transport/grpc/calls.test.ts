@@ -7,7 +7,11 @@ import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
-import { createGrpcListener, type GrpcListener, type GrpcListenerOptions } from './listener.js';
+import {
+  createGrpcListener,
+  type GrpcListener,
+  type GrpcListenerOptions,
+} from '../../../test/support/harness/listeners.js';
 import type { MethodDefinition } from './service-definition.js';
 import { status } from './status-codes.js';
 import { encodeFrame, encodeSettings } from '../http2/frames.js';

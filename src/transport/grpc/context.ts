@@ -3,7 +3,7 @@ import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import type { Deadlines } from './deadlines.js';
 import type { BrokerError } from '../../core/errors.js';
-import type { Shown } from '../../connectors/kit/access/identity.js';
+import type { Shown } from '../net/credentials.js';
 
 /** A request message that was over the limit. */
 export interface OversizeCall {

@@ -6,7 +6,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import { FlowWriter, type BidiCall, type UnaryCall } from './service-calls.js';
-import { createGrpcListener, type GrpcListener } from './listener.js';
+import { createGrpcListener, type GrpcListener } from '../../../test/support/harness/listeners.js';
 import type { MessageCodec, MethodDefinition } from './service-definition.js';
 import { HTTP2_LIMITS } from '../http2/limits.js';
 

@@ -1,7 +1,7 @@
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import { status, type GrpcStatus } from './status-codes.js';
 import type { MethodDefinition } from './service-definition.js';
-import type { CredentialCheck } from '../../connectors/kit/access/identity.js';
+import type { CredentialCheck } from '../net/credentials.js';
 import type { AnyHandler } from './handlers.js';
 import type { Compression } from './message-reader.js';
 import { timeoutMs } from './timeout.js';

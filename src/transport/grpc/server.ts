@@ -6,7 +6,7 @@ import type { ServiceDefinition } from './service-definition.js';
 import type { GrpcStatus } from './status-codes.js';
 import { fieldOf, type RequestHead } from '../http2/request-head.js';
 import type { Http2Stream, StreamServer } from '../http2/stream.js';
-import { ANONYMOUS_BODY_BYTES_MAX, type CredentialCheck } from '../../connectors/kit/access/identity.js';
+import { ANONYMOUS_BODY_BYTES_MAX, type CredentialCheck } from '../net/credentials.js';
 import { BidiServerCall } from './bidi-call.js';
 import type { CallContext } from './context.js';
 import { Deadlines } from './deadlines.js';

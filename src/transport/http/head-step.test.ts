@@ -4,9 +4,10 @@ import { connect, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
-import { createGrpcListener } from '../grpc/listener.js';
+import { createGrpcListener } from '../../../test/support/harness/listeners.js';
 import { inOrder, type HeadStep } from './head-step.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from './http-listener.js';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
+import { HttpListener } from '../../../test/support/harness/listeners.js';
 import type { WholeRequest } from './whole-request.js';
 
 const common = { host: '127.0.0.1', port: 0, clock: new SystemClock(), log: silentLog };
@@ -33,7 +34,7 @@ const STEPS = [
 async function http1(head: HeadStep): Promise<{ socket: Socket; until: (text: string) => Promise<string> }> {
   const listener = new HttpListener({ ...common, ...handlers, limits: DEFAULT_HTTP_LIMITS, head });
   onTestFinished(() => listener.stop());
-  const socket = connect((await listener.start()).port, '127.0.0.1').on('error', () => undefined);
+  const socket = connect(await listener.start(), '127.0.0.1').on('error', () => undefined);
   let received = '';
   socket.on('data', (chunk) => (received += chunk.toString()));
   const until = async (text: string): Promise<string> => {

@@ -4,8 +4,10 @@ import type { Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { SystemClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from './http-listener.js';
-import type { HttpExchange, HttpLimits } from './http-listener.js';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
+import { HttpListener } from '../../../test/support/harness/listeners.js';
+import type { HttpExchange } from '../http1/exchange.js';
+import type { HttpLimits } from '../http1/limits.js';
 
 const open: { stop(): Promise<void> }[] = [];
 
@@ -15,9 +17,10 @@ afterEach(async () => {
 
 async function listen(
   handle: (exchange: HttpExchange) => void | Promise<void>,
-  limits: Partial<HttpLimits> = {},
+  limits: Partial<HttpLimits & { connectionsMax: number }> = {},
 ): Promise<{ listener: HttpListener; port: number }> {
   const listener = new HttpListener({
+    connectionsMax: limits.connectionsMax ?? 0,
     host: '127.0.0.1',
     port: 0,
     limits: { ...DEFAULT_HTTP_LIMITS, ...limits },
@@ -27,7 +30,7 @@ async function listen(
     refuseOversize: (exchange) => exchange.reply(413, [], 'too large'),
   });
   open.push(listener);
-  return { listener, port: (await listener.start()).port };
+  return { listener, port: await listener.start() };
 }
 
 const echo = (exchange: HttpExchange): void => exchange.reply(200, ['X-Url', exchange.url], exchange.body);
@@ -79,7 +82,7 @@ describe('HTTP listener', () => {
     });
     expect(await post(port, Buffer.alloc(300_000, 'x'), agent)).toMatchObject({ body: 'x'.repeat(300_000) });
     expect(listener.connections).toBe(1);
-    expect(listener.requests).toBe(2);
+    expect(listener.server.requests).toBe(2);
     agent.destroy();
   });
 

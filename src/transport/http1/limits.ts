@@ -1,7 +1,5 @@
 /** The limits of an HTTP listener. */
 export interface HttpLimits {
-  /** Open sockets. Further ones are closed immediately. */
-  readonly connectionsMax: number;
   /** The largest request body. A larger one is read and discarded, up to a limit, and the request is refused. */
   readonly bodyBytesMax: number;
   /** Request line and headers together. */
@@ -23,7 +21,6 @@ export interface HttpLimits {
 }
 
 export const DEFAULT_HTTP_LIMITS: HttpLimits = {
-  connectionsMax: 10_000,
   bodyBytesMax: 8 * 1024 * 1024,
   headerBytesMax: 32 * 1024,
   pipelinedMax: 32,

@@ -28,6 +28,7 @@ export interface Http1ServerOptions {
 
 /** How often timeouts are checked. One timer serves all connections, so an idle one needs none of its own. */
 const SWEEP_MS = 500;
+const NO_BYTES = Buffer.alloc(0);
 
 /** Serves HTTP/1.1 on sockets that a listener has accepted. */
 export class Http1Server implements ConnectionHost {
@@ -57,7 +58,7 @@ export class Http1Server implements ConnectionHost {
   }
 
   /** Takes a socket over, with the bytes that were read from it already. */
-  serve(socket: Socket, head: Buffer): Http1Connection {
+  serve(socket: Socket, head: Buffer = NO_BYTES): Http1Connection {
     const connection = new Http1Connection(socket, this);
     this.#connections.add(connection);
     if (this.#sweep === undefined) this.#armSweep();

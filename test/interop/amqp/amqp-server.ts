@@ -2,11 +2,10 @@ import { inspect } from 'node:util';
 import * as v from 'valibot';
 import { SystemClock } from '../../../src/base/clock.js';
 import type { Clock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import type { Log } from '../../../src/base/log.js';
-import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
-import { amqpConfigSchema, createAmqpConnector } from '../../../src/connectors/amqp/index.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
+import { amqpConfigSchema } from '../../../src/connectors/amqp/config.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
 import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
@@ -16,7 +15,7 @@ import type { CoreLimits } from '../../../src/core/core-context.js';
 import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import { openAccess, startConnector } from '../../support/broker/access.js';
+import { startConnector, withConnectors } from '../../support/broker/access.js';
 
 export interface AmqpServerOptions {
   readonly config?: Partial<AmqpConfig>;
@@ -60,20 +59,15 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
     leadership: options.leadership ?? UNCONTESTED,
   });
   const config = v.parse(amqpConfigSchema, { enable: true, port: 0, ...options.config });
-  const context = {
-    ...openAccess(broker),
+  const { connector, addresses } = await startConnector('amqp', withConnectors({ amqp: config }), {
+    broker,
     ...(options.identity && { identity: options.identity }),
     tls: options.tls,
     clock,
-    ids: new SystemIds(),
     log,
-    host: '127.0.0.1',
     version: '0.1.0',
-  };
-  const connector = createAmqpConnector(context, config);
-  const ports = new Map(
-    (await startConnector(connector, context)).map((address) => [address.name, address.port]),
-  );
+  });
+  const ports = new Map(addresses.map((address) => [address.name, address.port]));
   const port = ports.get('amqp') ?? 0;
   return {
     broker,

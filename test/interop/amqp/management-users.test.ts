@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 import { RawAmqp } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer } from './amqp-server.js';
 import { startAmqpServer } from './amqp-server.js';

@@ -1,4 +1,4 @@
-import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
 /* Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/protocols/amqp.md has the same list for users. */
 

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
-import type { AmqpConfig } from '../../../src/connectors/amqp/index.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
 import { RawAmqp, table } from '../../support/clients/raw-amqp.js';
 import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';

@@ -7,10 +7,12 @@ import { BodyBudget } from '../../../src/base/body-budget.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
 import { serveConnection } from '../../../src/transport/amqp10/connection.js';
-import { acceptWebSocket } from '../../../src/transport/amqp10/websocket.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../../src/transport/http/http-listener.js';
+import { acceptWebSocket, replyUpgradeRequired } from '../../../src/transport/web-socket/acceptor.js';
+import { DEFAULT_HTTP_LIMITS } from '../../../src/transport/http1/limits.js';
+import { HttpListener } from '../../support/harness/listeners.js';
 import { TcpListener } from '../../../src/transport/net/tcp-listener.js';
 import { QueueDialects } from '../../support/amqp10/queue-dialect.js';
+import { WebSocketStream } from '../../../src/transport/web-socket/stream.js';
 
 const host = '127.0.0.1';
 const clock = new SystemClock();
@@ -24,14 +26,18 @@ const http = new HttpListener({
   host,
   port: 0,
   limits: DEFAULT_HTTP_LIMITS,
-  handle: (exchange) => acceptWebSocket(exchange, context, serve),
+  handle: (exchange) => {
+    const rules = { ...context, subprotocols: ['amqp', 'AMQPWSB10'], messageBytesMax: 2 ** 24 };
+    if (!acceptWebSocket(exchange, rules, (webSocket) => serve(new WebSocketStream(webSocket))))
+      replyUpgradeRequired(exchange, '');
+  },
   refuseOversize: (exchange) => exchange.reply(413, [], ''),
 });
 const ports = { tcp: 0, http: 0 };
 
 beforeAll(async () => {
   ports.tcp = await tcp.start();
-  ports.http = (await http.start()).port;
+  ports.http = await http.start();
 });
 
 afterAll(async () => {

@@ -14,14 +14,13 @@ import * as v from 'valibot';
 import { ClusterRoot } from '../../../src/app/cluster/root.js';
 import type { ManualClock } from '../../../src/base/clock.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog, type Log } from '../../../src/base/log.js';
-import { awsConfigSchema, createAwsConnector } from '../../../src/connectors/aws/index.js';
-import type { AwsConfig } from '../../../src/connectors/aws/index.js';
+import { awsConfigSchema } from '../../../src/connectors/aws/config.js';
+import type { AwsConfig } from '../../../src/connectors/aws/config.js';
 import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { openAccess, startConnector } from '../../support/broker/access.js';
+import { startConnector, withConnectors } from '../../support/broker/access.js';
 import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { startServer } from '../../support/broker/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
@@ -80,24 +79,18 @@ async function startSingleNode(options: AwsServerOptions): Promise<Served> {
   const clock = options.clock ?? new SystemClock();
   const journal = new MemoryJournal();
   const broker = await openBroker({ journal, clock, log: silentLog });
-  const context = {
-    ...openAccess(broker),
+  const aws = v.parse(awsConfigSchema, { enable: true, port: 0, ...options.config });
+  const { connector, addresses } = await startConnector('aws', withConnectors({ aws }), {
+    broker,
     clock,
-    ids: new SystemIds(),
     log: options.log ?? silentLog,
-    host: '127.0.0.1',
     version: '0.0.0',
-  };
-  const connector = createAwsConnector(
-    context,
-    v.parse(awsConfigSchema, { enable: true, port: 0, ...options.config }),
-  );
-  const [bound] = await startConnector(connector, context);
+  });
   return {
     broker,
     journal,
     connector,
-    port: bound?.port ?? 0,
+    port: addresses[0]?.port ?? 0,
     stop: async () => {
       await connector.drain(0);
       await connector.stop();

@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import type { ClusterRoot } from '../../../src/app/cluster/root.js';
 import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import {
   cloudEventsConfigSchema,
@@ -9,19 +8,15 @@ import {
 } from '../../../src/connectors/native/cloud-events/config.js';
 import type { Connector } from '../../../src/connectors/kit/connector.js';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import {
-  createNativeConnector,
-  nativeConfigSchema,
-  restConfigSchema,
-  type RestConfig,
-} from '../../../src/connectors/native/index.js';
+import { nativeConfigSchema } from '../../../src/connectors/native/config.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.js';
-import { openAccess, startConnector } from '../../support/broker/access.js';
+import { startConnector, withConnectors } from '../../support/broker/access.js';
 import { clusterUrl, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { NativeClient } from '../../support/clients/native-client.js';
 import { startServer } from '../../support/broker/server.js';
+import { restConfigSchema, type RestConfig } from '../../../src/connectors/native/rest/config.js';
 
 /** The native API, and clients of it. */
 export interface NativeServer {
@@ -61,20 +56,19 @@ export async function startMemoryServer(options: NativeServerOptions = {}): Prom
   const { clock = new SystemClock(), rest = {}, cloudEvents = {}, identity, ...journalOptions } = options;
   const journal = new MemoryJournal(journalOptions);
   const broker = await openBroker({ journal, clock, log: silentLog });
-  const context = {
-    ...openAccess(broker),
-    ...(identity === undefined ? {} : { identity }),
-    clock,
-    ids: new SystemIds(),
-    log: silentLog,
-    host: '127.0.0.1',
-    version: '0.0.0',
+  const config = {
+    ...withConnectors({ ce: v.parse(cloudEventsConfigSchema, cloudEvents) }),
+    grpc: v.parse(nativeConfigSchema, { enable: true, port: 0 }),
+    rest: v.parse(restConfigSchema, { enable: true, port: 0, ...rest }),
   };
-  const connector = createNativeConnector(context, v.parse(nativeConfigSchema, { enable: true, port: 0 }), {
-    ...v.parse(restConfigSchema, { enable: true, port: 0, ...rest }),
-    cloudEvents: v.parse(cloudEventsConfigSchema, cloudEvents),
+  const { connector, addresses } = await startConnector('native', config, {
+    broker,
+    ...(identity && { identity }),
+    clock,
+    log: silentLog,
+    version: '0.0.0',
   });
-  const [bound, boundRest] = await startConnector(connector, context);
+  const [bound, boundRest] = addresses;
   const stop = async (): Promise<void> => {
     await connector.drain(0);
     await connector.stop();

@@ -6,7 +6,7 @@ import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from '
 import { startPolymq, type ConfigOverrides, type StartOptions } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { installHooks } from '../../../src/connectors/kit/core-hooks.js';
-import { LOGIN_MS_MAX } from '../../../src/connectors/kit/hosting/hosted-connection.js';
+import { LOGIN_MS_MAX } from '../../../src/connectors/kit/hosting/login-deadline.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

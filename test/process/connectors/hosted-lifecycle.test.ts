@@ -17,6 +17,7 @@ import { AdminApi } from '../../support/clients/admin-api.js';
 import { askLines, LinesClient } from '../../support/lines-connector/client.js';
 import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
 import { linesProtocol } from '../../support/lines-connector/protocol.js';
+import { openSession } from '../../support/lines-connector/session.js';
 
 const KEY = 'a-secret-of-at-least-thirty-two-bytes';
 const AUTHENTICATION = {
@@ -33,8 +34,8 @@ function alter(
   const real = linesProtocol({ enable: true, port: 0, connectionsMax: 10, boxes: [], scrolls: [] });
   return vi.spyOn(linesDescriptor.code, 'load').mockResolvedValue({
     createServer: (context) => ({ ...real.createServer(context), ...server }),
-    openSession: (context, shared) => ({
-      ...real.openSession(context, shared as never),
+    sessionsOf: (_listener, shared) => (context) => ({
+      ...openSession(context, shared as never),
       ...session(context),
     }),
   });

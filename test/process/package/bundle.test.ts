@@ -55,11 +55,11 @@ describe('the bundled command', () => {
     expect(files.length).toBeLessThanOrEqual(START_FILES_MAX);
   });
 
-  it('does not load the connectors that are off', async () => {
-    const files = await filesOfStart(['--connectors-amqp-enable']);
+  it('does not load a connector that the configuration does not need', async () => {
+    const files = await filesOfStart(['--all', '--connectors-amqp-initial-vhost=shop']);
     const code = files.map((file) => readFileSync(new URL(file), 'utf8')).join();
     const found = ['Amqp', 'Aws', 'Gcp', 'Native'].filter((name) =>
-      code.includes(`function create${name}Connector`),
+      new RegExp(`class ${name}Server\\b|\\b${name}Server = class`).test(code),
     );
     expect(found).toEqual(['Amqp']);
   });

@@ -3,13 +3,14 @@ import { BodyBudget } from '../../../src/base/body-budget.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { prefixFinder } from '../../../src/connectors/kit/channel-prefixes.js';
 import { createClients } from '../../../src/connectors/kit/access/clients.js';
-import type { ConnectorContext, ListeningConnector } from '../../../src/connectors/kit/connector.js';
-import { installHooks } from '../../../src/connectors/kit/core-hooks.js';
 import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
 import { OpenGate } from '../../../src/core/access/gatekeeper.js';
 import type { Broker } from '../../../src/core/broker-api.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { SystemIds } from '../../../src/base/ids.js';
+import { openConnector, type ConnectorHost } from '../../../src/app/serving/open-connectors.js';
+import { configFrom } from '../../../src/app/read-config.js';
+import type { Config } from '../../../src/app/settings.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: Broker) {
@@ -25,13 +26,30 @@ export function openAccess(broker: Broker) {
   };
 }
 
-/** Starts a connector by itself, in the steps of the composition root. */
+/** Hosts one connector on a broker, as the composition root does, and loads its code. */
 export async function startConnector(
-  connector: ListeningConnector,
-  { ownBroker: broker, events }: ConnectorContext,
+  name: string,
+  config: Config,
+  host: Pick<ConnectorHost, 'broker' | 'clock' | 'log' | 'version'> & Partial<ConnectorHost>,
 ) {
-  await connector.restore?.();
-  const { channels } = DESCRIPTORS.find(({ name }) => name === connector.name)!;
-  installHooks({ broker, events, gate: new OpenGate(broker) }, connector.hooks, channels);
-  return connector.start();
+  const connector = await openConnector(
+    DESCRIPTORS.find((one) => one.name === name)!,
+    config,
+    {
+      ...openAccess(host.broker),
+      gate: new OpenGate(host.broker),
+      ids: new SystemIds(),
+      host: '127.0.0.1',
+      ...host,
+    },
+  );
+  const addresses = await connector.start();
+  await connector.loadResources();
+  return { connector, addresses };
+}
+
+/** The default configuration with these parsed settings of connectors. */
+export function withConnectors(connectors: Partial<Config['connectors']>): Config {
+  const config = configFrom({});
+  return { ...config, connectors: { ...config.connectors, ...connectors } };
 }

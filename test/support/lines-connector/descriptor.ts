@@ -63,7 +63,6 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'controller',
   code: {
-    loads: 'on-use',
     hasDeclarations: ({ connectors }) => connectors.lines.boxes.length + connectors.lines.scrolls.length > 0,
     connections: ({ connectors }) => ({
       max: connectors.lines.connectionsMax,

@@ -1,5 +1,5 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
-import { declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
+import { applyDeclarations, declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
 import {
   publishEach,
@@ -37,23 +37,25 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
   return {
     createServer({ ownBroker }) {
       const counters = { requests_total: 0 };
+      const resources = withOperations(linesResources(ownBroker.registry), undefined, {
+        'lines-box': { operations: boxOperations(ownBroker), publish: publishToBox, takesDelay: true },
+        'lines-scroll': { operations: scrollOperations(ownBroker), publish: publishToScroll },
+      });
       return {
         hooks: HOOKS,
-        resources: withOperations(linesResources(ownBroker.registry), undefined, {
-          'lines-box': { operations: boxOperations(ownBroker), publish: publishToBox, takesDelay: true },
-          'lines-scroll': { operations: scrollOperations(ownBroker), publish: publishToScroll },
-        }),
-        declarations: [
-          ...declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
-          ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', config.scrolls),
-        ],
+        loadResources: async () => resources,
+        declare: () =>
+          applyDeclarations(resources, [
+            ...declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
+            ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', config.scrolls),
+          ]),
         shared: counters,
-        counters,
+        status: () => ({ counters: { ...counters } }),
         clear: () => undefined,
         stop: () => Promise.resolve(),
       };
     },
-    openSession,
+    sessionsOf: (_listener, shared) => (context) => openSession(context, shared),
   };
 }
 

@@ -4,7 +4,7 @@ import { SystemIds } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { createLog, standardOutput } from '../../../ops/logging.js';
 import { warnIfExposed } from '../../../ops/security/exposure.js';
-import { enabledConnectors, loadConnectors } from '../../serving/connectors.js';
+import { enabledConnectors } from '../../serving/connectors.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
 import { SETTINGS } from '../../settings.js';
 import type { Instance, RunningBroker } from '../../start.js';
@@ -56,7 +56,6 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const { createInstance } = await import('../../start.js');
   const { runUntilStopped, StartFailed, StoreLost } = await import('../../process/run.js');
   const banner = config.log.banner ? (await import('../../dev/banner.js')).banner : undefined;
-  await loadConnectors(config);
   if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
   const clock = new SystemClock();
   const make = (isPatient: boolean): Instance =>

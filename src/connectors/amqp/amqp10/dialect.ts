@@ -13,7 +13,6 @@ import { RequestNodes } from '../../../transport/amqp10/request-nodes.js';
 import { readPlain } from '../../../transport/amqp10/sasl.js';
 import { openAnswerOf } from '../../../transport/amqp10/sharing/greeting.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import type { Credentials } from '../access/access-policy.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -29,17 +28,19 @@ import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.js';
 import { tableOf } from './messages/field-values.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
+import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 
 /** As in RabbitMQ, a client without credentials is this user, with this password. */
 const GUEST = 'guest';
 const NAME_CHARACTERS_MAX = 255;
 
-export function serveRabbitMq(context: ConnectionContext, socket: Socket): PeerConnection {
+export function serveRabbitMq(context: ConnectionContext, session: SessionContext): Session {
   const { maxFrameSize, heartbeatSeconds } = context.config;
   const served = serveConnection(
-    socket,
+    session.socket,
     context,
-    (connection) => new RabbitMqDialect(context, socket, connection),
+    (connection) => new RabbitMqDialect(context, session, connection),
     {
       ...LIMITS_BEFORE_LOGIN,
       frameBytesMax: maxFrameSize,
@@ -47,6 +48,7 @@ export function serveRabbitMq(context: ConnectionContext, socket: Socket): PeerC
     },
   );
   return {
+    describe: () => ({ consumes: [] }),
     drain: () => served.drain(forcedClose('The broker is stopping')),
     destroy: () => served.destroy(),
   };
@@ -57,14 +59,16 @@ class RabbitMqDialect implements Dialect {
   readonly sasl: Sasl;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
+  readonly #loginDeadline: LoginDeadline;
   readonly #transport: Connection;
   readonly #nodes = new RequestNodes();
   #login: Pick<Login, 'identity' | 'secret' | 'mechanism'> | undefined;
   #connection: TranslatedConnection | undefined;
 
-  constructor(context: ConnectionContext, socket: Socket, transport: Connection) {
+  constructor(context: ConnectionContext, { socket, loginDeadline }: SessionContext, transport: Connection) {
     this.#context = context;
     this.#socket = socket;
+    this.#loginDeadline = loginDeadline;
     this.#transport = transport;
     const certificateName = peerNameOf(socket, context.tls);
     this.sasl = {
@@ -99,6 +103,7 @@ class RabbitMqDialect implements Dialect {
     } catch (caught) {
       throw amqpErrorOf(replyErrorOf(caught));
     }
+    this.#loginDeadline.end();
     this.#transport.setLimits(this.#limitsAfterLogin());
     return answer;
   }

@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
@@ -31,6 +30,8 @@ import { peerAddress } from '../../../transport/net/client-connection.js';
 import type { OversizeContent } from '../wire/command-reader.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
+import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
+import type { SessionContext } from '../../kit/hosting/protocol.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -54,6 +55,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #login: LoginLease | undefined;
   #phase: Phase = 'header';
   #timer: Timer | undefined;
+  readonly #loginDeadline: LoginDeadline;
   readonly #ends: ConnectionEnds;
   readonly #connectedAt: number;
   #heartbeatSeconds = 0;
@@ -67,9 +69,14 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   frameMax = 4096;
 
   /** `transport` is the TCP or TLS socket. It differs from `socket` for a WebSocket. */
-  constructor(context: ConnectionContext, socket: PeerSocket, connectionId: number, transport: Socket) {
+  constructor(
+    context: ConnectionContext,
+    socket: PeerSocket,
+    { socket: transport, loginDeadline }: SessionContext,
+  ) {
     this.context = context;
-    this.connectionId = connectionId;
+    this.connectionId = context.nextConnectionId();
+    this.#loginDeadline = loginDeadline;
     this.out = new Outbound(socket);
     this.gate = new ReadGate(socket, context.publishScheduler);
     this.#socket = socket;
@@ -97,7 +104,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
         this.out.flushSoon();
       },
     });
-    this.#timer = realTime(context.clock).after(AMQP_LIMITS.handshakeTimeoutMs, () => socket.destroy());
+    loginDeadline.start();
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
@@ -337,7 +344,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       this.#session = new OpenSession(this, session);
       this.#phase = 'running';
       this.context.connections.set(this.connectionId, this);
-      this.#timer?.cancel();
+      this.#loginDeadline.end();
       this.#login = new LoginLease(this.context.access, session.identity, (reason) =>
         this.closeConnection(new ReplyError(320, reason), undefined),
       );

@@ -15,18 +15,20 @@ import { StompError } from './errors.js';
 import { startHeartbeats } from './heartbeats.js';
 import { heartbeatsOf, logIn, versionOf } from './login.js';
 import { Output } from './output.js';
-import type { StompContext } from './ports.js';
+import type { StompContext } from './sessions.js';
 import { refusalOf } from './refusals.js';
 import { StompSession } from './session.js';
 import { FrameParser } from './wire/frame-parser.js';
 import type { Frame } from './wire/frame.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 
 export interface StompLine {
   readonly listener: string;
   readonly socket: PeerSocket;
   /** The TCP or TLS socket. It differs from `socket` for a WebSocket. */
   readonly transport: Socket;
+  readonly loginDeadline: LoginDeadline;
 }
 
 /** One client connection: it reads frames, runs them one after the other, and closes in order. */
@@ -58,7 +60,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#output = new Output(socket, socket !== transport);
     this.#budget = new ContentBudget(bodies, this);
     this.#claim = this.#budget.claim();
-    this.#destroyAfter(AMQP_LIMITS.handshakeTimeoutMs);
+    line.loginDeadline.start();
     socket.on('data', (chunk: Buffer) => this.#onData(chunk));
     socket.on('drain', () => {
       this.#amqp?.onDrain();
@@ -166,7 +168,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       isRunning: () => this.running,
       close: () => this.#finish(),
     });
-    this.#timer?.cancel();
+    this.#line.loginDeadline.end();
     if (!socket.destroyed) {
       this.#stopHeartbeats = startHeartbeats(shared, heartbeats, {
         socket,

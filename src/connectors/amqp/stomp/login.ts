@@ -8,7 +8,7 @@ import { stringField } from '../wire/field-table.js';
 import { STOMP_LIMITS } from './config.js';
 import { invalidHeader, StompError } from './errors.js';
 import { shortText } from './header-values.js';
-import type { StompContext } from './ports.js';
+import type { StompContext } from './sessions.js';
 import { VERSIONS, type Headers, type Version } from './wire/frame.js';
 import type { Origin } from '../../../core/access/resource.js';
 

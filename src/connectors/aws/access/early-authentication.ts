@@ -1,4 +1,4 @@
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { ANONYMOUS_BODY_BYTES_MAX } from '../../kit/access/identity.js';
 import type { Authentication } from './authentication.js';
 import type { Service } from '../errors.js';

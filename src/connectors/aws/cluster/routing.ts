@@ -2,7 +2,7 @@ import { within } from '../../../base/within.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import { Forwarder } from '../../kit/forwarding/forwarder.js';
 import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import type { Service } from '../errors.js';
 import { queueChannel } from '../names.js';
 import type { AwsServices, Call } from '../operation.js';

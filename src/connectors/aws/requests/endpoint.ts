@@ -2,7 +2,7 @@ import { LinkedList } from '../../../base/linked-list.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { Lockstep } from '../../../transport/http/lockstep.js';
 import { AccessDenied, type Origin } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';

@@ -1,6 +1,6 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { isSecure } from '../../../transport/net/tls-gate.js';
 import type { Input } from './input.js';
 import type { AwsServices, Call } from '../operation.js';

@@ -73,14 +73,6 @@ export class Webhooks {
     const { topics } = this.#services;
     if (this.#started) return;
     this.#started = true;
-    if (this.#allow.reachesInside && this.#services.config.webhookWarning) {
-      this.#log.warn(
-        'SNS subscriptions can make this broker call loopback or private addresses; restrict them with CONNECTORS_AWS_WEBHOOK_ALLOW',
-        {
-          setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW',
-        },
-      );
-    }
     if (mayHaveHandshakes(this.#services)) this.#openHandshakes();
     topics.follow((key, subscription) => this.#seen(key, subscription));
   }

@@ -6,7 +6,7 @@ import { browserGuard, type BrowserSettings } from '../../../transport/browser-g
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { PlainRequests } from '../../../transport/grpc/plain-request.js';
 import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS } from '../../../transport/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
 import type { Http1Connection } from '../../../transport/http1/connection.js';
 import { Http1Server } from '../../../transport/http1/server.js';
 import type { CredentialCheck } from '../../kit/access/identity.js';

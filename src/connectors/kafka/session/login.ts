@@ -1,8 +1,7 @@
-import { realTime, type Timer } from '../../../base/clock.js';
+import { realTime } from '../../../base/clock.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
-import { LOGIN_MS_MAX } from '../../kit/hosting/hosted-connection.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { cut } from '../../kit/refusals/excerpt.js';
 import { loginFailed, wrongCredentials, type Checks, type Exchange } from '../sasl/mechanism.js';
@@ -39,13 +38,12 @@ export class Login {
   #mechanism: string | undefined;
   #exchange: Exchange | undefined;
   #isUnframed = false;
-  #deadline: Timer | undefined;
 
   constructor(context: SessionContext, users: Logins) {
     this.#context = context;
     this.#users = users;
     this.isRequired = context.isLoginRequired || !users.isEmpty;
-    if (this.isRequired) this.#setDeadline();
+    if (this.isRequired) this.#context.loginDeadline.start();
   }
 
   /** Undefined before the login, and during a SASL exchange. */
@@ -89,7 +87,7 @@ export class Login {
     this.#mechanism = mechanism;
     this.#isUnframed = isUnframed;
     this.#exchange = exchangeOf({ users: this.#users, verifiesTokens: this.#context.isLoginRequired });
-    this.#setDeadline();
+    this.#context.loginDeadline.start();
   }
 
   /** Takes the client's next SASL message. Throws KafkaError. */
@@ -116,20 +114,10 @@ export class Login {
     }
   }
 
-  stop(): void {
-    this.#deadline?.cancel();
-    this.#deadline = undefined;
-  }
-
   #accept(client: ProtocolClient): ProtocolClient {
-    this.stop();
+    this.#context.loginDeadline.end();
     this.#exchange = undefined;
     return (this.#client = client);
-  }
-
-  #setDeadline(): void {
-    const { clock, socket } = this.#context;
-    this.#deadline ??= realTime(clock).after(LOGIN_MS_MAX, () => socket.destroy());
   }
 
   /** The kit closes the connection when its token expires. */

@@ -89,7 +89,6 @@ export class KafkaSession implements Session {
   destroy(): void {
     this.#isGone = true;
     this.#idleTimer.cancel();
-    this.#connection.login.stop();
     this.#connection.endWaits();
     this.#advance();
   }

@@ -1,6 +1,13 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Origin } from '../../../core/access/resource.js';
 import type { ListedUser, Secret } from './secrets.js';
+import type { CredentialCheck, Shown } from '../../../transport/net/credentials.js';
+
+export {
+  ANONYMOUS_BODY_BYTES_MAX,
+  type CredentialCheck,
+  type Shown,
+} from '../../../transport/net/credentials.js';
 
 /** The broker's own users, who can log in on every port. */
 export interface UserDirectory {
@@ -101,16 +108,6 @@ export function watchShown(
   );
 }
 
-/** What a peer showed of itself. */
-export interface Shown {
-  /** The `authorization` header or metadata, as it came. */
-  readonly authorization: string | undefined;
-  /** The name in a client certificate that was checked. */
-  readonly peerName: string | undefined;
-  /** Absent when a request that was let in before is checked again. */
-  readonly origin?: Origin | undefined;
-}
-
 /** The client id of peers that need not show who they are and do not say it either. */
 export const ANONYMOUS = 'anonymous';
 
@@ -152,12 +149,6 @@ async function verifyToken(identity: Identity, token: string, origin: Origin | u
     throw caught;
   }
 }
-
-/** With authentication on, the largest body that is read from a client that has shown no valid credentials. */
-export const ANONYMOUS_BODY_BYTES_MAX = 16 * 1024;
-
-/** Gives the refusal for a peer's credentials, or undefined when they are good. It never throws or rejects. */
-export type CredentialCheck<Refusal> = (shown: Shown) => Refusal | undefined | Promise<Refusal | undefined>;
 
 /** The check that a transport runs on a request's headers before it reads the body. Undefined when authentication is off. */
 export function credentialCheck<Refusal>(

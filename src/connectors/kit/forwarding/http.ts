@@ -1,6 +1,6 @@
 // The encoding of forwarded HTTP requests and their answers. Nodes of different releases exchange these bytes.
 import { BrokerError } from '../../../core/errors.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { Pieces } from '../../../transport/http1/pieces.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 

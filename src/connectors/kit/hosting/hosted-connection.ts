@@ -1,6 +1,5 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { realTime, type Timer } from '../../../base/clock.js';
 import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
@@ -8,7 +7,7 @@ import { ANONYMOUS, watchShown } from '../access/identity.js';
 import { HANDED_OVER, joinedSockets } from '../../../transport/net/shared-port.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
-import type { Session, SessionContext } from './protocol.js';
+import type { OpenSession, Session, SessionContext } from './protocol.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { withMethods } from '../access/with-methods.js';
 import {
@@ -18,15 +17,14 @@ import {
   originOfSocket,
 } from '../../../transport/net/consumer-connection.js';
 import { type Credentials, prove } from '../access/logins.js';
+import { LoginDeadline } from './login-deadline.js';
+import type { ConnectionRules } from '../descriptor.js';
 
-/** With authentication, a connection that has not logged in after this long is closed. */
-export const LOGIN_MS_MAX = 10_000;
-
-/** One connection of a hosted protocol: it waits for the protocol's code, and keeps track of who has logged in. */
+/** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {
   readonly #context: ConnectorContext;
   readonly #socket: Socket;
-  readonly #loginTimer: Timer | undefined;
+  readonly #loginDeadline: LoginDeadline;
   #session: Session | undefined;
   #user: string | undefined;
   #unwatchToken: (() => void) | undefined;
@@ -34,8 +32,12 @@ export class HostedConnection implements PeerConnection {
   /** `opening` resolves with the function that opens a session. It is up to its owner to report a rejection. */
   constructor(
     context: ConnectorContext,
-    { listener, socket }: Pick<SessionContext, 'listener' | 'socket'>,
-    opening: Promise<(context: SessionContext) => Session>,
+    {
+      listener,
+      socket,
+      checksRequests = false,
+    }: Pick<SessionContext, 'listener' | 'socket'> & Pick<ConnectionRules, 'checksRequests'>,
+    opening: Promise<OpenSession>,
   ) {
     const { events, bodies, clock, ids, log, identity } = context;
     this.#context = context;
@@ -43,9 +45,10 @@ export class HostedConnection implements PeerConnection {
     if (!joinedSockets.has(socket)) socket.pause();
     // Connection resets are normal, and a close event follows them.
     socket.on('error', () => undefined);
-    if (identity.required) this.#loginTimer = realTime(clock).after(LOGIN_MS_MAX, () => this.destroy());
+    this.#loginDeadline = new LoginDeadline(clock, () => this.destroy());
+    if (identity.required && !checksRequests) this.#loginDeadline.start();
     const stopWatching = (): void => {
-      this.#loginTimer?.cancel();
+      this.#loginDeadline.end();
       this.#unwatchToken?.();
     };
     (socket as EventEmitter).once(HANDED_OVER, stopWatching).once('close', () => {
@@ -62,6 +65,7 @@ export class HostedConnection implements PeerConnection {
               socket,
               isLoginRequired: identity.required,
               logIn,
+              loginDeadline: this.#loginDeadline,
               events,
               bodies,
               clock,
@@ -108,7 +112,7 @@ export class HostedConnection implements PeerConnection {
     };
     const proven = await prove(identity, credentials, shown);
     this.#user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
-    this.#loginTimer?.cancel();
+    this.#loginDeadline.end();
     this.#unwatchToken?.();
     const end = (): void => this.destroy();
     if (!this.#socket.destroyed) this.#unwatchToken = secret?.watch(end) ?? watchShown(identity, shown, end);

@@ -11,25 +11,27 @@ import type {
   SavedResources,
 } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
-import { applyDeclarations } from '../resources/declarations.js';
-import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
 import type { ConnectorResources } from '../resources/resources.js';
-import { TcpListener } from '../../../transport/net/tcp-listener.js';
-import { HostedConnection } from './hosted-connection.js';
 import { ProtocolUse, USED_KIND } from './protocol-use.js';
-import type { HostedProtocol, ProtocolServer, Session, SessionContext } from './protocol.js';
+import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.js';
+import { Ports, type PortsPlan } from './ports.js';
+import type { Captures } from '../resources/captures.js';
+import { Step } from './step.js';
 
-export interface HostedParts {
+export interface HostedParts extends PortsPlan {
   readonly name: string;
   readonly prefixes: readonly ChannelPrefix[];
-  readonly listeners: readonly ListenerPlan[];
-  /** The names of its listeners that another connector may hand connections to. */
-  readonly sharedListeners?: readonly string[] | undefined;
-  /** Open connections on each port, and the setting that changes their number. */
-  readonly connections: { readonly max: number; readonly variable: string };
-  readonly hasDeclarations: boolean;
+  /** See the descriptor's `code`. */
+  readonly unrecordedKinds: string | undefined;
+  /** The configuration needs the code, whatever the store holds. */
+  readonly isNeededAtStart: boolean;
+  /** This node is the controller's leader already. */
+  readonly leadsAtStart: boolean;
   readonly load: () => Promise<HostedProtocol>;
   readonly install: (hooks: CoreHooks) => void;
+  /** Lets other protocols read its stored messages without its server. */
+  readonly installTranslators: () => Promise<void>;
+  readonly announce: (address: Address) => void;
 }
 
 interface Loaded {
@@ -37,47 +39,47 @@ interface Loaded {
   readonly server: ProtocolServer;
 }
 
-/** Opens the ports of a hosted protocol, and loads its code at the first connection or resource request, or when the store needs it. */
+/** Runs a connector: opens its ports, and loads its code at the first connection or resource request, or when the store needs it. */
 export class HostedConnector implements Connector {
   readonly name: string;
   readonly #context: ConnectorContext;
   readonly #parts: HostedParts;
   readonly #use: ProtocolUse;
-  readonly #listeners = new Map<string, TcpListener>();
-  #loading: Promise<Loaded> | undefined;
-  #leading: Promise<void> | undefined;
+  readonly #ports: Ports;
+  readonly #loading = new Step<Loaded>();
+  readonly #serverStart = new Step<void>();
+  readonly #leading = new Step<void>();
+  readonly #sessions = new Map<string, Step<OpenSession>>();
   /** Set once it has restored its state and its hooks are installed. */
   #server: ProtocolServer | undefined;
   #starting: Promise<readonly Address[]> | undefined;
   #unwatch: (() => void) | undefined;
+  /** Completes a `saveResources` that came before the code was loaded. */
+  #saveOnLoad: (() => void) | undefined;
   #isLeader = false;
   #stopping: Promise<void> | undefined;
 
   constructor(context: ConnectorContext, parts: HostedParts) {
-    const { host, clock, log, ownBroker } = context;
     this.name = parts.name;
     this.#context = context;
     this.#parts = parts;
-    this.#use = new ProtocolUse(ownBroker, parts.name, parts.prefixes);
-    const { max: connectionsMax, variable: connectionsSetting } = parts.connections;
-    for (const name of new Set([
-      ...parts.listeners.map((one) => one.name),
-      ...(parts.sharedListeners ?? []),
-    ])) {
-      // A listener without a plan is never bound.
-      const { port = 0, tls } = parts.listeners.find((one) => one.name === name) ?? {};
-      const accept = (socket: Socket): HostedConnection =>
-        new HostedConnection(context, { listener: name, socket }, this.#opener());
-      const options = { host, port, tls, connectionsMax, connectionsSetting, clock, log, accept };
-      this.#listeners.set(
-        name,
-        new TcpListener({
-          ...options,
-          guests: context.guestsOf?.(name),
-          name: { listener: name, node: context.placement?.node },
+    this.#use = new ProtocolUse(context.ownBroker, parts);
+    this.#ports = new Ports(context, parts, (listener) => {
+      const step = this.#sessions.get(listener) ?? new Step<OpenSession>();
+      this.#sessions.set(listener, step);
+      return step.run(() =>
+        this.#loadSessions(listener).catch((error: unknown) => {
+          this.#logFailure(error);
+          throw error;
         }),
       );
-    }
+    });
+  }
+
+  /** Installs what the configuration and the store need. Call it for all connectors before any starts, because one may read another's messages. */
+  async restore(): Promise<void> {
+    if (this.#parts.isNeededAtStart || this.#use.isUsed) await this.#loading.run(() => this.#create());
+    else if (this.#use.mayHaveLeftMessages) await this.#parts.installTranslators();
   }
 
   start(): Promise<readonly Address[]> {
@@ -85,53 +87,50 @@ export class HostedConnector implements Connector {
   }
 
   async #start(): Promise<readonly Address[]> {
-    const { host, log, placement } = this.#context;
-    if (this.#parts.hasDeclarations || this.#use.isUsed) await this.#load();
+    const { leadsAtStart, announce } = this.#parts;
     this.#unwatch = this.#use.watch(() => {
-      if (this.#loading === undefined) this.#load().catch((error: unknown) => this.#logFailure(error));
+      if (this.#loading.result === undefined) this.#load().catch((error: unknown) => this.#logFailure(error));
     });
-    if (placement === undefined) await this.lead();
-    const addresses: Address[] = [];
-    for (const plan of this.#parts.listeners) {
-      const listener = this.#listeners.get(plan.name);
-      const port = listener && (await listenOrYield(listener, plan, log));
-      if (port !== undefined) addresses.push({ name: plan.name, host, port });
-    }
-    return addresses;
+    if (this.#server !== undefined || this.#use.isUsed) await this.#load();
+    if (leadsAtStart) await this.declare();
+    await this.#ports.bind();
+    if (leadsAtStart) await this.#becomeLeader();
+    for (const address of this.#ports.addresses) announce(address);
+    return this.#ports.addresses;
   }
 
   async lead(): Promise<void> {
-    // A load that begins during this wait finds `#isLeader` set when it ends.
-    const loaded = await this.#loading;
-    if (loaded !== undefined) await this.declare();
+    if (this.#isLeader) return;
+    await this.declare();
+    await this.#becomeLeader();
+  }
+
+  async #becomeLeader(): Promise<void> {
     this.#isLeader = true;
-    if (this.#server !== undefined) await this.#load();
+    if (this.#loading.result !== undefined) await this.#load();
   }
 
   async declare(): Promise<void> {
-    const server = this.#server;
-    if (server !== undefined) await applyDeclarations(server.resources, server.declarations);
+    await this.#server?.declare();
   }
 
-  /** Loads the code, and on the leader begins its background work. A step that has failed is tried again by the next call. */
+  /** Loads the code and starts the server, with its background work on the leader. */
   async #load(): Promise<Loaded> {
-    const loaded = await (this.#loading ??= this.#create().catch((error: unknown) => {
-      this.#loading = undefined;
-      throw error;
-    }));
+    const loaded = await this.#loading.run(() => this.#create());
     this.#requireRunning();
-    if (this.#isLeader)
-      await (this.#leading ??= loaded.server.lead?.().catch((error: unknown) => {
-        this.#leading = undefined;
-        throw error;
-      }));
+    await this.#serverStart.run(async () => {
+      await loaded.server.start?.();
+      this.#saveOnLoad?.();
+    });
+    this.#requireRunning();
+    if (this.#isLeader) await this.#leading.run(async () => loaded.server.lead?.());
     return loaded;
   }
 
   async #create(): Promise<Loaded> {
     const protocol = await this.#parts.load();
     this.#requireRunning();
-    const server = protocol.createServer(this.#context);
+    const server = protocol.createServer({ ...this.#context, ports: this.#ports });
     try {
       await server.restore?.();
       this.#parts.install(server.hooks);
@@ -147,10 +146,16 @@ export class HostedConnector implements Connector {
     if (this.#stopping !== undefined) throw new BrokerError('draining', 'The broker is stopping');
   }
 
-  async #opener(): Promise<(context: SessionContext) => Session> {
-    const { protocol, server } = await this.#load().catch((error: unknown) => {
-      this.#logFailure(error);
-      throw error;
+  async #loadSessions(listener: string): Promise<OpenSession> {
+    await this.#starting;
+    const { protocol, server } = await this.#load();
+    const { host, browserOrigins, bodies, clock, log } = this.#context;
+    const open = await protocol.sessionsOf(listener, server.shared, {
+      host,
+      browserOrigins,
+      bodies,
+      clock,
+      log,
     });
     return (context) => {
       // Only a client that has logged in can store messages, and nobody else may cause a write to the store.
@@ -159,7 +164,7 @@ export class HostedConnector implements Connector {
         await this.#recordUse();
         return client;
       };
-      return protocol.openSession({ ...context, logIn }, server.shared);
+      return open({ ...context, logIn });
     };
   }
 
@@ -178,13 +183,12 @@ export class HostedConnector implements Connector {
   }
 
   admit(listener: string, socket: Socket): void {
-    const found = this.#listeners.get(listener);
-    if (found === undefined) socket.destroy();
-    else found.admit(socket);
+    this.#ports.admit(listener, socket);
   }
 
   async drain(graceMs: number): Promise<void> {
-    await Promise.all([...this.#listeners.values()].map((listener) => listener.drain(graceMs)));
+    const closed = this.#ports.drain(graceMs);
+    await Promise.all([closed, this.#server?.drain?.(graceMs, closed)]);
   }
 
   stop(): Promise<void> {
@@ -193,19 +197,30 @@ export class HostedConnector implements Connector {
 
   async #stop(): Promise<void> {
     this.#unwatch?.();
-    await Promise.all([...this.#listeners.values()].map((listener) => listener.stop()));
-    await Promise.allSettled([this.#loading, this.#leading]);
+    await this.#ports.stop();
+    await Promise.allSettled([this.#loading.result, this.#serverStart.result, this.#leading.result]);
     await this.#server?.stop();
   }
 
   async loadResources(): Promise<ConnectorResources> {
-    return (await this.#load()).server.resources;
+    return (await this.#load()).server.loadResources();
   }
 
   saveResources(): SavedResources {
     const isKept = (kind: string): boolean =>
       kind === USED_KIND || this.#server?.keptOnReset?.includes(kind) === true;
-    return { revise: (kind, _key, { saved, current }) => (isKept(kind) ? current : saved) };
+    let own = this.#server?.saveResources?.();
+    // Nothing can change a connector's resources before its code is loaded.
+    this.#saveOnLoad = () => {
+      own ??= this.#server?.saveResources?.();
+    };
+    return {
+      restore: async () => own?.restore?.(),
+      revise(kind, key, values) {
+        if (isKept(kind)) return values.current;
+        return own?.revise === undefined ? values.saved : own.revise(kind, key, values);
+      },
+    };
   }
 
   async clear(): Promise<void> {
@@ -213,7 +228,8 @@ export class HostedConnector implements Connector {
   }
 
   *connections(): Iterable<ClientConnection> {
-    for (const [name, listener] of this.#listeners) yield* listener.list(name);
+    yield* this.#ports.list();
+    yield* this.#server?.connections?.() ?? [];
   }
 
   takePublishCounts(): ReturnType<NonNullable<Connector['takePublishCounts']>> {
@@ -221,11 +237,17 @@ export class HostedConnector implements Connector {
   }
 
   async slowMetrics(): Promise<readonly MetricFamily[]> {
+    // Released metrics are reported while the connector is unused too.
+    if (this.#parts.unrecordedKinds !== undefined && this.#isLeader && this.#server === undefined)
+      await this.#load().catch((error: unknown) => this.#logFailure(error));
     return (await this.#server?.slowMetrics?.()) ?? [];
   }
 
+  captures(): Captures | undefined {
+    return this.#server?.captures?.();
+  }
+
   status(): ConnectorStatus {
-    const connections = [...this.#listeners.values()].reduce((sum, one) => sum + one.connections, 0);
-    return { connections, counters: { ...this.#server?.counters } };
+    return { connections: this.#ports.connections, counters: {}, ...this.#server?.status() };
   }
 }

@@ -6,56 +6,62 @@ import type { Log } from '../../../base/log.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import type { ProtocolClient } from '../access/clients.js';
-import type { ConnectorContext, ListeningConnector } from '../connector.js';
+import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
-import type { Declaration } from '../resources/declarations.js';
-import type { ConnectorResources } from '../resources/resources.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Credentials } from '../access/logins.js';
+import type { LoginDeadline } from './login-deadline.js';
 
 /**
- * A protocol over TCP whose ports the kit opens, and whose code is loaded when it is first used. Its two halves are separate functions,
+ * A protocol whose ports the host opens, and whose code is loaded when it is first used. Its two halves are separate functions,
  * so that a session has no way to the unchecked broker.
  */
 export interface HostedProtocol<Shared = unknown> {
   createServer(context: ServerContext): ProtocolServer<Shared>;
-  /** Takes over a new connection, whose socket is paused. */
-  openSession(context: SessionContext, shared: Shared): Session;
+  /** Called at the first connection to each listener, so it may import code that only this listener needs. */
+  sessionsOf(listener: string, shared: Shared, port: PortContext): OpenSession | Promise<OpenSession>;
 }
 
-export type ServerContext = Pick<
-  ConnectorContext,
-  | 'ownBroker'
-  | 'clients'
-  | 'placement'
-  | 'nodes'
-  | 'events'
-  | 'faults'
-  | 'clock'
-  | 'ids'
-  | 'log'
-  | 'version'
-  | 'identity'
-  | 'host'
-  | 'browserOrigins'
-  | 'bodies'
-  | 'bridge'
->;
+/** Takes over a new connection, whose socket is paused. */
+export type OpenSession = (context: SessionContext) => Session;
 
-/** What a protocol does apart from its connections. See `ListeningConnector` for the optional methods. */
+/** What an HTTP server on one of the ports needs. */
+export type PortContext = Pick<ConnectorContext, 'host' | 'browserOrigins' | 'bodies' | 'clock' | 'log'>;
+
+export interface ServerContext extends Omit<ConnectorContext, 'guestsOf'> {
+  readonly ports: HostedPorts;
+}
+
+/** What a server may know of its ports. */
+export interface HostedPorts {
+  /** Empty until the ports are bound, which is before `lead`. */
+  readonly addresses: readonly Address[];
+  readonly refusedConnections: number;
+  /** When the broker started, in Unix ms. The server may be created much later. */
+  readonly startedAt: number;
+}
+
+/** What a protocol does apart from its connections. The host calls `restore`, `start`, `declare`, `lead`, `drain` and `stop`, in this order. */
 export interface ProtocolServer<Shared = unknown> extends Pick<
-  ListeningConnector,
-  'restore' | 'lead' | 'takePublishCounts' | 'slowMetrics'
+  Connector,
+  'loadResources' | 'takePublishCounts' | 'slowMetrics' | 'captures' | 'saveResources'
 > {
   readonly hooks: CoreHooks;
-  /** With the operations that change them. */
-  readonly resources: ConnectorResources;
-  /** The resources in the configuration, which are created at every start. */
-  readonly declarations: readonly Declaration[];
+  /** Reads the state that its hooks need. They are installed next. */
+  restore?(): Promise<void>;
+  /** Begins the work that every node does. The hooks of all connectors that the store needs are installed by now. */
+  start?(): Promise<void>;
+  /** Creates the resources of the configuration, on the controller's leader. A reset may call it again. */
+  declare(): Promise<void>;
+  /** Begins the work that one node does for the whole cluster. */
+  lead?(): Promise<void>;
+  /** Ends long polls and streams, and lets background work finish. `closed` resolves when the connections have closed, or after `graceMs`. */
+  drain?(graceMs: number, closed: Promise<unknown>): Promise<void>;
+  /** The connections of its listeners whose `listing` is `own`. */
+  connections?(): Iterable<ClientConnection>;
   /** What its sessions have in common. It must not give them the connector's own broker. */
   readonly shared: Shared;
-  /** Running totals for the metrics, named in snake_case with the unit last. */
-  readonly counters: Readonly<Record<string, number>>;
+  status(): Omit<ConnectorStatus, 'connections'>;
   /** The registry kinds that the test API's reset leaves alone, because connected clients depend on their entries. */
   readonly keptOnReset?: readonly string[];
   /** For the test API's reset: forgets what it keeps in memory about messages. */
@@ -67,7 +73,7 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
 export interface SessionContext {
   /** The name of the listener that accepted the connection. */
   readonly listener: string;
-  /** Behind TLS, if the port has it. The kit listens for its errors. */
+  /** Behind TLS, if the port has it. Its remote address is the client's, also if another node forwards it. The host listens for its errors. */
   readonly socket: Socket;
   /** Whether authentication is on. A session then reads only small requests until its client has logged in. */
   readonly isLoginRequired: boolean;
@@ -76,6 +82,8 @@ export interface SessionContext {
    * `unauthenticated`; otherwise `claimedId` is believed. The session is closed when its token expires.
    */
   readonly logIn: (credentials: Credentials) => Promise<ProtocolClient>;
+  /** With authentication, it runs from the moment that the connection is accepted. `logIn` ends it. */
+  readonly loginDeadline: LoginDeadline;
   /** Where the session reports what the core cannot see, such as a message that is routed nowhere. */
   readonly events: MessageEvents;
   /** Memory for messages that are being received. */

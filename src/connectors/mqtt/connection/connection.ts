@@ -18,8 +18,6 @@ import { Output } from './output.js';
 import type { Peer } from './peer.js';
 import { Replies } from './replies.js';
 
-/** A connection is closed if its CONNECT has not arrived after this long. */
-export const CONNECT_MS_MAX = 10_000;
 /** Of the CONNECT, where a login is required. */
 const LOGIN_BYTES_MAX = 64 * 1024;
 /** Input that is held without asking the broker's budget, and that is still read while a packet is being worked on. */
@@ -60,7 +58,7 @@ export class Connection implements KitSession {
     this.#framer = new Framer(
       Math.min(capabilities.maxPacketSizeBytes, needsLogin ? LOGIN_BYTES_MAX : Infinity),
     );
-    this.#timer = realTime(context.clock).after(CONNECT_MS_MAX, () => this.fail(undefined));
+    context.loginDeadline.start();
     stream.on('data', (chunk: Buffer) => this.#onData(chunk)).resume();
   }
 
@@ -77,8 +75,6 @@ export class Connection implements KitSession {
     this.peer = peer;
     this.#framer.bytesMax = this.shared.config.capabilities.maxPacketSizeBytes;
     this.#framer.needsShortestLength = this.version === 5;
-    this.#timer?.cancel();
-    this.#timer = undefined;
     this.#heardAt = realTime(this.context.clock).now();
     if (keepAliveSeconds > 0) this.#watch(keepAliveSeconds * 1500);
   }

@@ -2,7 +2,7 @@ import { realTime, type Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../../transport/grpc/handlers.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { TEXTS } from '../error-texts.js';
 import { envelope, httpStatus, routerError } from '../rest/envelope.js';
 import { RestUnaryCall } from '../rest/unary-call.js';

@@ -1,5 +1,5 @@
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
 

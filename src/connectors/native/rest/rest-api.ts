@@ -1,23 +1,16 @@
-import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../../../transport/net/client-connection.js';
-import type { ServerOptions, WebSocket, WebSocketServer } from 'ws';
-import { webSockets } from '../../kit/on-demand.js';
+import type { WebSocket } from 'ws';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import { budgetWebSocket } from '../../../transport/bodies/web-socket-budget.js';
 import { browserGuard } from '../../../transport/browser-guard/guard.js';
 import type { AnyHandler } from '../../../transport/grpc/service-calls.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { inOrder } from '../../../transport/http/head-step.js';
-import {
-  DEFAULT_HTTP_LIMITS,
-  HttpListener,
-  type HttpExchange,
-} from '../../../transport/http/http-listener.js';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import {
   ANONYMOUS_BODY_BYTES_MAX,
   whenRefused,
@@ -38,11 +31,13 @@ import { openApiDocument } from './openapi.js';
 import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
 import { SocketCall } from './socket-call.js';
 import { RestUnaryCall } from './unary-call.js';
-import { type ListenerName, originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { BrokerError } from '../../../core/errors.js';
+import { Http1Server } from '../../../transport/http1/server.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
+import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
 
 export interface RestApiOptions {
-  readonly name: ListenerName;
   readonly api: NativeApi;
   /** Told of each request whose body is too large or malformed, which no operation sees. */
   readonly onUnread?: (operation: string, shown: Shown, error: BrokerError) => void;
@@ -71,9 +66,7 @@ const JSON_TYPE = ['Content-Type', 'application/json; charset=UTF-8'];
 /** The native API over HTTP and WebSockets: the same operations as over gRPC, in JSON. */
 export class RestApi {
   readonly #options: RestApiOptions;
-  readonly #listener: HttpListener;
-  readonly #socketOptions: ServerOptions;
-  #sockets: WebSocketServer | undefined;
+  readonly #http: Http1Server;
   /** The open WebSockets. The value is false while a ping is unanswered. */
   readonly #alive = new Map<WebSocket, boolean>();
   readonly #routes = new Map<string, Route>();
@@ -85,25 +78,14 @@ export class RestApi {
 
   constructor(options: RestApiOptions) {
     this.#options = options;
-    const { config, host, tls, clock, log, hostName, version, bodies } = options;
+    const { config, clock, log, hostName, version, bodies } = options;
     for (const route of ROUTES) this.#routes.set(route.path, route);
     this.#headers = ['Broker', hostName, 'X-Powered-By', `Polymq ${version}`];
     this.#version = version;
-    // Compressing small messages costs more than it saves, and memory for each connection.
-    this.#socketOptions = {
-      noServer: true,
-      clientTracking: false,
-      maxPayload: config.bodyLimit,
-      perMessageDeflate: false,
-    };
-    this.#listener = new HttpListener({
-      name: options.name,
-      host,
-      port: config.port,
+    this.#http = new Http1Server({
       limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: config.bodyLimit },
       clock,
       log,
-      tls,
       bodies,
       head: inOrder<HttpExchange>(browserGuard(options, guardedPort(config)), (exchange) =>
         this.#checkCredentials(exchange),
@@ -120,31 +102,13 @@ export class RestApi {
     });
   }
 
-  async start(): Promise<number> {
-    const { port } = await this.#listener.start();
-    this.#pingLater();
-    return port;
+  serve(socket: Socket): PeerConnection {
+    if (this.#pings === undefined) this.#pingLater();
+    return this.#http.serve(socket);
   }
 
-  admit(socket: Socket): void {
-    this.#listener.admit(socket);
-  }
-
-  list(protocol: string): Iterable<ClientConnection> {
-    return this.#listener.list(protocol);
-  }
-
-  connections(): number {
-    return this.#listener.connections;
-  }
-
-  drain(graceMs: number): Promise<void> {
-    return this.#listener.drain(graceMs);
-  }
-
-  async stop(): Promise<void> {
+  stop(): void {
     this.#pings?.cancel();
-    await this.#listener.stop();
   }
 
   /** Refuses a request without valid credentials before its body is read. Requests that need none get only a small body. */
@@ -295,34 +259,30 @@ export class RestApi {
   }
 
   #upgrade(exchange: HttpExchange, call: SocketCall): void {
-    const detached = exchange.upgrade();
-    if (detached === undefined) {
-      call.gone();
-      this.#reply(
-        exchange,
-        400,
-        envelope(null, 'Cannot upgrade to a WebSocket while other requests are pending on this connection'),
-      );
-      return;
-    }
-    const { socket, rest } = detached;
+    const { bodies, clock, config } = this.#options;
+    // A token is verified after the upgrade, and a refused client could go on sending until it answers the close.
+    const rules = { bodies, clock, messageBytesMax: config.bodyLimit, hasLoggedIn: () => !call.isEnded };
     let isOpen = false;
-    socket.once('close', () => {
-      // The WebSocket server answers an invalid handshake and closes the socket.
-      if (!isOpen) call.gone();
-    });
-    const request = { method: exchange.method, url: exchange.url, headers: exchange.headers, socket };
-    this.#sockets ??= new (webSockets().WebSocketServer)(this.#socketOptions);
-    this.#sockets.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (webSocket) => {
+    const isAnswered = acceptWebSocket(exchange, rules, (webSocket) => {
       isOpen = true;
-      const { bodies, clock } = this.#options;
-      // A token is verified after the upgrade, and a refused client could go on sending until it answers the close.
-      budgetWebSocket(webSocket, socket, { bodies, clock, hasLoggedIn: () => !call.isEnded });
       this.#alive.set(webSocket, true);
       webSocket.on('pong', () => this.#alive.set(webSocket, true));
       webSocket.on('close', () => this.#alive.delete(webSocket));
       call.open(webSocket);
     });
+    if (isAnswered) {
+      exchange.socket.once('close', () => {
+        // The answer to an invalid handshake closes the socket.
+        if (!isOpen) call.gone();
+      });
+      return;
+    }
+    call.gone();
+    this.#reply(
+      exchange,
+      400,
+      envelope(null, 'Cannot upgrade to a WebSocket while other requests are pending on this connection'),
+    );
   }
 
   /**

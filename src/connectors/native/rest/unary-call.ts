@@ -1,7 +1,7 @@
 import type { UnaryCall } from '../../../transport/grpc/service-calls.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import type { HttpExchange } from '../../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.js';
 
 export interface RestUnaryParts {
   readonly exchange: HttpExchange;

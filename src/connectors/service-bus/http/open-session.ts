@@ -5,23 +5,29 @@ import { isJoinExpected } from '../../../transport/amqp10/connection.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Shared } from '../shared.js';
-import { acceptWebSocket } from './web-sockets.js';
+import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
+import { WebSocketStream } from '../../../transport/web-socket/stream.js';
 
 /** As in Azure, a connection is closed if it has shown no token after this long. Where none is needed, it must have sent something. */
 export const FIRST_TOKEN_MS_MAX = 20_000;
 /** AMQP begins with its name. No method of the management API begins with the same letter. */
 const AMQP_FIRST_BYTE = 0x41;
 const TLS_FIRST_BYTE = 0x16;
+const WEB_SOCKETS = {
+  subprotocols: ['AMQPWSB10', 'amqp'],
+  // Clients send one or a few AMQP frames in a WebSocket message, however large their messages are.
+  messageBytesMax: 8 * 1024 * 1024,
+};
 
 /** Serves AMQP on `stream`, which is the paused socket or the bytes of a WebSocket. */
 type OpenAmqp = (context: SessionContext, shared: Shared, stream: Duplex) => Session;
 
 /** Serves a connection as AMQP or as HTTP, depending on its first byte. */
 export function openSession(given: SessionContext, common: Shared, openAmqp: OpenAmqp): Session {
-  const { socket, bodies, clock, log } = given;
+  const { socket, bodies, clock, log, loginDeadline } = given;
   const keys = common.keys.on(socket);
   const shared = keys === common.keys ? common : { ...common, keys };
-  const deadline = realTime(clock).after(FIRST_TOKEN_MS_MAX, () => socket.destroy());
+  loginDeadline.start(FIRST_TOKEN_MS_MAX);
   let isTrusted = !shared.keys.isTokenRequired;
   let amqp: Session | undefined;
   let http: PeerConnection | undefined;
@@ -30,13 +36,12 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
     logIn: async (credentials) => {
       const client = await given.logIn(credentials);
       isTrusted = true;
-      deadline.cancel();
       return client;
     },
   };
   const serveAmqp = (stream: Duplex): void => void (amqp = openAmqp(context, shared, stream));
   const begin = (head: Buffer): void => {
-    if (isTrusted) deadline.cancel();
+    if (isTrusted) loginDeadline.end();
     if (head[0] === AMQP_FIRST_BYTE) {
       socket.pause().unshift(head);
       serveAmqp(socket);
@@ -51,8 +56,11 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
       http = shared.http.serve(socket, head, {
         shared,
         logIn: context.logIn,
-        upgrade: (exchange) =>
-          acceptWebSocket(exchange, { bodies, clock, hasLoggedIn: () => isTrusted }, serveAmqp),
+        upgrade: (exchange) => {
+          const rules = { ...WEB_SOCKETS, bodies, clock, hasLoggedIn: () => isTrusted };
+          if (!acceptWebSocket(exchange, rules, (webSocket) => serveAmqp(new WebSocketStream(webSocket))))
+            replyUpgradeRequired(exchange, 'This path serves AMQP over WebSockets.');
+        },
       });
   };
   const onFirstBytes = (head: Buffer): void => {
@@ -64,7 +72,7 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
     }
   };
   if (isJoinExpected(socket)) {
-    if (isTrusted) deadline.cancel();
+    if (isTrusted) loginDeadline.end();
     serveAmqp(socket);
   } else socket.once('data', onFirstBytes).resume();
   return {
@@ -75,7 +83,6 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
       else peer.drain();
     },
     destroy: () => {
-      deadline.cancel();
       amqp?.destroy();
       socket.destroy();
     },

@@ -8,31 +8,20 @@ import { GrpcServer } from './server.js';
 import { Http2Connection } from '../http2/connection.js';
 import { HTTP2_LIMITS } from '../http2/limits.js';
 import { looksLikeHttp1, PrefaceReader } from '../http2/preface.js';
-import type { CredentialCheck } from '../../connectors/kit/access/identity.js';
-import type { ClientConnection } from '../net/client-connection.js';
-import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
+import type { CredentialCheck } from '../net/credentials.js';
+import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
-import type { ListenerName } from '../net/consumer-connection.js';
 import type { OversizeCall } from './context.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
-export const GRPC_LIMITS = {
-  /** Open connections. Further ones are closed without a response. */
-  connectionsMax: 10_000,
+const GRPC_LIMITS = {
   /** Bytes of unfinished messages on one connection, besides one message of the largest size. */
   heldBytesMax: 64 * 1024 * 1024,
   /** How often the connections' keep-alive and idle timeouts are checked. */
   tickMs: 1_000,
 } as const;
 
-export interface GrpcListenerOptions {
-  /** Lets traces name its connections. */
-  readonly name?: ListenerName | undefined;
-  readonly host: string;
-  /** Additional ports that serve the same services. */
-  readonly extraPorts?: readonly number[] | undefined;
-  /** 0 picks a free port. */
-  readonly port: number;
+export interface GrpcOptions {
   /**
    * Largest message accepted, in bytes. Should be above the protocol's own limit, so that the protocol answers and not
    * the transport (which says RESOURCE_EXHAUSTED).
@@ -48,7 +37,7 @@ export interface GrpcListenerOptions {
   readonly check?: CredentialCheck<GrpcStatus> | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** Connections begin with a TLS handshake. */
+  /** Says whether a client's certificate names it. */
   readonly tls?: TlsSource | undefined;
   /**
    * Takes over a connection that begins as HTTP/1, e.g. by `server.emit('connection', socket)`, and ends it when the listener
@@ -59,46 +48,21 @@ export interface GrpcListenerOptions {
   readonly plain?: PlainRequests;
 }
 
-/** A port that serves gRPC over HTTP/2 with prior knowledge. */
-export interface GrpcListener {
-  /** Add services before `listen`. */
-  readonly server: GrpcServer;
-  /** Binds; resolves with the port. Rejects when the address is taken. */
-  listen(): Promise<number>;
-  /** Serves a socket that was accepted and decrypted elsewhere: by a listener in front of this one, or by another node. */
-  accept(socket: Socket): void;
-  /**
-   * Stops accepting connections and calls, lets running calls finish, and closes what is left after `graceMs`. A
-   * connector must end its long-lived streams itself, or they last for the whole grace period.
-   */
-  drain(graceMs: number): Promise<void>;
-  /** Closes all connections immediately. Idempotent. */
-  stop(): Promise<void>;
-  /** Open connections. */
-  connections(): number;
-  list(protocol: string): Iterable<ClientConnection>;
-}
-
-/**
- * Creates a gRPC listener. Invalid HTTP/2 ends only the connection that sent it. Clients may send keep-alive pings at
- * any rate within the limit on control frames (the native API allows one every 5 s).
- */
-export function createGrpcListener(options: GrpcListenerOptions): GrpcListener {
-  return new Listener(options);
-}
-
 const REFUSE_HTTP1 =
   'HTTP/1.1 505 HTTP Version Not Supported\r\nConnection: close\r\nContent-Length: 0\r\n\r\n';
 
-class Listener implements GrpcListener {
+/**
+ * Serves gRPC over HTTP/2 with prior knowledge, on sockets that a listener has accepted. Invalid HTTP/2 ends only the connection that sent
+ * it. Clients may send keep-alive pings at any rate within the limit on control frames.
+ */
+export class GrpcConnections {
   readonly server: GrpcServer;
-  readonly #options: GrpcListenerOptions;
-  readonly #tcp: TcpListener;
+  readonly #options: GrpcOptions;
   /** Each socket's connection. It is undefined until the first bytes have identified the protocol. */
   readonly #sockets = new Map<Socket, Http2Connection | 'http1' | undefined>();
   #ticks: Timer | undefined;
 
-  constructor(options: GrpcListenerOptions) {
+  constructor(options: GrpcOptions) {
     const clock = realTime(options.clock);
     this.#options = { ...options, clock };
     const { maxReceiveBytes, log, plain, check, bodies = new BodyBudget(Infinity, clock) } = options;
@@ -114,53 +78,18 @@ class Listener implements GrpcListener {
       log,
       plain,
     });
-    const { host, port, tls } = options;
-    const protocols = options.http1 === undefined ? ['h2'] : ['h2', 'http/1.1'];
-    this.#tcp = new TcpListener({
-      name: options.name,
-      host,
-      port,
-      extraPorts: options.extraPorts,
-      connectionsMax: GRPC_LIMITS.connectionsMax,
-      keepAlive: true,
-      clock,
-      log,
-      tls: tls === undefined ? undefined : { source: tls, protocols },
-      accept: (socket) => this.#open(socket),
-    });
   }
 
-  async listen(): Promise<number> {
-    const port = await this.#tcp.start();
-    this.#tickLater();
-    return port;
-  }
-
-  accept(socket: Socket): void {
-    this.#tcp.serve(socket);
-  }
-
-  connections(): number {
-    return this.#tcp.connections;
-  }
-
-  list(protocol: string): Iterable<ClientConnection> {
-    return this.#tcp.list(protocol);
-  }
-
-  async drain(graceMs: number): Promise<void> {
-    await this.#tcp.drain(graceMs);
-    await this.#tcp.stop();
-    this.#ticks?.cancel();
-  }
-
-  async stop(): Promise<void> {
+  /** Closes the connections that are left, which cancels their calls. Idempotent. */
+  stop(): void {
     this.#ticks?.cancel();
     this.server.stop();
-    await this.#tcp.stop();
+    for (const socket of this.#sockets.keys()) socket.destroy();
   }
 
-  #open(socket: Socket): PeerConnection {
+  /** A drain lets running calls finish, so a connector must end its long-lived streams itself. */
+  serve(socket: Socket): PeerConnection {
+    if (this.#ticks === undefined) this.#tickLater();
     this.#sockets.set(socket, undefined);
     // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);

@@ -1,20 +1,12 @@
 import { CaptureStore } from './sns/capture/capture-store.js';
-import type { Socket } from 'node:net';
 import type { Timer } from '../../base/clock.js';
 import type { Placement } from '../../core/ports/placement.js';
 import { browserGuard } from '../../transport/browser-guard/guard.js';
-import type { ClientConnection } from '../../transport/net/client-connection.js';
-import type {
-  Address,
-  ConnectorContext,
-  ConnectorStatus,
-  ListeningConnector,
-  SavedResources,
-} from '../kit/connector.js';
+import type { ConnectorStatus, SavedResources } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
 import { inOrder } from '../../transport/http/head-step.js';
-import type { HttpExchange } from '../../transport/http/http-listener.js';
-import { DEFAULT_HTTP_LIMITS, HttpListener } from '../../transport/http/http-listener.js';
+import type { HttpExchange } from '../../transport/http1/exchange.js';
+import { DEFAULT_HTTP_LIMITS } from '../../transport/http1/limits.js';
 import { withOperations, type ConnectorResources } from '../kit/resources/resources.js';
 import { Authentication } from './access/authentication.js';
 import { kindOfAwsGet } from './requests/browser-links.js';
@@ -50,35 +42,34 @@ import type { OwnPlace } from './urls.js';
 import { Signing } from './webhooks/signing.js';
 import { Webhooks } from './webhooks/webhooks.js';
 import { withAwsRouteEnds } from './declared/route-ends.js';
-
-/** The name of the connector and of its listener. */
-const NAME = 'aws';
+import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
+import { Http1Server } from '../../transport/http1/server.js';
 
 /** SQS and SNS on one port. */
-export class AwsConnector implements ListeningConnector {
-  readonly name = NAME;
+export class AwsServer implements ProtocolServer<Http1Server> {
   readonly hooks = AWS_HOOKS;
   readonly #services: AwsServices;
   /** For work that has no request to take a region from. */
   readonly #ownServices: AwsServices;
-  readonly #listener: HttpListener;
+  readonly shared: Http1Server;
+  readonly #ports: ServerContext['ports'];
   readonly #endpoint: AwsEndpoint;
   readonly #tokens: TokenSweeper;
   readonly #adminPublisher: AdminPublisher;
   /** Undefined without an endpoint for other services. */
   readonly #loadOtherServices: (() => Promise<OtherServices>) | undefined;
   #otherServices: OtherServices | undefined;
-  #address: Address | undefined;
+  #isLeader = false;
   #keyTimer: Timer | undefined;
   #unwatchQueues: (() => void) | undefined;
   #ending = false;
 
-  constructor(context: ConnectorContext, config: AwsConfig, triggers?: Triggers) {
+  constructor(context: ServerContext, config: AwsConfig, triggers?: Triggers) {
     const { ownBroker: broker, placement, clients, clock, ids, log, tls } = context;
     const queues = new QueueRegistry(broker);
     const place = (): OwnPlace => ({
       config,
-      port: this.#address?.port ?? config.port,
+      port: context.ports.addresses[0]?.port ?? config.port,
       secure: tls !== undefined && !tls.allowPlain,
     });
     const signing = new Signing(broker, clock, ids);
@@ -117,11 +108,12 @@ export class AwsConnector implements ListeningConnector {
           this.#ownServices,
           context.lifetime?.init,
         );
-    this.#listener = this.#createListener(context, config);
+    this.#ports = context.ports;
+    this.shared = this.#createHttpServer(context, config);
   }
 
-  #createListener(context: ConnectorContext, config: AwsConfig): HttpListener {
-    const { host, clock, log, tls } = context;
+  #createHttpServer(context: ServerContext, config: AwsConfig): Http1Server {
+    const { clock, log } = context;
     const guard = inOrder<HttpExchange>(browserGuard(context, { kindOfGet: kindOfAwsGet }), (exchange) => {
       this.#otherServices?.head(exchange);
       return undefined;
@@ -129,20 +121,10 @@ export class AwsConnector implements ListeningConnector {
     const localStack = config.localstackEnable
       ? new LocalStack(context, config, () => this.#otherServices)
       : undefined;
-    return new HttpListener({
-      name: { listener: NAME, node: context.placement?.node },
-      host,
-      port: config.port,
-      extraPorts: config.extraPorts.match(/\d+/g)?.map(Number),
-      connectionsSetting: 'CONNECTORS_AWS_CONNECTIONS_MAX',
-      limits: {
-        ...DEFAULT_HTTP_LIMITS,
-        connectionsMax: config.connectionsMax,
-        bodyBytesMax: config.bodyBytesMax,
-      },
+    return new Http1Server({
+      limits: { ...DEFAULT_HTTP_LIMITS, bodyBytesMax: config.bodyBytesMax },
       clock,
       log,
-      tls,
       bodies: context.bodies,
       head: inOrder<HttpExchange>(
         localStack ? inOrder(guard, (request) => localStack.head(request)) : guard,
@@ -154,25 +136,14 @@ export class AwsConnector implements ListeningConnector {
     });
   }
 
-  async start(): Promise<readonly Address[]> {
-    if (this.#address === undefined) {
-      const { placement, topics } = this.#services;
-      topics.start();
-      this.#unwatchQueues ??= this.#forgetDeletedQueues();
-      this.#adminPublisher.start();
-      await this.#services.lazy.start();
-      await (placement === undefined ? this.#declare() : this.#join(placement));
-      this.#otherServices ??= await this.#loadOtherServices?.();
-      const { host, port } = await this.#listener.start();
-      this.#address = { name: NAME, host, port };
-      if (placement === undefined) await this.#beginWork();
-    }
-    return [this.#address];
-  }
-
-  async lead(): Promise<void> {
-    await this.#declare();
-    if (!this.#ending) await this.#beginWork();
+  async start(): Promise<void> {
+    const { placement, topics, lazy } = this.#services;
+    topics.start();
+    this.#unwatchQueues ??= this.#forgetDeletedQueues();
+    this.#adminPublisher.start();
+    await lazy.start();
+    if (placement !== undefined) await this.#join(placement);
+    this.#otherServices ??= await this.#loadOtherServices?.();
   }
 
   /** A queue may be deleted through any node or API. Returns the function that stops watching. */
@@ -193,18 +164,24 @@ export class AwsConnector implements ListeningConnector {
   }
 
   /** Creates the declared resources, which must exist before the first request. */
-  async #declare(): Promise<void> {
+  async declare(): Promise<void> {
     const { signing, config, placement } = this.#services;
     // In a cluster, the other nodes need the key to exist. A single node creates it for its first publish.
     if (config.signQueueDeliveries && placement !== undefined) await signing.ready();
-    await applyDeclarations(await this.loadResources(), declarationsOf(config).beforeListening);
+    const { beforeListening, afterListening } = declarationsOf(config);
+    await applyDeclarations(await this.loadResources(), [
+      ...beforeListening,
+      ...(this.#isLeader ? afterListening : []),
+    ]);
   }
 
   /**
    * Starts the background work. It runs after the listener has started, because endpoints confirm subscriptions through
    * the listener.
    */
-  async #beginWork(): Promise<void> {
+  async lead(): Promise<void> {
+    if (this.#ending) return;
+    this.#isLeader = true;
     const { moveTasks, webhooks, replays, signing, config } = this.#services;
     moveTasks.start();
     webhooks.start();
@@ -216,16 +193,11 @@ export class AwsConnector implements ListeningConnector {
     if (config.signQueueDeliveries) this.#keyTimer = signing.prepare();
   }
 
-  admit(_listener: string, socket: Socket): void {
-    this.#listener.admit(socket);
-  }
-
   async drain(graceMs: number): Promise<void> {
     this.#ending = true;
     this.#endpoint.endPolls();
     const { moveTasks, webhooks, replays } = this.#services;
     await Promise.all([
-      this.#listener.drain(graceMs),
       this.#otherServices?.drain(graceMs),
       this.#endpoint.routing?.drain(graceMs),
       moveTasks.stop(),
@@ -244,7 +216,6 @@ export class AwsConnector implements ListeningConnector {
     this.#adminPublisher.stop();
     this.#keyTimer?.cancel();
     this.#unwatchQueues?.();
-    await this.#listener.stop();
     await this.#otherServices?.stop();
     const { moveTasks, webhooks, replays, topics } = this.#services;
     await Promise.all([
@@ -284,11 +255,6 @@ export class AwsConnector implements ListeningConnector {
     return config.captureDeliveries ? captures : undefined;
   }
 
-  async declare(): Promise<void> {
-    const { beforeListening, afterListening } = declarationsOf(this.#services.config);
-    await applyDeclarations(await this.loadResources(), [...beforeListening, ...afterListening]);
-  }
-
   saveResources(): SavedResources {
     return saveResources(this.#services);
   }
@@ -301,10 +267,6 @@ export class AwsConnector implements ListeningConnector {
     await Promise.all([webhooks.restart(), this.#services.lazy.clear()]);
   }
 
-  connections(): Iterable<ClientConnection> {
-    return this.#listener.list(NAME);
-  }
-
   takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
     const { published } = this.#services.counters;
     const counts = [...published].map(([id, count]) => ({ kind: 'sns-topic', id, count }));
@@ -312,15 +274,14 @@ export class AwsConnector implements ListeningConnector {
     return [...counts, ...this.#services.lazy.takePublishCounts()];
   }
 
-  status(): ConnectorStatus {
+  status(): Omit<ConnectorStatus, 'connections'> {
     const { faults, fanOutDropped, fanOutDeadLettered, fanOutFiltered } = this.#services.counters;
     const { posts, retries, deadLettered, dropped } = this.#services.webhooks.counters;
     return {
-      connections: this.#listener.connections,
       counters: {
-        requests: this.#listener.requests,
-        bad_requests: this.#listener.badRequests,
-        refused_connections: this.#listener.refusedConnections,
+        requests: this.shared.requests,
+        bad_requests: this.shared.badRequests,
+        refused_connections: this.#ports.refusedConnections,
         faults,
         waiting_receives: this.#endpoint.polls,
         fan_out_dropped: fanOutDropped,

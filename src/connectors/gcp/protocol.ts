@@ -1,17 +1,8 @@
-import type { Socket } from 'node:net';
 import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { ClientConnection } from '../../transport/net/client-connection.js';
-import type {
-  Address,
-  ConnectorContext,
-  ConnectorStatus,
-  ListeningConnector,
-  MetricFamily,
-  SavedResources,
-} from '../kit/connector.js';
+import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
-import { createGrpcListener, type GrpcListener } from '../../transport/grpc/listener.js';
+import { GrpcConnections } from '../../transport/grpc/connections.js';
 import { reflectedFiles, reflectionHandlers, reflectionService } from '../../transport/grpc/reflection.js';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
 import { clientHandlers } from '../kit/hosting/client-handlers.js';
@@ -61,28 +52,36 @@ import { HOT_CODECS } from './wire/hot-codecs.js';
 import { gcpHooks } from './hooks.js';
 import { declaresNameTwice } from './names/shared-names.js';
 import { Projects } from './names/projects.js';
+import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
+import { flowingSession } from '../kit/hosting/sessions.js';
 
-export { gcpConfigSchema, type GcpConfig } from './config.js';
-
-/**
- * Creates the Pub/Sub connector from a recovered broker. The fan-out of all topics is set here
- * instead of in `start`, so that what other connectors append in between reaches the subscriptions.
- */
-export function createGcpConnector(
-  context: ConnectorContext,
+export function loadProtocol(
   config: GcpConfig,
-  withReflection = false,
-  hasNamespaces = false,
-): ListeningConnector {
+  withReflection: boolean,
+  hasNamespaces: boolean,
+): HostedProtocol<GrpcConnections> {
+  return {
+    createServer: (context) => createServer(context, config, withReflection, hasNamespaces),
+    sessionsOf: (_listener, grpc) => (context) => flowingSession(context, () => grpc.serve(context.socket)),
+  };
+}
+
+/** The fan-out of all topics is set here instead of in `start`, so that what other connectors append in between reaches the subscriptions. */
+function createServer(
+  context: ServerContext,
+  config: GcpConfig,
+  withReflection: boolean,
+  hasNamespaces: boolean,
+): GcpServer {
   const needsNamespaces = !hasNamespaces && declaresNameTwice(config);
   if (needsNamespaces)
     context.log.info(
       'Two Pub/Sub projects declare the same name, so all projects are kept apart, with channel names such as gcp.@project/topic',
     );
-  return new GcpConnector(context, config, withReflection, hasNamespaces || needsNamespaces);
+  return new GcpServer(context, config, withReflection, hasNamespaces || needsNamespaces);
 }
 
-function createServices(context: ConnectorContext, config: GcpConfig, hasNamespaces: boolean): GcpServices {
+function createServices(context: ServerContext, config: GcpConfig, hasNamespaces: boolean): GcpServices {
   const { ownBroker: broker, clock, ids, log, placement } = context;
   const projects = new Projects(broker.registry, hasNamespaces ? config.defaultProject : undefined);
   const catalog = new Catalog(broker, projects);
@@ -108,34 +107,30 @@ function createServices(context: ConnectorContext, config: GcpConfig, hasNamespa
   };
 }
 
-class GcpConnector implements ListeningConnector {
-  readonly name = 'gcp';
+class GcpServer implements ProtocolServer<GrpcConnections> {
   readonly hooks: CoreHooks;
-  readonly #context: ConnectorContext;
+  readonly #context: ServerContext;
   readonly #services: GcpServices;
   readonly #features: Features;
-  readonly #advertisedEndpoint: string;
-  readonly #listener: GrpcListener;
+  readonly shared: GrpcConnections;
   readonly #served: (RestService & { readonly definition: ServiceDefinition })[] = [];
   readonly #rest: RestServer;
   readonly #routed: RoutedCalls;
   readonly #cleanup: Cleanup;
   /** A function for each open reflection stream that ends it. */
   readonly #reflections = new Set<() => void>();
-  #addresses: Promise<readonly Address[]> | undefined;
   #unwatch: (() => void) | undefined;
 
-  constructor(context: ConnectorContext, config: GcpConfig, withReflection: boolean, hasNamespaces: boolean) {
+  constructor(context: ServerContext, config: GcpConfig, withReflection: boolean, hasNamespaces: boolean) {
     this.#context = context;
-    this.#advertisedEndpoint = config.advertisedEndpoint;
-    const { clock, log, host, tls, bodies } = context;
+    const { clock, log, tls, bodies } = context;
     const check = credentialCheck(context.identity, statusOf);
     this.#services = createServices(context, config, hasNamespaces);
     this.#features = new Features(this.#services, log);
     this.#cleanup = new Cleanup(this.#services);
     this.#routed = new RoutedCalls({
       context,
-      name: this.name,
+      name: 'gcp',
       refusal: statusOf,
       reopen: STREAM_CLOSED.status,
     });
@@ -167,11 +162,7 @@ class GcpConnector implements ListeningConnector {
       clock,
       log,
     });
-    this.#listener = createGrpcListener({
-      name: { listener: this.name, node: context.placement?.node },
-      host,
-      port: config.port,
-      extraPorts: config.extraPorts.match(/\d+/g)?.map(Number),
+    this.shared = new GrpcConnections({
       maxReceiveBytes: config.maxMessageBytes + GCP_LIMITS.receiveMarginBytes,
       sizeSetting: 'CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES',
       onOversize: ({ path, shown, error, beginning }) =>
@@ -186,8 +177,7 @@ class GcpConnector implements ListeningConnector {
       plain: this.#rest.plain,
       http1: (socket) => this.#rest.serve(socket, peerNameOf(socket, tls)),
     });
-    for (const { definition, handlers } of this.#served)
-      this.#listener.server.addService(definition, handlers);
+    for (const { definition, handlers } of this.#served) this.shared.server.addService(definition, handlers);
     if (withReflection) this.#reflect();
   }
 
@@ -228,7 +218,7 @@ class GcpConnector implements ListeningConnector {
       this.#reflections.add(end);
       return () => this.#reflections.delete(end);
     });
-    this.#listener.server.addService(reflectionService, handlers, 'all');
+    this.shared.server.addService(reflectionService, handlers, 'all');
   }
 
   #servicesOfCaller(client: ProtocolClient): GcpServices {
@@ -242,27 +232,17 @@ class GcpConnector implements ListeningConnector {
     return { ...this.#services, broker: client.broker, brokerWithFaults: client.broker, client };
   }
 
-  start(): Promise<readonly Address[]> {
-    this.#addresses ??= this.#listen();
-    return this.#addresses;
-  }
-
   async declare(): Promise<void> {
     await this.#features.declareSchemas(this.#services);
     await applyDeclarations(await this.loadResources(), declarationsOf(this.#services.config));
   }
 
   async lead(): Promise<void> {
-    await this.declare();
     this.#cleanup.lead();
+    if (this.#services.placement === undefined) this.#beginWork();
   }
 
-  admit(_listener: string, socket: Socket): void {
-    this.#listener.accept(socket);
-  }
-
-  async drain(graceMs: number): Promise<void> {
-    const drained = this.#listener.drain(graceMs);
+  async drain(graceMs: number, closed: Promise<unknown>): Promise<void> {
     const pushed = this.#features.drain(graceMs);
     this.#rest.drain();
     for (const end of this.#reflections) end();
@@ -270,7 +250,7 @@ class GcpConnector implements ListeningConnector {
     // reconnect at once.
     this.#services.subscriptions.endWaits();
     this.#routed.drain();
-    await Promise.all([drained, pushed]);
+    await Promise.all([closed.then(() => this.shared.stop()), pushed]);
   }
 
   async stop(): Promise<void> {
@@ -281,7 +261,7 @@ class GcpConnector implements ListeningConnector {
     this.#services.subscriptions.stop();
     await this.#features.stop();
     this.#services.catalog.close();
-    await this.#listener.stop();
+    this.shared.stop();
   }
 
   async loadResources(): Promise<ConnectorResources> {
@@ -299,14 +279,9 @@ class GcpConnector implements ListeningConnector {
     this.#cleanup.renew();
   }
 
-  connections(): Iterable<ClientConnection> {
-    return this.#listener.list(this.name);
-  }
-
-  status(): ConnectorStatus {
+  status(): Omit<ConnectorStatus, 'connections'> {
     const { counters, catalog, subscriptions } = this.#services;
     return {
-      connections: this.#listener.connections(),
       counters: {
         calls_total: counters.calls,
         rest_requests_total: this.#rest.requests,
@@ -363,9 +338,8 @@ class GcpConnector implements ListeningConnector {
     ];
   }
 
-  async #listen(): Promise<readonly Address[]> {
+  async start(): Promise<void> {
     const { placement, messageIds, subscriptions } = this.#services;
-    if (placement === undefined) await this.lead();
     this.#unwatch = placement?.watch(() => {
       subscriptions.placed(placement);
       this.#features.placed();
@@ -375,15 +349,13 @@ class GcpConnector implements ListeningConnector {
     // Reserve ids now, because the dead-letter router is synchronous and cannot wait for them.
     messageIds.prepare?.();
     await this.#routed.start();
-    const port = await this.#listener.listen();
+    if (placement !== undefined) this.#beginWork();
+  }
+
+  /** On a single node this waits for the declarations, which may change where messages are pushed. */
+  #beginWork(): void {
     this.#cleanup.start();
     this.#features.start();
-    const { host, log } = this.#context;
-    // Tools that wait for Google's emulator look for these words.
-    log.info(`Server started, listening on ${port}`, {
-      endpoint: this.#advertisedEndpoint === '' ? `${host}:${port}` : this.#advertisedEndpoint,
-    });
-    return [{ name: this.name, host, port }];
   }
 }
 

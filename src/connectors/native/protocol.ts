@@ -1,18 +1,13 @@
-import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { within } from '../../base/within.js';
-import type { ClientConnection } from '../../transport/net/client-connection.js';
-import type { Address, ConnectorContext, ConnectorStatus, ListeningConnector } from '../kit/connector.js';
+import type { ConnectorStatus } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
-import { createGrpcListener, type GrpcListener } from '../../transport/grpc/listener.js';
+import { GrpcConnections } from '../../transport/grpc/connections.js';
 import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
 import { applyDeclarations } from '../kit/resources/declarations.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import type { CloudEventsConfig } from './cloud-events/config.js';
-import { listenOrYield } from '../../transport/net/listener-plan.js';
-import type { TcpListener } from '../../transport/net/tcp-listener.js';
 import { AMQP10_LISTENER, type Amqp10Config } from './amqp10/config.js';
-import { amqp10Listener } from './amqp10/listener.js';
 import type { NativeRouting } from './cluster/routing.js';
 import type { DeclaredChannels, NativeConfig } from './config.js';
 import { nativeStatus } from './errors.js';
@@ -28,9 +23,8 @@ import { newCounters, type NativeService, type SubscribeToStore } from './servic
 import { Sessions } from './sessions.js';
 import { reportUnread } from '../kit/refusals/unread-sends.js';
 import { cutSend } from './refused-sends.js';
-
-export { nativeConfigSchema, type NativeConfig } from './config.js';
-export { restConfigSchema, type RestConfig } from './rest/config.js';
+import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
+import { flowingSession } from '../kit/hosting/sessions.js';
 
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
 const ENVELOPE_BYTES = 64 * 1024;
@@ -47,45 +41,48 @@ const HOOKS: CoreHooks = {
 type RestPort = RestConfig & { readonly cloudEvents?: CloudEventsConfig };
 
 /** The declared channels, and the settings of AMQP 1.0. */
-type OtherSettings = DeclaredChannels & { readonly amqp10?: Amqp10Config };
+type OtherSettings = DeclaredChannels & { readonly amqp10: Amqp10Config };
 
 /** The native API: gRPC (service `kubemq.kubemq` of `wire/kubemq.proto`), and REST with WebSockets; each when it is enabled. */
-export function createNativeConnector(
-  context: ConnectorContext,
+export function loadProtocol(
   config: NativeConfig,
-  rest?: RestPort,
-  declared: OtherSettings = { queues: [], logs: [] },
-): ListeningConnector {
-  return new NativeConnector(context, config, rest, declared);
+  rest: RestPort,
+  declared: OtherSettings,
+): HostedProtocol<Endpoints> {
+  return {
+    createServer: (context) => new NativeServer(context, config, rest, declared),
+    sessionsOf(listener, endpoints) {
+      const load = endpoints.get(listener);
+      if (load === undefined) throw new Error(`The native API has no listener ${listener}`);
+      return load();
+    },
+  };
 }
 
-class NativeConnector implements ListeningConnector {
-  readonly name = 'native';
+/** Sets up what serves a listener, by the listener's name. */
+type Endpoints = Map<string, () => OpenSession | Promise<OpenSession>>;
+
+class NativeServer implements ProtocolServer<Endpoints> {
+  readonly shared: Endpoints = new Map();
   readonly hooks = HOOKS;
-  readonly #context: ConnectorContext;
+  readonly #context: ServerContext;
   readonly #config: NativeConfig;
-  readonly #restConfig: RestPort | undefined;
+  readonly #restConfig: RestPort;
   readonly #declared: OtherSettings;
   readonly #sessions = new Sessions();
   readonly #counters = newCounters();
-  #grpc: GrpcListener | undefined;
+  #grpc: GrpcConnections | undefined;
   #rest: RestApi | undefined;
-  #amqp10: TcpListener | undefined;
   #routing: NativeRouting | undefined;
 
-  constructor(
-    context: ConnectorContext,
-    config: NativeConfig,
-    rest: RestPort | undefined,
-    declared: OtherSettings,
-  ) {
+  constructor(context: ServerContext, config: NativeConfig, rest: RestPort, declared: OtherSettings) {
     this.#context = context;
     this.#config = config;
     this.#restConfig = rest;
     this.#declared = declared;
   }
 
-  async start(): Promise<readonly Address[]> {
+  async start(): Promise<void> {
     const { ownBroker: broker, placement, clients, identity, clock, ids, log, tls, version } = this.#context;
     const service = {
       client: clients.clientOf(ANONYMOUS),
@@ -105,7 +102,7 @@ class NativeConnector implements ListeningConnector {
       prefixOf: this.#context.prefixOf,
       hostName: hostname(),
       version,
-      startedAt: clock.now(),
+      startedAt: this.#context.ports.startedAt,
     };
     const groups = new GroupReaders(broker);
     const here: SubscribeToStore = (own, call) => new StoreSubscriber(own, groups, call).start();
@@ -120,31 +117,23 @@ class NativeConnector implements ListeningConnector {
     }
     const apiFor = (config: { readonly subBuffSize: number }): NativeApi =>
       this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
-    if (placement === undefined) await this.lead();
-    const addresses: Address[] = [];
-    if (this.#config.enable) addresses.push(await this.#startGrpc(apiFor(this.#config)));
-    const rest = this.#restConfig;
-    if (rest?.enable === true) addresses.push(await this.#startRest(apiFor(rest), rest));
-    const { amqp10 } = this.#declared;
-    if (amqp10?.enable === true)
-      addresses.push(...(await this.#startAmqp10(amqp10, serviceFor(this.#config), apiFor(this.#config))));
-    return addresses;
+    const api = apiFor(this.#config);
+    this.shared.set('native-grpc', () => this.#serveGrpc(api));
+    this.shared.set('native-rest', () => this.#serveRest(apiFor(this.#restConfig), this.#restConfig));
+    this.shared.set(AMQP10_LISTENER, async () =>
+      (await import('./amqp10/dialect.js')).sessionOpener({
+        service: serviceFor(this.#config),
+        api,
+        config: this.#declared.amqp10,
+        tls,
+        identity,
+      }),
+    );
   }
 
-  async #startAmqp10(config: Amqp10Config, service: NativeService, api: NativeApi): Promise<Address[]> {
-    const { host, log, planOf } = this.#context;
-    this.#amqp10 = amqp10Listener(this.#context, config, { service, api });
-    const plan = planOf?.(AMQP10_LISTENER);
-    const port = plan && (await listenOrYield(this.#amqp10, plan, log));
-    return port === undefined ? [] : [{ name: AMQP10_LISTENER, host, port }];
-  }
-
-  async #startGrpc(api: NativeApi): Promise<Address> {
-    const { clock, log, host, tls, bodies, identity } = this.#context;
-    const listener = createGrpcListener({
-      name: { listener: 'native-grpc', node: this.#context.placement?.node },
-      host,
-      port: this.#config.port,
+  #serveGrpc(api: NativeApi): OpenSession {
+    const { clock, log, tls, bodies, identity } = this.#context;
+    const grpc = new GrpcConnections({
       maxReceiveBytes: this.#config.bodyLimit + ENVELOPE_BYTES,
       sizeSetting: 'GRPC_BODY_LIMIT',
       onOversize: ({ path, shown, error, beginning }) =>
@@ -157,16 +146,15 @@ class NativeConnector implements ListeningConnector {
       log,
       tls,
     });
-    addNativeApi(listener.server, api, this.#sessions);
-    this.#grpc = listener;
-    return { name: 'native-grpc', host, port: await listener.listen() };
+    addNativeApi(grpc.server, api, this.#sessions);
+    this.#grpc = grpc;
+    return (context) => flowingSession(context, () => grpc.serve(context.socket));
   }
 
-  async #startRest(api: NativeApi, config: RestPort): Promise<Address> {
+  #serveRest(api: NativeApi, config: RestPort): OpenSession {
     const { ownBroker: broker, clock, log, host, tls, version, bodies, identity } = this.#context;
     const announced = (): Promise<void> | undefined => broker.live.announced();
-    this.#rest = new RestApi({
-      name: { listener: 'native-rest', node: this.#context.placement?.node },
+    const rest = new RestApi({
       api,
       announced,
       onUnread: (operation, shown, error) =>
@@ -184,26 +172,22 @@ class NativeConnector implements ListeningConnector {
       hostName: hostname(),
       version,
     });
-    return { name: 'native-rest', host, port: await this.#rest.start() };
+    this.#rest = rest;
+    return (context) => flowingSession(context, () => rest.serve(context.socket));
   }
 
-  admit(listener: string, socket: Socket): void {
-    if (listener === 'native-grpc' && this.#grpc !== undefined) this.#grpc.accept(socket);
-    else if (listener === 'native-rest' && this.#rest !== undefined) this.#rest.admit(socket);
-    else if (listener === AMQP10_LISTENER && this.#amqp10 !== undefined) this.#amqp10.admit(socket);
-    else socket.destroy();
-  }
-
-  async drain(graceMs: number): Promise<void> {
+  async drain(_graceMs: number, closed: Promise<unknown>): Promise<void> {
     this.#sessions.drain();
     this.#routing?.calls.drain();
-    await Promise.all([this.#grpc?.drain(graceMs), this.#rest?.drain(graceMs), this.#amqp10?.drain(graceMs)]);
+    await closed;
+    this.#grpc?.stop();
     await this.#idle();
   }
 
   async stop(): Promise<void> {
     this.#routing?.calls.stop();
-    await Promise.all([this.#grpc?.stop(), this.#rest?.stop(), this.#amqp10?.stop()]);
+    this.#grpc?.stop();
+    this.#rest?.stop();
     await this.#idle();
   }
 
@@ -217,10 +201,6 @@ class NativeConnector implements ListeningConnector {
     return runningResources({ broker, clock, prefixOf });
   }
 
-  lead(): Promise<void> {
-    return this.declare();
-  }
-
   async declare(): Promise<void> {
     const declarations = declarationsOf(this.#declared, this.#context.prefixOf);
     await applyDeclarations(await this.loadResources(), declarations);
@@ -230,18 +210,8 @@ class NativeConnector implements ListeningConnector {
     // The core holds all its messages.
   }
 
-  *connections(): Iterable<ClientConnection> {
-    yield* this.#grpc?.list('native-grpc') ?? [];
-    yield* this.#rest?.list('native-rest') ?? [];
-    yield* this.#amqp10?.list(AMQP10_LISTENER) ?? [];
-  }
-
-  status(): ConnectorStatus {
+  status(): Omit<ConnectorStatus, 'connections'> {
     return {
-      connections:
-        (this.#grpc?.connections() ?? 0) +
-        (this.#rest?.connections() ?? 0) +
-        (this.#amqp10?.connections ?? 0),
       counters: { ...this.#counters, open_streams: this.#sessions.count },
       gauges: ['open_streams'],
     };

@@ -1,0 +1,48 @@
+import type { HostedProtocol, OpenSession, PortContext } from '../kit/hosting/protocol.js';
+import { flowingSession } from '../kit/hosting/sessions.js';
+import { AMQP10_LISTENER } from './amqp10/descriptor.js';
+import { withInitialUser, type AmqpConfig } from './config.js';
+import { AmqpConnection } from './connection/connection.js';
+import type { ConnectionContext } from './connection/context.js';
+import { AmqpServer, type AmqpShared } from './server.js';
+import type { StompConfig } from './stomp/config.js';
+
+/** Room for method and header frames in a WebSocket message that holds one whole publish. */
+const FRAMES_BYTES = 256 * 1024;
+
+export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProtocol<AmqpShared> {
+  return {
+    createServer: (context) => new AmqpServer(context, withInitialUser(config)),
+    async sessionsOf(listener, shared, port): Promise<OpenSession> {
+      const { amqp } = shared;
+      if (listener.startsWith('stomp'))
+        return (await import('./stomp/sessions.js')).stompSessions(listener, { amqp, config: stomp }, port);
+      if (listener === 'amqp-websocket') return webSockets(amqp, port);
+      if (listener === 'amqp-management') {
+        const api = await shared.loadManagement();
+        return (context) => flowingSession(context, () => api.serve(context.socket));
+      }
+      if (listener === AMQP10_LISTENER) {
+        const { serveRabbitMq } = await import('./amqp10/dialect.js');
+        return (context) => serveRabbitMq(amqp, context);
+      }
+      return (context) => flowingSession(context, () => new AmqpConnection(amqp, context.socket, context));
+    },
+  };
+}
+
+async function webSockets(amqp: ConnectionContext, port: PortContext): Promise<OpenSession> {
+  const { webSocketSessions } = await import('../kit/hosting/web-socket-sessions.js');
+  return webSocketSessions(port, {
+    subprotocols: ['amqp'],
+    messageBytesMax: amqp.config.maxMessageSize + FRAMES_BYTES,
+    hint: 'AMQP over WebSocket',
+    open(context, stream) {
+      const connection = new AmqpConnection(amqp, stream, context);
+      return {
+        session: flowingSession(context, () => connection),
+        hasLoggedIn: () => connection.hasLoggedIn,
+      };
+    },
+  });
+}

@@ -1,0 +1,223 @@
+import type { ClientConnection } from '../../transport/net/client-connection.js';
+import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
+import type { CoreHooks } from '../kit/core-hooks.js';
+import type { ConnectorResources } from '../kit/resources/resources.js';
+import { ConnectorAccess } from './access/connector-access.js';
+import { Limits } from './access/limits.js';
+import type { Occupant } from './access/limits.js';
+import { LocalAccess } from './access/local-access.js';
+import { DirectReplies } from './channel/direct-replies.js';
+import type { AmqpConfig } from './config.js';
+import type { AmqpCounters, ConnectionContext } from './connection/context.js';
+import { PublishScheduler } from './connection/publish-scheduler.js';
+import { QueueChannelMapping } from './mapping/queue-channel.js';
+import { clientConnections } from './connection/client-connections.js';
+import { RunningShovels } from './shovels/running.js';
+import { resourceKey } from './topology/records.js';
+import { saveTopology } from './topology/saved-topology.js';
+import { Topology } from './topology/topology.js';
+import { DelayQueues } from './delays/delay-queues.js';
+import { amqpHooks } from './hooks.js';
+import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
+import type { ApiConnections } from '../../transport/api/listener.js';
+
+/** What the sessions of all AMQP and STOMP listeners share. */
+export interface AmqpShared {
+  readonly amqp: ConnectionContext;
+  loadManagement(): Promise<ApiConnections>;
+}
+
+/** AMQP 0-9-1 in RabbitMQ's dialect, over TCP, TLS and WebSocket, with the management API. */
+export class AmqpServer implements ProtocolServer<AmqpShared> {
+  readonly hooks: CoreHooks;
+  readonly #context: ServerContext;
+  readonly #shared: ConnectionContext;
+  readonly #local: LocalAccess;
+  readonly shared: AmqpShared;
+  #management: ApiConnections | undefined;
+  readonly #counters: AmqpCounters = {
+    published_messages_total: 0,
+    returned_messages_total: 0,
+    settled_deliveries_total: 0,
+    refused_commands_total: 0,
+  };
+  readonly #working = new Set<Promise<void>>();
+  readonly #delays: DelayQueues;
+  #connectionIds = 0;
+
+  constructor(context: ServerContext, config: AmqpConfig) {
+    this.#context = context;
+    const mapping = new QueueChannelMapping({
+      defaultVhost: config.defaultVhost,
+      strict: config.strictNames,
+    });
+    const { ownBroker: broker, clock, ids, version, tls, identity, clients } = context;
+    const supervise = (work: Promise<void>): void => this.#supervise(work);
+    this.#local = new LocalAccess(broker, config.users);
+    const limits = new Limits(broker, () => this.#occupants());
+    this.#shared = {
+      broker,
+      clients,
+      events: context.events,
+      faults: context.faults,
+      placement: context.placement,
+      clock,
+      ids,
+      version,
+      tls,
+      bodies: context.bodies,
+      browserOrigins: context.browserOrigins,
+      config,
+      log: context.log.child({ connector: 'amqp' }),
+      topology: new Topology(broker, mapping, clock, supervise),
+      access: new ConnectorAccess({ local: this.#local, identity, clients, mapping }),
+      limits,
+      replies: new DirectReplies(),
+      shovels: new RunningShovels(() => this.#shared),
+      publishScheduler: new PublishScheduler(),
+      counters: this.#counters,
+      connections: new Map(),
+      nextConnectionId: () => ++this.#connectionIds,
+      supervise,
+    };
+    this.#shared.topology.delays = this.#delays = new DelayQueues(this.#shared);
+    this.hooks = amqpHooks(this.#shared.topology);
+    this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
+  }
+
+  async #loadManagement(): Promise<ApiConnections> {
+    const { host, ports, consolePort } = this.#context;
+    const { Api } = await import('./management/api.js');
+    const { managementConnections } = await import('./management/server.js');
+    const api = new Api(this.#shared, this.#local, () => ports.addresses);
+    return (this.#management = managementConnections(api, host, consolePort));
+  }
+
+  async declare(): Promise<void> {
+    const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
+      this.#shared.config;
+    if (initialVhost !== '') await this.#shared.topology.createVhost(initialVhost);
+    if (definitionsFile !== '' || inlineDefinitions.length > 0) {
+      const { importAtStart } = await import('./management/definitions/definitions.js');
+      await importAtStart(this.#shared, this.#local);
+    }
+    if (exchanges.length + queues.length + bindings.length === 0) return;
+    const { declareTopology } = await import('./declared/topology.js');
+    await declareTopology(this.#shared);
+  }
+
+  async restore(): Promise<void> {
+    const { topology, limits, config, log } = this.#shared;
+    await this.#joinBridge();
+    this.#local.start(log);
+    limits.start();
+    topology.start(config.quorumDeliveryLimit, log);
+    // The dead-letter router is not installed yet, so messages that expired while the broker was down stay in their queues until then.
+    await topology
+      .completeStrategies()
+      .catch((error: unknown) =>
+        log.warn(
+          'Failed to update the dead-letter strategy or delivery limit of stored quorum queues; they keep the old ones until the next start',
+          { error },
+        ),
+      );
+  }
+
+  async #joinBridge(): Promise<void> {
+    const { bridge } = this.#context;
+    if (bridge?.plan === undefined) return;
+    const { ExchangeEnd } = await import('./bridge/exchange.js');
+    bridge.exchange = this.#shared.topology.outlet = new ExchangeEnd(this.#shared, bridge, bridge.plan);
+  }
+
+  async start(): Promise<void> {
+    const { topology, log } = this.#shared;
+    // The connector must start even if the store is too full for this change.
+    await topology
+      .completeStreams()
+      .catch((error: unknown) =>
+        log.warn(
+          'Failed to prepare AMQP streams for delayed messages; they refuse such messages until the next start',
+          { error },
+        ),
+      );
+  }
+
+  async lead(): Promise<void> {
+    await this.#delays.start();
+    this.#shared.shovels.start();
+  }
+
+  drain(): Promise<void> {
+    return this.#shared.shovels.stop();
+  }
+
+  async stop(): Promise<void> {
+    this.#management?.stop();
+    await Promise.all([this.#shared.shovels.stop(), this.#delays.stop()]);
+    await Promise.all(this.#working);
+    this.#shared.topology.stop();
+    this.#local.stop();
+    this.#shared.limits.stop();
+  }
+
+  async loadResources(): Promise<ConnectorResources> {
+    return (await import('./declared/topology.js')).runningResources(this.#shared);
+  }
+
+  saveResources(): SavedResources {
+    const isInUse = (name: string): boolean => [...this.#occupants()].some(({ vhost }) => vhost === name);
+    return { restore: saveTopology(this.#shared.topology, isInUse) };
+  }
+
+  async clear(): Promise<void> {
+    for (const connection of this.#shared.connections.values())
+      for (const channel of connection.info()?.session.channels.all() ?? [])
+        channel.acknowledgements.releaseAll();
+    await this.#shared.shovels.restartAll();
+  }
+
+  connections(): Iterable<ClientConnection> {
+    return clientConnections(this.#shared);
+  }
+
+  *takePublishCounts(): Iterable<{ kind: string; id: string; count: number }> {
+    yield* this.#shared.shovels.takePublishCounts();
+    for (const vhost of this.#shared.topology.vhosts) {
+      for (const exchange of vhost.exchanges.values()) {
+        const { name, published: count } = exchange;
+        exchange.published = 0;
+        if (count > 0) yield { kind: 'amqp-exchange', id: resourceKey(vhost.name, name), count };
+      }
+    }
+  }
+
+  status(): Omit<ConnectorStatus, 'connections'> {
+    return { counters: { ...this.#counters } };
+  }
+
+  async slowMetrics(): Promise<readonly MetricFamily[]> {
+    return this.#shared.shovels.metrics();
+  }
+
+  *#occupants(): Iterable<Occupant> {
+    for (const connection of this.#shared.connections.values()) {
+      const session = connection.info()?.session;
+      if (session === undefined) continue;
+      yield { vhost: session.vhost.name, user: session.identity.user, channels: session.channels.count };
+    }
+  }
+
+  /**
+   * Tracks work that outlives its connection, such as requeueing messages and deleting exclusive
+   * queues, so that `stop` can wait for it.
+   */
+  #supervise(work: Promise<void>): void {
+    const owned = work
+      .catch((error: unknown) =>
+        this.#context.log.warn('Failed to finish the background work of an AMQP connection', { error }),
+      )
+      .then(() => void this.#working.delete(owned));
+    this.#working.add(owned);
+  }
+}

@@ -1,0 +1,101 @@
+import type { Socket } from 'node:net';
+import type { ClientConnection } from '../../../transport/net/client-connection.js';
+import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
+import { TcpListener } from '../../../transport/net/tcp-listener.js';
+import type { Address, ConnectorContext } from '../connector.js';
+import type { ConnectionRules } from '../descriptor.js';
+import { HostedConnection } from './hosted-connection.js';
+import type { HostedPorts, OpenSession } from './protocol.js';
+
+export interface PortsPlan {
+  readonly listeners: readonly ListenerPlan[];
+  /** The names of its listeners that get connections from a shared port. */
+  readonly sharedListeners: readonly string[];
+  readonly rulesOf: (listener: string) => ConnectionRules;
+}
+
+interface Port {
+  readonly name: string;
+  readonly plan: ListenerPlan | undefined;
+  readonly rules: ConnectionRules;
+  readonly listener: TcpListener;
+}
+
+/** The listeners of one connector. Every connection of every protocol is accepted, limited, drained and closed here. */
+export class Ports implements HostedPorts {
+  readonly addresses: Address[] = [];
+  readonly startedAt: number;
+  readonly #context: ConnectorContext;
+  readonly #ports: readonly Port[];
+
+  constructor(
+    context: ConnectorContext,
+    { listeners, sharedListeners, rulesOf }: PortsPlan,
+    sessionsOf: (listener: string) => Promise<OpenSession>,
+  ) {
+    const { host, clock, log, placement } = context;
+    this.#context = context;
+    this.startedAt = clock.now();
+    const names = new Set([...listeners.map(({ name }) => name), ...sharedListeners]);
+    this.#ports = Array.from(names, (name) => {
+      const plan = listeners.find((one) => one.name === name);
+      const rules = rulesOf(name);
+      const { checksRequests = false, keepAlive = false } = rules;
+      const listener = new TcpListener({
+        name: rules.listing === undefined ? { listener: name, node: placement?.node } : undefined,
+        host,
+        // A listener without a plan is never bound.
+        port: plan?.port ?? 0,
+        extraPorts: rules.extraPorts,
+        tls: plan?.tls,
+        connectionsMax: rules.max,
+        connectionsSetting: rules.variable,
+        keepAlive,
+        clock,
+        log,
+        guests: context.guestsOf?.(name),
+        accept: (socket) =>
+          new HostedConnection(context, { listener: name, socket, checksRequests }, sessionsOf(name)),
+      });
+      return { name, plan, rules, listener };
+    });
+  }
+
+  get connections(): number {
+    return this.#ports
+      .filter(({ rules }) => rules.listing !== 'none')
+      .reduce((sum, { listener }) => sum + listener.connections, 0);
+  }
+
+  get refusedConnections(): number {
+    return this.#ports.reduce((sum, { listener }) => sum + listener.refusedConnections, 0);
+  }
+
+  *list(): Iterable<ClientConnection> {
+    for (const { name, rules, listener } of this.#ports)
+      if (rules.listing === undefined) yield* listener.list(name);
+  }
+
+  async bind(): Promise<void> {
+    const { host, log } = this.#context;
+    for (const { name, plan, listener } of this.#ports) {
+      const port = plan && (await listenOrYield(listener, plan, log));
+      if (port !== undefined) this.addresses.push({ name, host, port });
+    }
+  }
+
+  admit(name: string, socket: Socket): void {
+    const port = this.#ports.find((one) => one.name === name);
+    if (port === undefined) socket.destroy();
+    else if (port.rules.ignoresLeaving === true) port.listener.serve(socket);
+    else port.listener.admit(socket);
+  }
+
+  async drain(graceMs: number): Promise<void> {
+    await Promise.all(this.#ports.map(({ listener }) => listener.drain(graceMs)));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#ports.map(({ listener }) => listener.stop()));
+  }
+}

@@ -1,0 +1,17 @@
+import type { Origin } from '../../core/access/resource.js';
+
+/** What a peer showed of itself. */
+export interface Shown {
+  /** The `authorization` header or metadata, as it came. */
+  readonly authorization: string | undefined;
+  /** The name in a client certificate that was checked. */
+  readonly peerName: string | undefined;
+  /** Absent when a request that was let in before is checked again. */
+  readonly origin?: Origin | undefined;
+}
+
+/** With authentication on, the largest body that is read from a client that has shown no valid credentials. */
+export const ANONYMOUS_BODY_BYTES_MAX = 16 * 1024;
+
+/** Gives the refusal for a peer's credentials, or undefined when they are good. It never throws or rejects. */
+export type CredentialCheck<Refusal> = (shown: Shown) => Refusal | undefined | Promise<Refusal | undefined>;
