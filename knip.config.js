@@ -43,6 +43,7 @@ export default {
   ignoreBinaries: [
     'apt-get',
     'flock',
+    'go',
     'java',
     'podman',
     'taskset',
