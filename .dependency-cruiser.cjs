@@ -13,7 +13,7 @@ const CORE_ORDER = [
   'recovery/',
   'live/',
   'faults/',
-  '(broker|broker-api|broker-life|broker-types|local-broker)\\.ts$',
+  '(broker|broker-api|broker-life|broker-types|channel-calls|local-broker)\\.ts$',
   'access/',
 ];
 const inCore = (parts) => parts.map((part) => `^src/core/${part}`);

@@ -1,9 +1,8 @@
 import type { Clock } from '../../base/clock.js';
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { Alias, Broker } from '../../core/broker-api.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
+import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type { GroupLocks } from '../../core/lock-types.js';
@@ -27,7 +26,7 @@ import { commitInPartition } from './cluster-commits.js';
 import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
-import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
+import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 
 /** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
 const CONSUME_RETRY_MS = 100;
@@ -51,7 +50,7 @@ export interface ClusterBrokerParts {
  * The broker that every node's connectors use in a cluster with several partitions. It routes each call to the leader
  * of the channel's partition.
  */
-export class ClusterBroker implements Broker {
+export class ClusterBroker extends ChannelCalls implements Broker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
@@ -64,6 +63,7 @@ export class ClusterBroker implements Broker {
   #isDraining = false;
 
   constructor(parts: ClusterBrokerParts) {
+    super();
     this.#parts = parts;
     this.live = parts.live;
     this.#access = parts.access;
@@ -163,8 +163,8 @@ export class ClusterBroker implements Broker {
     return this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
   }
 
-  receiveParked(request: ParkedRequest): Promise<readonly queues.Delivery[]> {
-    return this.#at(QUEUES, request.channel, (partition) => partition.receiveParked(request));
+  protected route({ kind, channel, runOn }: ChannelCall): Promise<unknown> {
+    return this.#at(kind === 'queue' ? QUEUES : LOGS, channel, runOn);
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
@@ -173,30 +173,6 @@ export class ClusterBroker implements Broker {
 
   holds(token: queues.LeaseToken): boolean {
     return this.#localBrokerOf('queue', token.channel).holds(token);
-  }
-
-  peek(
-    channel: ChannelName,
-    max: number,
-    options?: queues.PeekOptions,
-  ): Promise<readonly queues.PeekedMessage[]> {
-    return this.#at(QUEUES, channel, (partition) => partition.peek(channel, max, options));
-  }
-
-  browse(request: BrowseRequest): Promise<BrowsePage> {
-    return this.#at(QUEUES, request.channel, (partition) => partition.browse(request));
-  }
-
-  inspect(request: InspectRequest): Promise<Inspection> {
-    return this.#at(QUEUES, request.channel, (partition) => partition.inspect(request));
-  }
-
-  take(request: TakeRequest): Promise<readonly TakeOutcome[]> {
-    return this.#at(QUEUES, request.channel, (partition) => partition.take(request));
-  }
-
-  purge(channel: ChannelName, scope: queues.PurgeScope): Promise<queues.PurgeResult> {
-    return this.#at(QUEUES, channel, (partition) => partition.purge(channel, scope));
   }
 
   pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
@@ -239,10 +215,6 @@ export class ClusterBroker implements Broker {
         begin(() => partition.subscribe(request)),
       ),
     );
-  }
-
-  readLog(request: logs.LogReadRequest): Promise<readonly logs.LogEvent[]> {
-    return this.#at(LOGS, request.channel, (partition) => partition.readLog(request));
   }
 
   sequenceAt(channel: ChannelName, time: number): number {

@@ -3,9 +3,8 @@ import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
+import type { Commit, CommitResult } from '../../core/commit-types.js';
 import type { GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
@@ -24,7 +23,7 @@ import { NotHere, type ChannelStats, type Partition } from './partition.js';
 import type { Opened } from './replica.js';
 import { callBatches, routedBatches } from './routed-batches.js';
 import { ownChannelsOf, routedLocks } from './routed-locks.js';
-import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
+import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 
 export interface OwnPartitionParts {
   readonly access: CatalogAccess;
@@ -38,7 +37,7 @@ export interface OwnPartitionParts {
 const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
 
 /** A partition that this node leads, as called by the node's own facade and by other nodes. */
-export class OwnPartition implements Partition, Opened {
+export class OwnPartition extends ChannelCalls implements Partition, Opened {
   readonly number: number;
   readonly broker: OpenBroker;
   readonly journal: Journal;
@@ -54,6 +53,7 @@ export class OwnPartition implements Partition, Opened {
   #hasEnded = false;
 
   constructor(opened: Opened, parts: OwnPartitionParts) {
+    super();
     const { number: partition, broker } = opened;
     this.number = partition;
     this.broker = broker;
@@ -181,37 +181,12 @@ export class OwnPartition implements Partition, Opened {
     return this.#gate.pass({ kind: 'queue', of, anywhere: true }, () => this.broker.commit(commit));
   }
 
-  receiveParked(request: ParkedRequest): Promise<readonly queues.Delivery[]> {
-    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.receiveParked(request));
-  }
-
-  peek(
-    channel: ChannelName,
-    max: number,
-    options?: queues.PeekOptions,
-  ): Promise<readonly queues.PeekedMessage[]> {
-    return this.#gate.pass({ kind: 'queue', of: [{ channel }] }, () =>
-      this.broker.peek(channel, max, options),
+  protected route(call: ChannelCall): Promise<unknown> {
+    const run = (): Promise<unknown> => call.runOn(this.broker);
+    const of = call.targets.map((channel) => ({ channel }));
+    return this.#gate.pass({ kind: call.kind, of: [call] }, () =>
+      of.length === 0 ? run() : this.#gate.pass({ kind: 'queue', of, anywhere: true }, run),
     );
-  }
-
-  browse(request: BrowseRequest): Promise<BrowsePage> {
-    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.browse(request));
-  }
-
-  inspect(request: InspectRequest): Promise<Inspection> {
-    return this.#gate.pass({ kind: 'queue', of: [request] }, () => this.broker.inspect(request));
-  }
-
-  take(request: TakeRequest): Promise<readonly TakeOutcome[]> {
-    const targets = request.orders.flatMap(({ to }) => (to === undefined ? [] : { channel: to }));
-    return this.#gate.pass({ kind: 'queue', of: [request] }, () =>
-      this.#gate.pass({ kind: 'queue', of: targets, anywhere: true }, () => this.broker.take(request)),
-    );
-  }
-
-  purge(channel: ChannelName, scope: queues.PurgeScope): Promise<queues.PurgeResult> {
-    return this.#gate.pass({ kind: 'queue', of: [{ channel }] }, () => this.broker.purge(channel, scope));
   }
 
   append(events: readonly OutgoingMessage[]): Promise<readonly logs.AppendResult[]> {
@@ -223,10 +198,6 @@ export class OwnPartition implements Partition, Opened {
     const subscribe = (): logs.LogSubscription => this.broker.subscribe(request);
     if (this.#gate.isOpen(need)) return subscribe();
     return new LateSubscription((begin) => this.#gate.pass(need, async () => begin(subscribe)));
-  }
-
-  readLog(request: logs.LogReadRequest): Promise<readonly logs.LogEvent[]> {
-    return this.#gate.pass({ kind: 'log', of: [request] }, () => this.broker.readLog(request));
   }
 
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {

@@ -3,6 +3,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { LogStats } from '../../core/log-types.js';
 import type { QueueStats } from '../../core/queue-types.js';
+import type { ChannelCallName } from '../../core/channel-calls.js';
 
 /** A snapshot of channel stats. Channels that do not exist are omitted. */
 export interface ChannelStats {
@@ -16,16 +17,10 @@ type Operations =
   | 'consume'
   | 'settle'
   | 'commit'
-  | 'receiveParked'
+  | ChannelCallName
   | 'groupLocks'
-  | 'peek'
-  | 'browse'
-  | 'inspect'
-  | 'take'
-  | 'purge'
   | 'append'
   | 'subscribe'
-  | 'readLog'
   | 'batches';
 
 /**

@@ -4,7 +4,8 @@ import { message, named } from '../../../test/support/core/peer-brokers.js';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { writePeeked } from './answer-codec.js';
 import { Attachment } from './attachment.js';
-import { askTake } from './browse-calls.js';
+import { CALLS } from './calls.js';
+import { ask } from './remote-call.js';
 import { Ask } from './protocol.js';
 import { NamesOut, readValue } from './values.js';
 
@@ -61,7 +62,11 @@ it('names the leader to upgrade when it answers the hidden call as a plain peek'
   };
   const request = { channel: named('q'), orders: [], reason: '', client: '' };
   await expect(
-    askTake({ call, member: { id: 'n1', about: { host: 'db-2' } } } as unknown as Attachment, request),
+    ask(
+      { call, member: { id: 'n1', about: { host: 'db-2' } } } as unknown as Attachment,
+      CALLS.take,
+      request,
+    ),
   ).rejects.toThrow('Node n1 on db-2 runs an older version');
 });
 

@@ -3,26 +3,26 @@
  * peek for zero messages, and begins the answer with `UNDERSTOOD`. Release 939d9ab ignores that argument and answers with the peek's
  * empty list, whose first byte is 0. Delete this file when a rolling upgrade from these releases is no longer supported.
  */
-import type { ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import { upgradeAdvice } from '../features.js';
 import type { AnswerReader, Attachment } from './attachment.js';
-import { Ask, type WriteBody } from './protocol.js';
-import { writeValue, type NamesOut } from './values.js';
+import { Ask } from './protocol.js';
+import { writeValue } from './values.js';
 
-const UNDERSTOOD = 1;
+export const UNDERSTOOD = 1;
 
 /** Sends a browse or take call to a node that does not announce it. Rejects with `precondition` if that node cannot run it at all. */
 export async function callInPeek<T>(
   attachment: Attachment,
-  channel: ChannelName,
-  call: unknown,
+  name: 'browse' | 'take',
+  request: unknown,
   read: AnswerReader<T>,
 ): Promise<T> {
+  const { channel } = request as { readonly channel: ChannelName };
   const answer = await attachment.call(
     Ask.peek,
-    (w) => writeValue(w, [channel, 0, {}, call]),
+    (w) => writeValue(w, [channel, 0, {}, { [name]: request }]),
     (r, reading) => (r.u8() === UNDERSTOOD ? read(r, reading) : undefined),
   );
   if (answer !== undefined) return answer;
@@ -32,8 +32,8 @@ export async function callInPeek<T>(
   );
 }
 
-/** Writes the answer to a call that arrived inside a peek. */
-export function writeAnswerInPeek(w: ByteWriter, write: WriteBody, names: NamesOut): void {
-  w.u8(UNDERSTOOD);
-  write(w, names);
+/** The kind and the request of the call inside a peek's request, if it has one. */
+export function hiddenInPeek(peek: unknown): readonly [number, unknown] | undefined {
+  const call = (peek as readonly ({ browse?: unknown; take?: unknown } | undefined)[])[3];
+  return call && ('take' in call ? [Ask.take, call.take] : [Ask.browse, call.browse]);
 }

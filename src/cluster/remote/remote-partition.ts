@@ -1,27 +1,16 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ByteWriter } from '../../base/bytes.js';
 import type { BatchLogs } from '../../core/batch-types.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
+import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
-import type { GroupLocks } from '../../core/lock-types.js';
-import type {
-  AppendResult,
-  LogEvent,
-  LogReadRequest,
-  LogSubscription,
-  SubscribeRequest,
-} from '../../core/log-types.js';
+import type { GroupLocks, AcquiredLock } from '../../core/lock-types.js';
+import type { AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import { COMMITS } from '../../core/ports/store-features.js';
 import type {
   Consumer,
   ConsumeRequest,
   Delivery,
-  PeekedMessage,
-  PeekOptions,
-  PurgeResult,
-  PurgeScope,
   ReceiveRequest,
   SendOptions,
   SendOutcome,
@@ -29,22 +18,22 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../../core/queue-types.js';
-import { announces, upgradeAdvice, type NodeFeature } from '../features.js';
+import { announces, upgradeAdvice } from '../features.js';
 import { NotHere, type ChannelStats, type Partition } from '../partitions/partition.js';
-import { readAppended, readEvents, readOutcomes, readPeeked, readSettled } from './answer-codec.js';
+import { readAppended, readOutcomes, readSettled } from './answer-codec.js';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
-import { remoteBatches } from './batch-calls.js';
-import { askBrowse, askTake } from './browse-calls.js';
-import { askParked, writeCommit } from './commit-calls.js';
-import { PARTITION_LIMITS } from './limits.js';
-import { remoteLocks } from './lock-calls.js';
+import { writeCommit } from './commit-codec.js';
 import { writeMessages } from './outgoing-codec.js';
 import { Ask } from './protocol.js';
 import { writeProvenance } from './provenance-codec.js';
 import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js';
-import { writeSendOptions, writeSettle } from './request-codec.js';
-import { readValue, writeValue, type NamesOut } from './values.js';
-import type { Inspection, InspectRequest } from '../../core/waiting-types.js';
+import { writeSendOptions, writeSettle, plainLock } from './request-codec.js';
+import type { NamesOut } from './values.js';
+import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
+import { CALLS } from './calls.js';
+import { ask, untilAborted, type RemoteCall } from './remote-call.js';
+import type { LockCall } from './served-locks.js';
+import { routedBatches } from '../partitions/routed-batches.js';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
@@ -67,17 +56,18 @@ function selectorRefusal(): BrokerError {
   return new BrokerError('precondition', 'A selector cannot be applied to a queue that another node leads');
 }
 
-class RemotePartition implements Partition {
+class RemotePartition extends ChannelCalls implements Partition {
   readonly ended: Promise<void>;
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
   readonly #attachment: Attachment;
 
   constructor(attachment: Attachment) {
+    super();
     this.#attachment = attachment;
     this.ended = attachment.ended.promise;
     this.batches = remoteBatches(attachment);
-    this.groupLocks = remoteLocks(attachment, (call) => this.#ifAnnounced(COMMITS, call));
+    this.groupLocks = remoteLocks(attachment);
   }
 
   send(messages: readonly OutgoingMessage[], options = NO_OPTIONS): Promise<readonly SendOutcome[]> {
@@ -109,38 +99,15 @@ class RemotePartition implements Partition {
 
   async commit(commit: Commit): Promise<CommitResult> {
     const write = (w: ByteWriter, names: NamesOut): void => writeCommit(w, names, commit);
-    const sent = await this.#ifAnnounced(COMMITS, () => this.#store(Ask.commit, write, readOutcomes));
+    const { member } = this.#attachment;
+    if (!announces(member, COMMITS)) throw new BrokerError('precondition', upgradeAdvice(member));
+    const sent = await this.#store(Ask.commit, write, readOutcomes);
     return { sent: sent as SendResult[] };
   }
 
-  receiveParked(request: ParkedRequest): Promise<readonly Delivery[]> {
-    return this.#ifAnnounced(COMMITS, () => askParked(this.#attachment, request));
-  }
-
-  peek(channel: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {
-    return this.#ask(Ask.peek, [channel, max, options], readPeeked);
-  }
-
-  browse(request: BrowseRequest): Promise<BrowsePage> {
-    return askBrowse(this.#attachment, request);
-  }
-
-  inspect(request: InspectRequest): Promise<Inspection> {
-    return this.#ifAnnounced('inspect', () =>
-      this.#ask(Ask.inspect, request, (r) => readValue(r) as Inspection),
-    );
-  }
-
-  take(request: TakeRequest): Promise<readonly TakeOutcome[]> {
-    return askTake(this.#attachment, request);
-  }
-
-  purge(channel: ChannelName, { ready, delayed, inFlight, client }: PurgeScope): Promise<PurgeResult> {
-    return this.#ask(
-      Ask.purge,
-      [channel, { ready, delayed, inFlight, client }],
-      (r) => readValue(r) as PurgeResult,
-    );
+  protected route({ name, args }: ChannelCall): Promise<unknown> {
+    const call: RemoteCall = CALLS[name];
+    return ask(this.#attachment, call, ...args);
   }
 
   append(
@@ -159,18 +126,8 @@ class RemotePartition implements Partition {
     return new RemoteSubscription(this.#attachment, request);
   }
 
-  readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
-    const { channel, fromSequence, max, maxBytes, consumer, connection } = request;
-    const bounded = Math.min(maxBytes ?? Infinity, PARTITION_LIMITS.answerBytesMax);
-    return this.#ask(
-      Ask.readLog,
-      { channel, fromSequence, max, maxBytes: bounded, consumer, connection },
-      readEvents,
-    );
-  }
-
   stats(channels: readonly ChannelName[]): Promise<ChannelStats> {
-    return this.#ask(Ask.stats, channels, (r: ByteReader) => readValue(r) as ChannelStats);
+    return ask(this.#attachment, CALLS.stats, channels);
   }
 
   acceptOutboxMessages(batch: Uint8Array): Promise<void> {
@@ -179,17 +136,6 @@ class RemotePartition implements Partition {
       (w) => w.block(batch),
       () => undefined,
     );
-  }
-
-  /** A node closes the whole link when it gets a call kind that it does not know. */
-  #ifAnnounced<T>(feature: NodeFeature | typeof COMMITS, call: () => Promise<T>): Promise<T> {
-    const { member } = this.#attachment;
-    if (announces(member, feature)) return call();
-    return Promise.reject(new BrokerError('precondition', upgradeAdvice(member)));
-  }
-
-  #ask<T>(kind: number, request: unknown, read: AnswerReader<T>): Promise<T> {
-    return this.#attachment.call(kind, (w) => writeValue(w, request), read);
   }
 
   #store<T>(
@@ -206,4 +152,33 @@ class RemotePartition implements Partition {
       ),
     );
   }
+}
+
+function remoteBatches(attachment: Attachment): BatchLogs {
+  return routedBatches(
+    async (method, request) => {
+      if (method === 'append' && !attachment.isEnded && attachment.out.session.isFull)
+        throw new BrokerError('unavailable', "The link to the leader of the log's partition is overloaded");
+      return ask(attachment, CALLS.batches, [method, request]);
+    },
+    async ({ signal, ...request }) => {
+      await untilAborted(attachment, signal, () => ask(attachment, CALLS.batches, ['wait', request]));
+    },
+  );
+}
+
+function remoteLocks(attachment: Attachment): GroupLocks {
+  const call = <T>(request: LockCall): Promise<T> => ask(attachment, CALLS.groupLocks, request) as Promise<T>;
+  return {
+    acquire({ signal, channel, group, lockMs, waitMs, consumer, connection }) {
+      const start = (): Promise<AcquiredLock | undefined> =>
+        call(['acquire', { channel, group, lockMs, waitMs, consumer, connection }]);
+      // If the release fails, the attachment has ended, and the lock with it.
+      return untilAborted(attachment, signal, start, (lock) => lock && call(['release', plainLock(lock)]));
+    },
+    renew: (lock, lockMs) => call(['renew', plainLock(lock), lockMs]),
+    release: (lock) => call(['release', plainLock(lock)]),
+    stateOf: (lock) => call(['stateOf', plainLock(lock)]),
+    list: ({ channel, stateSetAfter, skip, max }) => call(['list', { channel, stateSetAfter, skip, max }]),
+  };
 }

@@ -2,31 +2,31 @@ import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
-import type { ChannelName } from '../../core/channel-name.js';
 import { NumberMap } from '../../base/number-map.js';
-import type { CommitResult, ParkedRequest } from '../../core/commit-types.js';
+import type { CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LogReadRequest, SubscribeRequest } from '../../core/log-types.js';
-import type { Delivery, LeaseToken, PeekOptions, PurgeScope, SendOutcome } from '../../core/queue-types.js';
+import type { SubscribeRequest } from '../../core/log-types.js';
+import type { Delivery, LeaseToken, SendOutcome } from '../../core/queue-types.js';
 import type { Partition } from '../partitions/partition.js';
 import * as answers from './answer-codec.js';
-import { answerBatchCall, type BatchCall } from './batch-calls.js';
-import { readCommit } from './commit-calls.js';
-import { ServedLocks, type LockCall } from './lock-calls.js';
+import { readCommit } from './commit-codec.js';
+import { ServedLocks } from './served-locks.js';
 import { EndlessLeases } from './endless-leases.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
-import { answerBrowseCall, type BrowseCall } from './browse-calls.js';
-import { writeAnswerInPeek } from './browse-in-peek.js';
+import { hiddenInPeek, UNDERSTOOD } from './browse-in-peek.js';
 import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
 import { readReceive, readSendOptions, readSettle, REQUEUE_UNCOUNTED } from './request-codec.js';
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
 import { readProvenance, readTransfer } from './provenance-codec.js';
-import type { InspectRequest } from '../../core/waiting-types.js';
+import { CALLS } from './calls.js';
+import type { RemoteCall } from './remote-call.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
+
+const CALL_OF_KIND = new Map(Object.values<RemoteCall>(CALLS).map((call) => [call.kind, call]));
 
 interface Parts {
   readonly partition: Partition;
@@ -52,7 +52,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly #names = new NamesIn();
   readonly #waits = new NumberMap<AbortController>();
   readonly #subscriptions: ServedSubscriptions;
-  readonly #locks: ServedLocks;
+  readonly locks: ServedLocks;
   #lastCall = UNANSWERED;
   /** The number of calls in progress. */
   #running = 0;
@@ -70,7 +70,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.out = new SessionWriter(parts.session);
     this.leases = new EndlessLeases(parts.partition, parts.log);
     this.#subscriptions = new ServedSubscriptions(parts.partition);
-    this.#locks = new ServedLocks(parts.partition.groupLocks, parts.clock);
+    this.locks = new ServedLocks(parts.partition.groupLocks, parts.clock);
     this.out.writeEmpty(Tell.attached, 0);
   }
 
@@ -130,31 +130,6 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.settle:
         this.#answer(id, this.leases.settle(readSettle(r, this.#names)), answers.writeSettled);
         return;
-      case Ask.peek: {
-        const [channel, max, options, call] = readValue(r) as [
-          ChannelName,
-          number,
-          PeekOptions?,
-          BrowseCall?,
-        ];
-        if (call === undefined) this.#answer(id, partition.peek(channel, max, options), answers.writePeeked);
-        else this.#answer(id, answerBrowseCall(partition, call), writeAnswerInPeek);
-        return;
-      }
-      case Ask.browse:
-      case Ask.take: {
-        const call = { [kind === Ask.take ? 'take' : 'browse']: readValue(r) } as BrowseCall;
-        this.#answer(id, answerBrowseCall(partition, call), (w, write, names) => write(w, names));
-        return;
-      }
-      case Ask.inspect:
-        this.#answer(id, partition.inspect(readValue(r) as InspectRequest), writeValue);
-        return;
-      case Ask.purge: {
-        const [channel, scope] = readValue(r) as [ChannelName, PurgeScope];
-        this.#answer(id, partition.purge(channel, scope), writeValue);
-        return;
-      }
       case Ask.append: {
         const events = readMessages(r, this.#names);
         const createMissing = r.u8() === 1;
@@ -162,48 +137,31 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         this.#answer(id, partition.append(events, { createMissing }), answers.writeAppended);
         return;
       }
-      case Ask.readLog:
-        this.#answer(id, partition.readLog(readValue(r) as LogReadRequest), answers.writeEvents);
-        return;
-      case Ask.batches: {
-        const answer = answerBatchCall(partition.batches, readValue(r) as BatchCall, () =>
-          this.#signalOf(id),
-        );
-        this.#answer(id, answer, writeValue);
-        return;
-      }
-      case Ask.stats:
-        this.#answer(id, partition.stats(readValue(r) as ChannelName[]), writeValue);
-        return;
       case Ask.acceptOutboxMessages:
         this.#answer(id, partition.acceptOutboxMessages(r.block()), () => undefined);
         return;
       case Ask.next:
         this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);
         return;
-      default:
-        this.#callOfCommits(kind, id, r);
-    }
-  }
-
-  #callOfCommits(kind: number, id: number, r: ByteReader): void {
-    switch (kind) {
       case Ask.commit:
         this.#answer(id, this.#commit(r), (w, { sent }, names) => answers.writeOutcomes(w, sent, names));
         return;
-      case Ask.receiveParked:
-        this.#answer(id, this.partition.receiveParked(readValue(r) as ParkedRequest), this.#writeReceived);
-        return;
-      case Ask.groupLocks:
-        this.#answer(
-          id,
-          this.#locks.answer(readValue(r) as LockCall, () => this.#signalOf(id)),
-          writeValue,
-        );
-        return;
       default:
-        throw new RangeError(`Unknown call kind ${kind} from another node`);
+        this.#plainCall(kind, id, r);
     }
+  }
+
+  #plainCall(kind: number, id: number, r: ByteReader): void {
+    const value = CALL_OF_KIND.has(kind) ? readValue(r) : undefined;
+    const hidden = kind === Ask.peek ? hiddenInPeek(value) : undefined;
+    const call = CALL_OF_KIND.get(hidden?.[0] ?? kind);
+    if (call === undefined) throw new RangeError(`Unknown call kind ${kind} from another node`);
+    const answer = call.run(this, hidden?.[1] ?? value, () => this.#signalOf(id));
+    this.#answer(id, answer, (w, result, names) => {
+      if (hidden !== undefined) w.u8(UNDERSTOOD);
+      if (call.write === undefined) writeValue(w, result);
+      else call.write(w, result, names, this);
+    });
   }
 
   #commit(r: ByteReader): Promise<CommitResult> {
@@ -259,7 +217,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #receive(id: number, r: ByteReader): void {
     const request = readReceive(r, this.#names);
     if (request.waitMs > 0) request.signal = this.#signalOf(id);
-    this.#answer(id, this.partition.receive(request), this.#writeReceived);
+    this.#answer(id, this.partition.receive(request), this.writeReceived);
   }
 
   /** The signal of a waiting call. It fires when the caller aborts the call or leaves. */
@@ -269,7 +227,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return wait.signal;
   }
 
-  readonly #writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
+  readonly writeReceived = (w: ByteWriter, deliveries: readonly Delivery[], names: NamesOut): void => {
     // Deliver nothing if the caller has left. Do the same for leases without a deadline once the leadership has ended:
     // the next leader requeues those messages, so they would be delivered twice.
     if (this.#state === 'left' || (this.#state === 'ended' && deliveries[0]?.leaseEndsAt === 0)) {
@@ -335,7 +293,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #releaseLeases(): void {
     if (this.#state !== 'left' || this.#running > 0) return;
     void this.leases.requeueAll();
-    void this.#locks.expireAll();
+    void this.locks.expireAll();
   }
 
   #sendEnd(): void {

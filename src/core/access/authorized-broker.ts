@@ -1,19 +1,11 @@
 import type { BatchLogs } from '../batch-types.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from '../browse-types.js';
 import { isDeepStrictEqual } from 'node:util';
 import type { Alias, Broker } from '../broker-api.js';
 import type { ChannelName } from '../channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from '../commit-types.js';
+import type { Commit, CommitResult } from '../commit-types.js';
 import { BrokerError } from '../errors.js';
 import type { GroupLocks } from '../lock-types.js';
-import type {
-  AppendResult,
-  LogEvent,
-  LogReadRequest,
-  LogStats,
-  LogSubscription,
-  SubscribeRequest,
-} from '../log-types.js';
+import type { AppendResult, LogStats, LogSubscription, SubscribeRequest } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type {
   Consumer,
@@ -21,10 +13,6 @@ import type {
   DeadLetterSettings,
   Delivery,
   LeaseToken,
-  PeekedMessage,
-  PeekOptions,
-  PurgeResult,
-  PurgeScope,
   QueueStats,
   ReceiveRequest,
   SendOptions,
@@ -41,13 +29,13 @@ import { authorizedLocks, requireLockAccess } from './authorized-locks.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
 import { AccessDenied, RESOURCE_KINDS } from './resource.js';
-import type { Inspection, InspectRequest } from '../waiting-types.js';
+import { ChannelCalls, type ChannelCall } from '../channel-calls.js';
 
 /**
  * The broker as one client may use it. It implements every method of `Broker`, so a new method does not compile until
  * its access check is written here. A refused call throws AccessDenied and has no effect.
  */
-export class AuthorizedBroker implements Broker {
+export class AuthorizedBroker extends ChannelCalls implements Broker {
   readonly #gate: PolicyGate;
   readonly #broker: Broker;
   readonly #client: GatedClient;
@@ -57,6 +45,7 @@ export class AuthorizedBroker implements Broker {
   readonly groupLocks: GroupLocks;
 
   constructor(gate: PolicyGate, client: GatedClient) {
+    super();
     this.#gate = gate;
     this.#broker = gate.broker;
     this.#client = client;
@@ -157,9 +146,10 @@ export class AuthorizedBroker implements Broker {
     return this.#broker.commit(commit);
   }
 
-  async receiveParked(request: ParkedRequest): Promise<readonly Delivery[]> {
-    this.#require('queue', 'read', request.channel);
-    return this.#broker.receiveParked(request);
+  protected async route({ kind, channel, targets, runOn }: ChannelCall): Promise<unknown> {
+    this.#require(kind, 'read', channel);
+    for (const target of targets) this.#require('queue', 'write', target);
+    return runOn(this.#broker);
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
@@ -170,33 +160,6 @@ export class AuthorizedBroker implements Broker {
   holds(token: LeaseToken): boolean {
     this.#require('queue', 'read', token.channel);
     return this.#broker.holds(token);
-  }
-
-  async peek(channel: ChannelName, max: number, options?: PeekOptions): Promise<readonly PeekedMessage[]> {
-    this.#require('queue', 'read', channel);
-    return this.#broker.peek(channel, max, options);
-  }
-
-  async browse(request: BrowseRequest): Promise<BrowsePage> {
-    this.#require('queue', 'read', request.channel);
-    return this.#broker.browse(request);
-  }
-
-  async inspect(request: InspectRequest): Promise<Inspection> {
-    this.#require('queue', 'read', request.channel);
-    return this.#broker.inspect(request);
-  }
-
-  async take(request: TakeRequest): Promise<readonly TakeOutcome[]> {
-    this.#require('queue', 'read', request.channel);
-    for (const to of new Set(request.orders.flatMap((order) => order.to ?? [])))
-      this.#require('queue', 'write', to);
-    return this.#broker.take(request);
-  }
-
-  async purge(channel: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
-    this.#require('queue', 'read', channel);
-    return this.#broker.purge(channel, scope);
   }
 
   pendingDeadLetters(channel: ChannelName): Promise<void> | undefined {
@@ -239,11 +202,6 @@ export class AuthorizedBroker implements Broker {
   subscribe(request: SubscribeRequest): LogSubscription {
     this.#require('log', 'read', request.channel);
     return this.#waits.subscribe(request);
-  }
-
-  async readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
-    this.#require('log', 'read', request.channel);
-    return this.#broker.readLog(request);
   }
 
   sequenceAt(channel: ChannelName, time: number): number {

@@ -1,6 +1,4 @@
 import type { Clock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import type { ChannelName } from '../../core/channel-name.js';
 import type {
   AcquiredLock,
   AcquireRequest,
@@ -8,11 +6,7 @@ import type {
   GroupLock,
   GroupLocks,
 } from '../../core/lock-types.js';
-import type { Attachment } from './attachment.js';
 import { PARTITION_LIMITS } from './limits.js';
-import { Ask } from './protocol.js';
-import { plainLock } from './request-codec.js';
-import { readValue, writeValue } from './values.js';
 
 /** The payload of `Ask.groupLocks`. */
 export type LockCall =
@@ -20,52 +14,6 @@ export type LockCall =
   | readonly ['renew', GroupLock, number]
   | readonly ['release' | 'stateOf', GroupLock]
   | readonly ['list', GroupListRequest];
-
-/** The group locks of a partition on another node. `send` makes the call, if that node knows it. */
-export function remoteLocks(
-  attachment: Attachment,
-  send: <T>(call: () => Promise<T>) => Promise<T>,
-): GroupLocks {
-  const ask = <T>(call: LockCall): Promise<T> =>
-    send(() =>
-      attachment.call(
-        Ask.groupLocks,
-        (w) => writeValue(w, call),
-        (r) => readValue(r) as T,
-      ),
-    );
-  const release = (lock: GroupLock): Promise<void> => ask(['release', plainLock(lock)]);
-  return {
-    acquire({ signal, channel, group, lockMs, waitMs, consumer, connection }) {
-      if (signal?.aborted === true) return Promise.resolve(undefined);
-      const request = { channel, group, lockMs, waitMs, consumer, connection };
-      const answer = ask<AcquiredLock | undefined>(['acquire', request]);
-      if (signal === undefined) return answer;
-      const id = attachment.lastId;
-      const done = deferred<AcquiredLock | undefined>();
-      // Resolve at once, so that a caller that aborts does not wait for an unresponsive leader.
-      const abort = (): void => {
-        attachment.tell(Ask.abort, id);
-        done.resolve(undefined);
-      };
-      signal.addEventListener('abort', abort);
-      void answer
-        .then(async (lock) => {
-          // If this fails, the attachment has ended, and the lock with it.
-          if (signal.aborted && lock !== undefined) await release(lock);
-          done.resolve(lock);
-        })
-        .catch(done.reject)
-        .finally(() => signal.removeEventListener('abort', abort));
-      return done.promise;
-    },
-    renew: (lock, lockMs) => ask(['renew', plainLock(lock), lockMs]),
-    release,
-    stateOf: (lock) => ask(['stateOf', plainLock(lock)]),
-    list: ({ channel, stateSetAfter, skip, max }) =>
-      ask<readonly ChannelName[]>(['list', { channel, stateSetAfter, skip, max }]),
-  };
-}
 
 /** Runs the lock calls of another node, and tracks its locks, so that they end when it disconnects instead of blocking their groups. */
 export class ServedLocks {

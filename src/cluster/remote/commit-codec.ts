@@ -1,13 +1,8 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Commit, CommittedSettlement, ParkedRequest } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Delivery } from '../../core/queue-types.js';
-import { readDeliveries } from './answer-codec.js';
-import type { Attachment } from './attachment.js';
+import type { Commit, CommittedSettlement } from '../../core/commit-types.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
-import { Ask } from './protocol.js';
 import { readProvenance, writeProvenance } from './provenance-codec.js';
-import { leaseMsOf, plainLock } from './request-codec.js';
+import { plainLock } from './request-codec.js';
 import { readValue, writeValue, type NamesIn, type NamesOut } from './values.js';
 
 /** A commit without its messages, which follow it: first the replacements, and then the sends. */
@@ -50,33 +45,4 @@ export function readCommit(r: ByteReader, names: NamesIn): Commit {
     replacement: isReplaced ? replacements.next().value : undefined,
   }));
   return { ...plain, settlements, sends };
-}
-
-export async function askParked(
-  attachment: Attachment,
-  request: ParkedRequest,
-): Promise<readonly Delivery[]> {
-  const { channel, sequences, dispatchMode, lock, consumer, connection, isIntermediary } = request;
-  const leased: ParkedRequest = {
-    channel,
-    sequences,
-    dispatchMode: { kind: 'lease', leaseMs: leaseMsOf(dispatchMode) },
-    lock: lock && plainLock(lock),
-    consumer,
-    connection,
-    isIntermediary,
-  };
-  const answer = await attachment.call(
-    Ask.receiveParked,
-    (w) => writeValue(w, leased),
-    (r) => {
-      const deliveries = readDeliveries(r, attachment);
-      // They can no longer be acknowledged, so the next leader parks them again.
-      if (dispatchMode.kind === 'auto' && attachment.isEnded) return [];
-      attachment.ackIfAuto(deliveries, dispatchMode);
-      return deliveries;
-    },
-  );
-  if (answer.length === sequences.length) return answer;
-  throw new BrokerError('unavailable', `The leader of queue '${channel}' has changed. Try again`);
 }

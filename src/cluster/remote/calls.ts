@@ -1,0 +1,129 @@
+import type { BatchWaitRequest } from '../../core/batch-types.js';
+import type { BrowseRequest, TakeRequest } from '../../core/browse-types.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { ParkedRequest } from '../../core/commit-types.js';
+import { BrokerError } from '../../core/errors.js';
+import type { LogReadRequest } from '../../core/log-types.js';
+import { COMMITS } from '../../core/ports/store-features.js';
+import type { PeekOptions, PurgeScope } from '../../core/queue-types.js';
+import type { InspectRequest } from '../../core/waiting-types.js';
+import { callBatches, type BatchMethod } from '../partitions/routed-batches.js';
+import { readDeliveries, readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.js';
+import { plainReplacement, readPage, replacementOf, writePage } from './browse-codec.js';
+import { PARTITION_LIMITS } from './limits.js';
+import { Ask } from './protocol.js';
+import type { RemoteCall } from './remote-call.js';
+import { leaseMsOf, plainLock } from './request-codec.js';
+import type { LockCall } from './served-locks.js';
+
+type BatchCall =
+  | readonly ['wait', Omit<BatchWaitRequest, 'signal'>]
+  | readonly [BatchMethod, Parameters<typeof callBatches>[2]];
+
+function row<Args extends readonly unknown[], Plain, Result>(
+  call: RemoteCall<Args, Plain, Result>,
+): typeof call {
+  return call;
+}
+
+const bounded = (maxBytes = Infinity): number => Math.min(maxBytes, PARTITION_LIMITS.answerBytesMax);
+
+/** The calls between nodes that have no request codec of their own. Released nodes read these values, so their shapes must stay. */
+export const CALLS = {
+  peek: row({
+    kind: Ask.peek,
+    toPlain: (channel: ChannelName, max: number, options?: PeekOptions) =>
+      [channel, max, options ?? {}] as const,
+    run: ({ partition }, request) => partition.peek(...request),
+    write: writePeeked,
+    read: readPeeked,
+  }),
+  purge: row({
+    kind: Ask.purge,
+    toPlain: (channel: ChannelName, { ready, delayed, inFlight, client }: PurgeScope) =>
+      [channel, { ready, delayed, inFlight, client }] as const,
+    run: ({ partition }, request) => partition.purge(...request),
+  }),
+  readLog: row({
+    kind: Ask.readLog,
+    toPlain({ channel, fromSequence, max, maxBytes, consumer, connection }: LogReadRequest) {
+      return { channel, fromSequence, max, maxBytes: bounded(maxBytes), consumer, connection };
+    },
+    run: ({ partition }, request) => partition.readLog(request),
+    write: writeEvents,
+    read: readEvents,
+  }),
+  stats: row({
+    kind: Ask.stats,
+    toPlain: (channels: readonly ChannelName[]) => channels,
+    run: ({ partition }, channels) => partition.stats(channels),
+  }),
+  browse: row({
+    kind: Ask.browse,
+    feature: 'browse',
+    toPlain: (request: BrowseRequest) => ({ ...request, maxBytes: bounded(request.maxBytes) }),
+    run: ({ partition }, request) => partition.browse(request),
+    write: writePage,
+    read: readPage,
+  }),
+  take: row({
+    kind: Ask.take,
+    feature: 'take',
+    toPlain: ({ orders, ...request }: TakeRequest) => ({
+      ...request,
+      orders: orders.map((one) => ({
+        ...one,
+        replacement: one.replacement && plainReplacement(one.replacement),
+      })),
+    }),
+    run: ({ partition }, { orders, ...request }) =>
+      partition.take({
+        ...request,
+        orders: orders.map((one) => ({
+          ...one,
+          replacement: one.replacement && replacementOf(one.replacement),
+        })),
+      }),
+  }),
+  inspect: row({
+    kind: Ask.inspect,
+    feature: 'inspect',
+    toPlain: (request: InspectRequest) => request,
+    run: ({ partition }, request) => partition.inspect(request),
+  }),
+  // Every node knows this call, or no batch log could have been created.
+  batches: row({
+    kind: Ask.batches,
+    toPlain: (call: BatchCall) => call,
+    run: ({ partition: { batches } }, call, signalOf) =>
+      call[0] === 'wait' ? batches.wait({ ...call[1], signal: signalOf() }) : callBatches(batches, ...call),
+  }),
+  groupLocks: row({
+    kind: Ask.groupLocks,
+    feature: COMMITS,
+    toPlain: (call: LockCall) => call,
+    run: ({ locks }, call, signalOf) => locks.answer(call, signalOf),
+  }),
+  receiveParked: row({
+    kind: Ask.receiveParked,
+    feature: COMMITS,
+    toPlain(request: ParkedRequest): ParkedRequest {
+      const { channel, sequences, consumer, connection, isIntermediary } = request;
+      const dispatchMode = { kind: 'lease', leaseMs: leaseMsOf(request.dispatchMode) } as const;
+      const lock = request.lock && plainLock(request.lock);
+      return { channel, sequences, dispatchMode, lock, consumer, connection, isIntermediary };
+    },
+    run: ({ partition }, request) => partition.receiveParked(request),
+    write: (w, deliveries, names, leader) => leader.writeReceived(w, deliveries, names),
+    read(r, attachment, [{ channel, sequences, dispatchMode }]) {
+      const deliveries = readDeliveries(r, attachment);
+      // Deliveries that can no longer be acknowledged are parked again by the next leader.
+      if (deliveries.length < sequences.length || (dispatchMode.kind === 'auto' && attachment.isEnded))
+        return Promise.reject(
+          new BrokerError('unavailable', `The leader of queue '${channel}' has changed. Try again`),
+        );
+      attachment.ackIfAuto(deliveries, dispatchMode);
+      return deliveries;
+    },
+  }),
+};

@@ -1,0 +1,62 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { BrokerError } from '../../core/errors.js';
+import { announces, upgradeAdvice } from '../features.js';
+import type { Attachment } from './attachment.js';
+import { callInPeek } from './browse-in-peek.js';
+import { Ask } from './protocol.js';
+import type { ServedPartition } from './served-partition.js';
+import { readValue, writeValue, type NamesOut } from './values.js';
+
+/** Both sides of a call between nodes whose request is a plain value. So is its answer, unless it has `write` and `read`. */
+export interface RemoteCall<
+  Args extends readonly unknown[] = readonly unknown[],
+  Plain = unknown,
+  Result = unknown,
+> {
+  readonly kind: number;
+  /** What the leader must announce. A node closes the whole link when it gets a call kind that it does not know. */
+  readonly feature?: Parameters<typeof announces>[1];
+  toPlain(...args: Args): Plain;
+  /** `signalOf` gives the signal that fires when the caller cancels a wait. */
+  run(leader: ServedPartition, request: Plain, signalOf: () => AbortSignal): Promise<Result>;
+  write?(w: ByteWriter, result: NoInfer<Result>, names: NamesOut, leader: ServedPartition): void;
+  read?(r: ByteReader, attachment: Attachment, args: NoInfer<Args>): NoInfer<Result> | Promise<never>;
+}
+
+export async function ask<Args extends readonly unknown[], Plain, Result>(
+  attachment: Attachment,
+  call: RemoteCall<Args, Plain, Result>,
+  ...args: Args
+): Promise<Result> {
+  const { kind, feature } = call;
+  const request = call.toPlain(...args);
+  const read = (r: ByteReader): Result | Promise<never> =>
+    call.read === undefined ? (readValue(r) as Result) : call.read(r, attachment, args);
+  if (feature === undefined || announces(attachment.member, feature))
+    return await attachment.call(kind, (w) => writeValue(w, request), read);
+  if (feature === 'browse' || feature === 'take') return callInPeek(attachment, feature, request, read);
+  throw new BrokerError('precondition', upgradeAdvice(attachment.member));
+}
+
+/** Starts a call that waits. An abort resolves it at once, so that the caller does not wait for an unresponsive leader. */
+export function untilAborted<T>(
+  attachment: Attachment,
+  signal: AbortSignal | undefined,
+  start: () => Promise<T>,
+  undo?: (late: T) => Promise<void> | undefined,
+): Promise<T | undefined> {
+  if (signal?.aborted === true) return Promise.resolve(undefined);
+  const answer = start();
+  const id = attachment.lastId;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => {
+      attachment.tell(Ask.abort, id);
+      resolve(undefined);
+    };
+    signal?.addEventListener('abort', abort);
+    void answer
+      .then((value) => (signal?.aborted === true ? undo?.(value) : resolve(value)))
+      .catch(reject)
+      .finally(() => signal?.removeEventListener('abort', abort));
+  });
+}
