@@ -11,7 +11,7 @@ import { QUEUE_KIND } from './sqs/queues/queue-registry.js';
 import { MOVE_TASKS_KIND } from './sqs/redrive/move-tasks.js';
 import { stored } from './stored.js';
 
-const queueRule: RegistryRule = (name) => [{ kind: 'queue', access: 'write', channel: queueChannel(name) }];
+const queueRule: RegistryRule = (name) => [{ kind: 'queue', access: 'manage', channel: queueChannel(name) }];
 
 export const AWS_HOOKS: CoreHooks = {
   channels: {
@@ -23,7 +23,7 @@ export const AWS_HOOKS: CoreHooks = {
   // SNS has no rules here, because its operations are checked before they run.
   registryRules: {
     [QUEUE_KIND]: queueRule,
-    [MOVE_TASKS_KIND]: queueRule,
+    [MOVE_TASKS_KIND]: (name) => [{ kind: 'queue', access: 'write', channel: queueChannel(name) }],
     // Whoever deletes a queue also removes the expired entries of other deleted queues.
     [DELETED_KIND]: () => [],
   },

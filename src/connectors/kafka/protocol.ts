@@ -26,7 +26,7 @@ import { RecordTraces } from './tracing/record-traces.js';
 import { Logins } from '../kit/access/logins.js';
 
 const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
-  registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'write', channel: channelOf(name) }] },
+  registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'manage', channel: channelOf(name) }] },
   routers: {},
 };
 

@@ -3,10 +3,10 @@ import type { ChannelName } from '../channel-name.js';
 import type { Client } from './gatekeeper.js';
 import type { Access } from './resource.js';
 
-/** The batch logs as one client may use them. Deleting and rewriting records needs Write, as deleting the log does. */
+/** The batch logs as one client may use them. Deleting and rewriting records needs Manage, as deleting the log does. */
 export function authorizedBatches(
   batches: BatchLogs,
-  client: Pick<Client, 'require' | 'requireSight'>,
+  client: Pick<Client, 'require' | 'requireSight' | 'noteChange'>,
 ): BatchLogs {
   const checked =
     <Request extends { readonly channel: ChannelName }, Result>(
@@ -22,8 +22,12 @@ export function authorizedBatches(
     read: checked('read', (request) => batches.read(request)),
     findTime: checked('read', (request) => batches.findTime(request)),
     measure: checked('read', (request) => batches.measure(request)),
-    trim: checked('write', (request) => batches.trim(request)),
-    rewrite: checked('write', (request) => batches.rewrite(request)),
+    trim: checked('manage', async (request) => {
+      const result = await batches.trim(request);
+      client.noteChange('trim-log', request.channel);
+      return result;
+    }),
+    rewrite: checked('manage', (request) => batches.rewrite(request)),
     async describe(request) {
       client.requireSight('log', request.channel);
       return batches.describe(request);

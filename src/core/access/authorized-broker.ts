@@ -28,7 +28,7 @@ import { AuthorizedLive } from './authorized-live.js';
 import { authorizedLocks, requireLockAccess } from './authorized-locks.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
 import type { Access, ResourceKind } from './resource.js';
-import { AccessDenied, RESOURCE_KINDS } from './resource.js';
+import { ACCESSES, AccessDenied, RESOURCE_KINDS, USER_KIND } from './resource.js';
 import { ChannelCalls, type ChannelCall } from '../channel-calls.js';
 
 /**
@@ -146,10 +146,12 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#broker.commit(commit);
   }
 
-  protected async route({ kind, channel, targets, runOn }: ChannelCall): Promise<unknown> {
+  protected async route({ name, kind, channel, targets, runOn }: ChannelCall): Promise<unknown> {
     this.#require(kind, 'read', channel);
     for (const target of targets) this.#require('queue', 'write', target);
-    return runOn(this.#broker);
+    const result = await runOn(this.#broker);
+    if (name === 'purge' || name === 'take') this.#client.noteChange(name, channel);
+    return result;
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {
@@ -243,42 +245,62 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
 
   async change(changes: readonly Change[]): Promise<readonly number[]> {
     for (const change of changes) this.#requireChange(change);
-    return this.#broker.change(changes);
+    const effective = changes.filter((change) => !this.#existsAlready(change));
+    const versions = await this.#broker.change(changes);
+    noteChanges(this.#client, effective);
+    return versions;
+  }
+
+  #existsAlready(change: Change): boolean {
+    if (change.do === 'create-log') return this.#broker.logStats(change.channel) !== undefined;
+    return change.do === 'create-queue' && this.#broker.queueStats(change.channel) !== undefined;
   }
 
   #requireChange(change: Change): void {
     switch (change.do) {
       case 'put':
       case 'remove': {
+        if (change.kind === USER_KIND)
+          throw new BrokerError('forbidden', 'Users can be changed only through the user store');
         const value = change.do === 'put' ? change.value : undefined;
         for (const { kind, access, channel } of this.#gate.requirementsOf(change.kind, change.key, value))
           this.#require(kind, access, channel);
         return;
       }
       case 'create-queue':
-      case 'update-queue':
-        this.#require('queue', 'write', change.channel);
+        this.#requireCreation('queue', change.channel, change.settings);
         this.#requireDeadLetters(change.channel, change.settings?.deadLetter);
         return;
+      case 'update-queue':
+        this.#require('queue', 'manage', change.channel);
+        this.#requireDeadLetters(change.channel, change.settings.deadLetter);
+        return;
       case 'delete-queue':
-        this.#require('queue', 'write', change.channel);
+        this.#require('queue', 'manage', change.channel);
         return;
       case 'create-log':
-        this.#require('log', 'write', change.settings?.partOf ?? change.channel);
+        this.#requireCreation('log', change.settings?.partOf ?? change.channel, change.settings);
         return;
       case 'update-log':
       case 'delete-log':
-        this.#require('log', 'write', change.channel);
+        this.#require('log', 'manage', change.channel);
         return;
       case 'set-alias':
-        this.#requireReadWrite(change.alias);
-        this.#requireReadWrite(change.channel);
+        this.#requireEveryAccess(change.alias);
+        this.#requireEveryAccess(change.channel);
         this.#requireNoDiversion(change.alias, change.channel);
         return;
       case 'remove-alias':
-        this.#requireReadWrite(change.alias);
+        this.#requireEveryAccess(change.alias);
         return;
     }
+  }
+
+  /** A send creates a missing channel with the default settings, so Write is enough for that. */
+  #requireCreation(kind: ResourceKind, channel: ChannelName, settings: object = {}): void {
+    const hasDefaults = Object.keys(settings).every((name) => name === 'standsInFor');
+    if (!this.#client.may({ kind, access: 'manage', channel }))
+      this.#require(kind, hasDefaults ? 'write' : 'manage', channel);
   }
 
   /** Dead-lettering redirects a queue's messages, so setting or changing it needs Read on the queue. */
@@ -296,11 +318,10 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
       if (this.#client.may({ kind, access: 'read', channel })) this.#require(kind, 'read', alias);
   }
 
-  /** Setting or removing an alias needs both read and write access. */
-  #requireReadWrite(channel: ChannelName): void {
+  /** Setting or removing an alias needs every access. */
+  #requireEveryAccess(channel: ChannelName): void {
     const kind = this.#broker.logStats(channel) === undefined ? 'queue' : 'log';
-    this.#require(kind, 'read', channel);
-    this.#require(kind, 'write', channel);
+    for (const access of ACCESSES) this.#require(kind, access, channel);
   }
 
   resolve(name: ChannelName): ChannelName {
@@ -329,6 +350,16 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
 
   registerRouter(): never {
     throw notForClients();
+  }
+}
+
+/** A registry entry that changes together with a channel describes that channel, so it is not named too. */
+function noteChanges(client: GatedClient, changes: readonly Change[]): void {
+  const hasChannel = changes.some((change) => 'channel' in change);
+  for (const change of changes) {
+    if ('alias' in change) client.noteChange(change.do, change.alias);
+    else if ('channel' in change) client.noteChange(change.do, change.channel);
+    else if (!hasChannel) client.noteChange(change.do, `${change.kind} ${change.key}`);
   }
 }
 

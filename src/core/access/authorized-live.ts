@@ -105,7 +105,7 @@ export class AuthorizedLive implements LiveTraffic {
   }
 
   forget(kind: LiveKind, channel: ChannelName): void {
-    this.#client.require(kind, 'write', channel);
+    this.#client.require(kind, 'manage', channel);
     this.#live.forget(kind, channel);
   }
 

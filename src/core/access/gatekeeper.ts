@@ -37,6 +37,8 @@ export interface Client {
   reaches(prefix: string): boolean;
   /** Tells the audit log that the client has changed a resource. `broker` reports its own changes. Never pass a secret. */
   noteChange(action: string, resource: string): void;
+  /** Counts and audits a refusal that a connector has decided without `require`. */
+  noteRefusal(requirement: Requirement): void;
 }
 
 /** Hears what clients were refused, and what they have changed. */
@@ -59,7 +61,7 @@ export interface Gatekeeper {
   clientOf(clientId: string, origin?: Origin): Client;
   /**
    * Registers the access rule for changing entries of a registry kind, or of all kinds with a prefix such as `gcp.`.
-   * Without a rule, a change needs write access to the queue `{kind}.{key}`.
+   * Without a rule, a change needs the right to manage the queue `{kind}.{key}`.
    */
   describe(registryKind: string, rule: RegistryRule): void;
 }
@@ -99,6 +101,7 @@ export class OpenGate implements Gatekeeper {
       requireSight: () => undefined,
       whileAllowed: () => () => undefined,
       reaches: () => true,
+      noteRefusal: () => undefined,
       noteChange: () => undefined,
     };
   }
@@ -185,7 +188,7 @@ export class PolicyGate implements Gatekeeper {
   requirementsOf(kind: string, key: string, value: unknown): readonly Requirement[] {
     const rule = this.#rules.get(kind) ?? this.#rules.get(kind.slice(0, kind.indexOf('.') + 1));
     if (rule === undefined)
-      return [{ kind: 'queue', access: 'write', channel: `${kind}.${key}` as ChannelName }];
+      return [{ kind: 'queue', access: 'manage', channel: `${kind}.${key}` as ChannelName }];
     return rule(key, value, this.broker.registry.get(kind, key)?.value);
   }
 }
@@ -236,6 +239,10 @@ export class GatedClient implements Client {
 
   reaches(prefix: string): boolean {
     return this.#gate.policy.grantsOf(this.clientId).reaches(prefix);
+  }
+
+  noteRefusal(requirement: Requirement): void {
+    this.#gate.refused(this, requirement);
   }
 
   noteChange(action: string, resource: string): void {

@@ -9,6 +9,9 @@ export type ResourceKind = (typeof RESOURCE_KINDS)[number];
 export const ACCESSES = ['read', 'write', 'manage'] as const;
 export type Access = (typeof ACCESSES)[number];
 
+/** The registry kind of the broker's users, which no access rule opens. */
+export const USER_KIND = 'polymq.user';
+
 /** An access that an operation needs. */
 export interface Requirement {
   readonly kind: ResourceKind;

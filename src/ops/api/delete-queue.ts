@@ -15,7 +15,7 @@ export async function deleteQueue(
   { channel, force }: { readonly channel: ChannelName; readonly force: boolean },
 ): Promise<Json<'RemovedMessages'>> {
   const { broker } = client;
-  client.require('queue', 'write', channel);
+  client.require('queue', 'manage', channel);
   await broker.refresh([channel]);
   const stats = broker.queueStats(channel);
   if (stats === undefined) throw resources.queueNotFound(channel);

@@ -1,8 +1,6 @@
 import * as v from 'valibot';
 import { structure, textLike } from '../../input/schemas/shapes.js';
 
-/** The registry kind of the stored users. */
-export const USER_KIND = 'polymq.user';
 /** Most patterns for each right of a user. */
 const PATTERNS_MAX = 200;
 

@@ -18,13 +18,13 @@ import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Placement } from '../../core/ports/placement.js';
-import { USER_KIND } from '../config/users.js';
 import { Attempts } from './attempts.js';
 import { AuditLog } from './audit.js';
 import type { OidcProvider } from './oidc.js';
 import { joinTokens } from './tokens.js';
 import type { Directory } from './users/directory.js';
 import type { ConnectorRights } from './users/rights.js';
+import { USER_KIND } from '../../core/access/resource.js';
 
 /** The connectors' own lists of credentials. */
 export interface CredentialLists extends ConnectorRights {

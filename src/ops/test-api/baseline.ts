@@ -6,7 +6,7 @@ import type { LogSettings } from '../../core/log-types.js';
 import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
-import { USER_KIND } from '../config/users.js';
+import { USER_KIND } from '../../core/access/resource.js';
 
 /** A broker's resources without their messages. */
 interface Resources {

@@ -22,6 +22,14 @@ export type Credentials =
 
 export type Permission = 'configure' | 'write' | 'read';
 
+/** A RabbitMQ permission, for which the access rules may ask less than usual. With `sight`, any right is enough. */
+export type Asked =
+  Permission | { readonly permission: Permission; readonly rule: 'write' | 'sight' | 'nothing' };
+
+export function permissionOf(asked: Asked): Permission {
+  return typeof asked === 'string' ? asked : asked.permission;
+}
+
 /** A routing key of a topic exchange. */
 export interface Topic {
   readonly exchange: string;
@@ -52,14 +60,14 @@ export interface AccessPolicy {
   watch(identity: Identity, secret: string | undefined, over: (reason: string) => void): () => void;
   mayOpen(identity: Identity, vhost: string): boolean;
   /** `resource`: name of a queue or exchange; the default exchange is `amq.default`. */
-  allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
+  allows(identity: Identity, vhost: string, permission: Asked, resource: string): boolean;
   /**
    * The user's tags in the management API: those stored with the user, or those derived from the
    * broker's access rules.
    */
   managementTags(identity: Identity): readonly string[];
   /** Whether the broker's rules allow it, whatever the user's RabbitMQ permissions say. */
-  rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean;
+  rulesAllow(identity: Identity, vhost: string, permission: Asked, resource: string): boolean;
   /**
    * Whether the broker's access rules let the user write to any queue, for when the target is not
    * known yet.
@@ -80,6 +88,10 @@ export interface AccessPolicy {
    * exchange.
    */
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean;
+  /** Tells the audit log of a refusal. */
+  noteRefusal(identity: Identity, vhost: string, permission: Permission, resource: string): void;
+  /** Tells the audit log that the user has changed a queue or an exchange. */
+  noteChange(identity: Identity, vhost: string, action: string, resource: string): void;
 }
 
 /** Allows everything. It is used for work that has already been authorized as a whole. */
@@ -98,4 +110,19 @@ export const FREE_ACCESS: AccessPolicy = {
   allowsAnyQueue: () => true,
   whileReadable: () => () => undefined,
   allowsTopic: () => true,
+  noteRefusal: () => undefined,
+  noteChange: () => undefined,
 };
+
+/** Applies the broker's access rules, and none of RabbitMQ's permissions. */
+export function rulesOnly(all: AccessPolicy): AccessPolicy {
+  return {
+    ...FREE_ACCESS,
+    asksAlways: all.asksAlways,
+    allows: (...request) => all.rulesAllow(...request),
+    rulesAllow: (...request) => all.rulesAllow(...request),
+    allowsAnyQueue: (...request) => all.allowsAnyQueue(...request),
+    whileReadable: (...request) => all.whileReadable(...request),
+    noteRefusal: (...request) => all.noteRefusal(...request),
+  };
+}

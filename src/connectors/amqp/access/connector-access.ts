@@ -3,10 +3,12 @@ import { ACCESSES, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { DEFAULT_EXCHANGE } from './access-policy.js';
+import { DEFAULT_EXCHANGE, permissionOf, type Asked } from './access-policy.js';
 import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';
+
+const ACCESS_OF = { configure: 'manage', write: 'write', read: 'read' } as const;
 
 export interface ConnectorAccessOptions {
   readonly local: LocalAccess;
@@ -67,21 +69,37 @@ export class ConnectorAccess implements AccessPolicy {
     return this.#options.identity.required || this.#options.local.mayOpen(identity, vhost);
   }
 
-  allows(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
+  allows(identity: Identity, vhost: string, asked: Asked, resource: string): boolean {
     const { identity: tokens, local } = this.#options;
-    if (!tokens.required && !local.allows(identity, vhost, permission, resource)) return false;
-    return this.rulesAllow(identity, vhost, permission, resource);
+    if (!tokens.required && !local.allows(identity, vhost, permissionOf(asked), resource)) return false;
+    return this.rulesAllow(identity, vhost, asked, resource);
   }
 
-  rulesAllow(identity: Identity, vhost: string, permission: Permission, resource: string): boolean {
+  rulesAllow(identity: Identity, vhost: string, asked: Asked, resource: string): boolean {
     const { clients, mapping } = this.#options;
     if (!clients.hasRules) return true;
     // With the default exchange, the routing keys name the targets, and the caller checks each of
     // those queues.
     if (resource === DEFAULT_EXCHANGE) return true;
     const channel = channelOf(mapping, vhost, resource);
-    const access = permission === 'read' ? 'read' : 'write';
-    return clients.clientOf(identity.user).may({ kind: 'queue', access, channel });
+    const client = clients.clientOf(identity.user);
+    if (client.may({ kind: 'queue', access: ACCESS_OF[permissionOf(asked)], channel })) return true;
+    if (typeof asked === 'string') return false;
+    if (asked.rule === 'write') return client.may({ kind: 'queue', access: 'write', channel });
+    return asked.rule === 'nothing' || client.sees('queue', channel);
+  }
+
+  noteRefusal(identity: Identity, vhost: string, permission: Permission, resource: string): void {
+    const { clients, mapping } = this.#options;
+    const channel = channelOf(mapping, vhost, resource);
+    clients
+      .clientOf(identity.user, identity.origin)
+      .noteRefusal({ kind: 'queue', access: ACCESS_OF[permission], channel });
+  }
+
+  noteChange(identity: Identity, vhost: string, action: string, resource: string): void {
+    const { clients, mapping } = this.#options;
+    clients.clientOf(identity.user, identity.origin).noteChange(action, channelOf(mapping, vhost, resource));
   }
 
   /**

@@ -57,7 +57,16 @@ interface Rules {
  */
 export class LocalAccess implements Omit<
   AccessPolicy,
-  'asksAlways' | 'watch' | 'whileReadable' | 'managementTags' | 'sees' | 'allowsAnyQueue' | 'rulesAllow'
+  | 'asksAlways'
+  | 'watch'
+  | 'whileReadable'
+  | 'managementTags'
+  | 'sees'
+  | 'allowsAnyQueue'
+  | 'rulesAllow'
+  | 'allows'
+  | 'noteRefusal'
+  | 'noteChange'
 > {
   readonly #broker: Broker;
   readonly #configured: ReadonlyMap<string, string>;

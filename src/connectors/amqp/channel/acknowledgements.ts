@@ -109,6 +109,7 @@ export class Acknowledgements {
   #requireHeld(unacked: Unacked | undefined): void {
     const { access, identity, vhost } = this.#channel.host;
     if (unacked === undefined || access.allows(identity, vhost.name, 'read', unacked.queue.name)) return;
+    access.noteRefusal(identity, vhost.name, 'read', unacked.queue.name);
     throw refusedPermission(`queue '${unacked.queue.name}'`, vhost.name, identity);
   }
 

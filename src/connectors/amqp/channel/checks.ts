@@ -3,7 +3,7 @@ import { weightOf } from '../topology/consistent-hash.js';
 import { matchMode } from '../topology/headers-match.js';
 import type { Binding, Exchange, Queue } from '../topology/types.js';
 import { routingTypeOf } from '../topology/types.js';
-import { DEFAULT_EXCHANGE, type Permission } from '../access/access-policy.js';
+import { DEFAULT_EXCHANGE, type Permission, permissionOf, type Asked } from '../access/access-policy.js';
 import { refusedPermission } from '../access/refused.js';
 import type { Method } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
@@ -20,16 +20,37 @@ export function queueName(channel: AmqpChannel, name: string): string {
   return channel.lastQueue;
 }
 
+/** Declaring what exists changes nothing, so any right to it is enough. */
+export const REDECLARE: Asked = { permission: 'configure', rule: 'sight' };
+/** Applications create their own reply and subscriber queues, so those need no right to manage. */
+export const CONFIGURE_TEMPORARY: Asked = { permission: 'configure', rule: 'write' };
+
+/** A permission for redirecting messages. The access rules ask for it only when the redirection is set up. */
+export function toRedirect(permission: Permission, exists: boolean): Asked {
+  return exists ? { permission, rule: 'nothing' } : permission;
+}
+
+/** Tells the audit log that the user has changed a queue or an exchange. */
+export function noteChange(
+  { access, identity, vhost }: ChannelHost,
+  method: Method['name'],
+  name: string,
+): void {
+  access.noteChange(identity, vhost.name, method, name);
+}
+
 /** Throws 403 if the user lacks the permission on the queue or exchange. */
 export function requirePermission(
   host: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>,
-  permission: Permission,
+  asked: Asked,
   kind: 'queue' | 'exchange',
   name: string,
 ): void {
   const { access, identity, vhost } = host;
   const resource = kind === 'exchange' && name === '' ? DEFAULT_EXCHANGE : name;
-  if (access.allows(identity, vhost.name, permission, resource)) return;
+  if (access.allows(identity, vhost.name, asked, resource)) return;
+  const permission = permissionOf(asked);
+  access.noteRefusal(identity, vhost.name, permission, resource);
   throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity, permission);
 }
 
@@ -43,8 +64,9 @@ export function requireVisible(
   name: string,
 ): void {
   const { access, identity, vhost } = host;
-  if (!access.sees(identity, vhost.name, name))
-    throw refusedPermission(`${kind} '${name}'`, vhost.name, identity);
+  if (access.sees(identity, vhost.name, name)) return;
+  access.noteRefusal(identity, vhost.name, 'read', name);
+  throw refusedPermission(`${kind} '${name}'`, vhost.name, identity);
 }
 
 /**
@@ -57,6 +79,7 @@ export function requireAnyQueue({
   vhost,
 }: Pick<ChannelHost, 'access' | 'identity' | 'vhost'>): void {
   if (!access.allowsAnyQueue(identity, vhost.name)) {
+    access.noteRefusal(identity, vhost.name, 'write', DEFAULT_EXCHANGE);
     throw refusedPermission(`exchange '${DEFAULT_EXCHANGE}'`, vhost.name, identity, 'write');
   }
 }
@@ -93,6 +116,7 @@ export function requireTopic(
   if (exchange?.type !== 'topic') return;
   const { access, identity, vhost } = host;
   if (access.allowsTopic(identity, vhost.name, permission, { exchange: exchange.name, routingKey })) return;
+  access.noteRefusal(identity, vhost.name, permission, exchange.name);
   throw new ReplyError(
     403,
     `${permission} access to topic '${routingKey}' in exchange '${exchange.name}' in vhost '${vhost.name}' refused for user '${identity.user}'`,

@@ -14,7 +14,7 @@ import {
   type Resource,
   type ResourceOperations,
 } from '../../kit/resources/resources.js';
-import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
+import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { InProcessClient } from '../management/in-process-client.js';
@@ -220,18 +220,11 @@ async function clientOf(
   name: string,
 ): Promise<InProcessClient> {
   const { topology, access: all } = context;
-  const rules: AccessPolicy = {
-    ...FREE_ACCESS,
-    asksAlways: all.asksAlways,
-    allows: (...request) => all.rulesAllow(...request),
-    rulesAllow: (...request) => all.rulesAllow(...request),
-    allowsAnyQueue: (...request) => all.allowsAnyQueue(...request),
-  };
   // A virtual host of the configuration is stored. Any other exists from its first use, as when a client connects.
   const vhost =
     topology.knownVhost(name) ??
     (client === undefined ? await topology.createVhost(name) : topology.openVhost(name));
-  const access = client === undefined ? FREE_ACCESS : rules;
+  const access = client === undefined ? FREE_ACCESS : rulesOnly(all);
   return new InProcessClient({ ...context, access }, vhost, { user: client?.clientId ?? senderId, tags: [] });
 }
 

@@ -11,6 +11,7 @@ import { InProcessClient } from './in-process-client.js';
 import { Rates } from './views/rates.js';
 import { redirectionAccess } from './redirection.js';
 import { Views } from './views/views.js';
+import { channelName } from '../../../core/channel-name.js';
 
 /** The RabbitMQ user tags that give access to the management API. */
 const TAGS = ['administrator', 'monitoring', 'policymaker', 'management'];
@@ -50,7 +51,11 @@ export class Api {
 
   /** Throws 401 unless the user is an administrator. */
   requireAdministrator(identity: Identity): void {
-    if (!identity.tags.includes('administrator')) throw notAuthorised(NOT_AUTHORISED);
+    if (identity.tags.includes('administrator')) return;
+    this.context.clients
+      .clientOf(identity.user, identity.origin)
+      .noteRefusal({ kind: 'queue', access: 'manage', channel: channelName('amqp') });
+    throw notAuthorised(NOT_AUTHORISED);
   }
 
   /** Throws 401 unless the user has the `monitoring` or the `administrator` tag. */

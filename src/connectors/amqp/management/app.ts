@@ -64,7 +64,16 @@ export function managementApp(api: Api): FastifyInstance {
           api.requireAdministrator(request.getDecorator<Login>('login').identity);
         done();
       },
-      handler: async (request, reply) => send(reply, await route.handler(await callOf(api, route, request))),
+      handler: async (request, reply) => {
+        const call = await callOf(api, route, request);
+        const answer = await route.handler(call);
+        // The operations on queues, exchanges and bindings report their own changes.
+        if (route.method !== 'GET' && !['queues', 'exchanges', 'bindings'].includes(route.path[0] ?? ''))
+          api.context.clients
+            .clientOf(call.identity.user, call.identity.origin)
+            .noteChange(route.method, request.url.replace(/\?.*/, ''));
+        return send(reply, answer);
+      },
     });
   }
   return app;

@@ -1,5 +1,4 @@
-import type { AccessPolicy, Identity } from '../access/access-policy.js';
-import { FREE_ACCESS } from '../access/access-policy.js';
+import { type AccessPolicy, type Identity, rulesOnly, permissionOf } from '../access/access-policy.js';
 import { requireAnyQueue, requirePermission } from '../channel/checks.js';
 import type { ChannelHost } from '../channel/host.js';
 import type { Policy } from '../topology/policy-set.js';
@@ -15,11 +14,9 @@ type Caller = Pick<ChannelHost, 'access' | 'identity' | 'vhost'>;
  */
 export function redirectionAccess(access: AccessPolicy): AccessPolicy {
   return {
-    ...FREE_ACCESS,
-    asksAlways: access.asksAlways,
+    ...rulesOnly(access),
     allows: (identity, vhost, permission, resource) =>
-      permission === 'configure' || access.rulesAllow(identity, vhost, permission, resource),
-    allowsAnyQueue: (identity, vhost) => access.allowsAnyQueue(identity, vhost),
+      permissionOf(permission) === 'configure' || access.rulesAllow(identity, vhost, permission, resource),
   };
 }
 

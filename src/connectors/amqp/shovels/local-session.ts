@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Table } from '../../../input/schemas/read.js';
-import { FREE_ACCESS, type AccessPolicy } from '../access/access-policy.js';
+import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { decodeRoute } from '../mapping/message-origin.js';
@@ -54,7 +54,8 @@ export class LocalSession implements Session {
     this.#connection = new TranslatedConnection(
       {
         ...context,
-        access: owner === undefined ? FREE_ACCESS : rulesOf(context.access),
+        // The owner is an administrator, who could change RabbitMQ's permissions, so only the broker's access rules apply.
+        access: owner === undefined ? FREE_ACCESS : rulesOnly(context.access),
         connections: new Map(),
       },
       {
@@ -179,18 +180,6 @@ export class LocalSession implements Session {
     void this.close();
     return false;
   }
-}
-
-/** The owner is an administrator, who could change RabbitMQ's permissions, so only the broker's access rules apply. */
-function rulesOf(all: AccessPolicy): AccessPolicy {
-  return {
-    ...FREE_ACCESS,
-    asksAlways: all.asksAlways,
-    allows: (...request) => all.rulesAllow(...request),
-    rulesAllow: (...request) => all.rulesAllow(...request),
-    allowsAnyQueue: (...request) => all.allowsAnyQueue(...request),
-    whileReadable: (...request) => all.whileReadable(...request),
-  };
 }
 
 function bufferOf(bytes: Uint8Array): Buffer {

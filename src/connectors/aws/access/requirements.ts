@@ -17,11 +17,12 @@ import { AwsError } from '../wire/error.js';
  */
 type Needed = Access | 'sight' | 'open';
 
-/** The access that each operation needs to its queue or topic. An operation that is not listed needs `write`. */
+/** The access that each operation needs to its queue or topic. An operation that is not listed needs `manage`. */
 const SQS_NEEDS: Readonly<Record<string, Needed>> = {
+  CancelMessageMoveTask: 'write',
   ChangeMessageVisibility: 'read',
   ChangeMessageVisibilityBatch: 'read',
-  // The broker requires `write` to create the queue. Repeating the call for an existing queue does not need it.
+  // The broker requires `manage` to create the queue. Repeating the call for an existing queue does not need it.
   CreateQueue: 'sight',
   DeleteMessage: 'read',
   DeleteMessageBatch: 'read',
@@ -33,12 +34,16 @@ const SQS_NEEDS: Readonly<Record<string, Needed>> = {
   ListQueues: 'open',
   PurgeQueue: 'read',
   ReceiveMessage: 'read',
+  SendMessage: 'write',
+  SendMessageBatch: 'write',
   StartMessageMoveTask: 'read',
 };
 
 const SNS_NEEDS: Readonly<Record<string, Needed>> = {
   // The token is proof enough, because only the endpoint received it.
   ConfirmSubscription: 'open',
+  // The operation requires `manage` unless the topic exists.
+  CreateTopic: 'sight',
   GetDataProtectionPolicy: 'sight',
   GetSubscriptionAttributes: 'sight',
   GetTopicAttributes: 'sight',
@@ -46,11 +51,19 @@ const SNS_NEEDS: Readonly<Record<string, Needed>> = {
   ListSubscriptionsByTopic: 'sight',
   ListTagsForResource: 'sight',
   ListTopics: 'open',
+  Publish: 'write',
+  PublishBatch: 'write',
   SetSubscriptionAttributes: 'read',
   Subscribe: 'read',
   // Notifications carry an unsigned link that ends the subscription. With AuthenticateOnUnsubscribe, the operation
   // checks access itself.
   Unsubscribe: 'open',
+  // A sender of SMS and push notifications keeps its own list of recipients.
+  CheckIfPhoneNumberIsOptedOut: 'write',
+  CreatePlatformEndpoint: 'write',
+  DeleteEndpoint: 'write',
+  GetEndpointAttributes: 'write',
+  SetEndpointAttributes: 'write',
 };
 
 /** A topic's name in access rules. A topic has no channel of its own. */
@@ -76,7 +89,7 @@ export function requireAccess(client: Client, asked: Asked): void {
 
 function requireSqs(client: Client, asked: Asked): void {
   const name = queueUsedBy(asked);
-  requireQueue(client, SQS_NEEDS[asked.operation] ?? 'write', name);
+  requireQueue(client, SQS_NEEDS[asked.operation] ?? 'manage', name);
   if (asked.operation !== 'StartMessageMoveTask') return;
   requireQueue(client, 'write', name);
   requireQueue(client, 'write', queueKeyOfArn(asked.services.config, text(asked.input, 'DestinationArn')));
@@ -105,7 +118,7 @@ export function queueUsedBy({ services, operation, input, path }: Asked): string
 function requireSns(client: Client, asked: Asked): void {
   const { operation, input } = asked;
   const { config } = asked.services;
-  const needed = SNS_NEEDS[operation] ?? 'write';
+  const needed = SNS_NEEDS[operation] ?? 'manage';
   if (needed === 'open') return;
   requireOne(client, needed, topicResource(topicUsedBy(asked)));
   // The subscriber must be allowed to write where the topic's messages go, because publishers are not checked for that.

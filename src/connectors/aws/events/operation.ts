@@ -17,7 +17,7 @@ export function changing(name: string, run: (call: Call) => Promise<unknown>): S
 }
 
 /** With `sight`, any right to the resource is enough. */
-export type Needed = 'read' | 'write' | 'sight';
+export type Needed = 'read' | 'write' | 'manage' | 'sight';
 
 export function requireRight({ client }: Call, needed: Needed, channel: ChannelName): void {
   if (needed === 'sight') client?.requireSight('queue', channel);

@@ -32,7 +32,7 @@ export function taggedResource(
   const arn = checked(call.input, (the) => the.text('ResourceARN', ARN));
   const busKey = arn.startsWith('arn:') ? busKeyOf(services.config, arn) : undefined;
   if (busKey !== undefined) {
-    const bus = busWithKey(call, busKey, isChange ? 'write' : 'sight');
+    const bus = busWithKey(call, busKey, isChange ? 'manage' : 'sight');
     return { tags: bus.value.tags, store: (tags) => updateBus(services, bus, { tags }) };
   }
   const key = ruleKeyOfArn(call, arn);

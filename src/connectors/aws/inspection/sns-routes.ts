@@ -77,7 +77,7 @@ export function showToken(request: InspectionRequest, encodedArn = ''): void {
     return;
   }
   const key = keyOfArn(services.config, arn);
-  client?.require('queue', 'write', topicResource(key.split(':')[0] ?? ''));
+  client?.require('queue', 'manage', topicResource(key.split(':')[0] ?? ''));
   const token = tokenOfSubscription(services.broker, key, services.clock.now());
   const region = services.topics.findSubscription(key)?.record.region;
   if (token === undefined || (region !== undefined && region !== arn.split(':')[3]))
@@ -88,7 +88,7 @@ export function showToken(request: InspectionRequest, encodedArn = ''): void {
 /** `/_aws/sns/phone-opt-outs`: does what a reply of STOP from the phone would do. */
 export async function optOut(request: InspectionRequest): Promise<void> {
   const { services, client } = request.call;
-  client?.require('queue', 'write', topicResource(''));
+  client?.require('queue', 'manage', topicResource(''));
   requireCapturing(services, 'phoneNumber', 'SMS');
   const { phoneNumber: number, accountId } = tryParseBoundedObject(request.exchange.body.toString()) ?? {};
   if (typeof number !== 'string' || !isPhoneNumber(number)) {

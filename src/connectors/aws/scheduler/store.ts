@@ -34,9 +34,9 @@ const tagList = v.array(
 export function requireGroup(
   { services, client }: Call,
   key: string,
-  need: 'see' | 'write',
+  need: 'see' | 'manage',
 ): RegistryEntry<GroupRecord> {
-  if (need === 'write') client?.require('queue', 'write', groupChannel(key));
+  if (need === 'manage') client?.require('queue', 'manage', groupChannel(key));
   else client?.requireSight('queue', groupChannel(key));
   const group = findGroup(services.broker.registry, key);
   if (group === undefined)
@@ -45,7 +45,7 @@ export function requireGroup(
 }
 
 /** The group that the tag operations' `ResourceArn` names. Schedules have no tags. */
-export function groupOfArn(call: Call, need: 'see' | 'write'): RegistryEntry<GroupRecord> {
+export function groupOfArn(call: Call, need: 'see' | 'manage'): RegistryEntry<GroupRecord> {
   const arn = String(call.input['ResourceArn']);
   const [, region, accountId, name] =
     /^arn:[^:]+:scheduler:([^:]*):([^:]*):schedule-group\/([\w.-]{1,64})$/.exec(arn) ?? [];
@@ -57,14 +57,14 @@ export function groupOfArn(call: Call, need: 'see' | 'write'): RegistryEntry<Gro
 /** The key of the schedule that a request names, whose group must exist. */
 export function locateSchedule(
   call: Call,
-  need: 'see' | 'write',
+  need: 'see' | 'manage',
 ): { readonly key: string; readonly group: string } {
   const { Name, GroupName } = readInput(scheduleNames, call.input);
   const group = requireGroup(call, keyOf(call.services.config, GroupName), need).key;
   return { key: scheduleKey(group, Name), group };
 }
 
-export function requireSchedule(call: Call, need: 'see' | 'write'): RegistryEntry<ScheduleRecord> {
+export function requireSchedule(call: Call, need: 'see' | 'manage'): RegistryEntry<ScheduleRecord> {
   const entry = call.services.broker.registry.get<ScheduleRecord>(
     SCHEDULE_KIND,
     locateSchedule(call, need).key,

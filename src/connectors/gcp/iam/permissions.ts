@@ -8,13 +8,13 @@ import type { Collection } from '../names/resource-names.js';
 export type Meaning = Access | 'sight';
 
 const OF_ALL = {
-  create: 'write',
-  delete: 'write',
+  create: 'manage',
+  delete: 'manage',
   get: 'sight',
   getIamPolicy: 'sight',
   list: 'sight',
-  setIamPolicy: 'write',
-  update: 'write',
+  setIamPolicy: 'manage',
+  update: 'manage',
 } as const;
 
 /**
@@ -25,18 +25,18 @@ const PERMISSIONS: Readonly<Record<Collection, Readonly<Record<string, Meaning>>
   topics: {
     ...OF_ALL,
     attachSubscription: 'read',
-    detachSubscription: 'write',
+    detachSubscription: 'manage',
     publish: 'write',
-    updateTag: 'write',
+    updateTag: 'manage',
   },
   subscriptions: { ...OF_ALL, consume: 'read' },
   snapshots: { ...OF_ALL, seek: 'read' },
   schemas: {
     ...OF_ALL,
     attach: 'sight',
-    commit: 'write',
+    commit: 'manage',
     listRevisions: 'sight',
-    rollback: 'write',
+    rollback: 'manage',
     validate: 'sight',
   },
 };

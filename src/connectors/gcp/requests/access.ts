@@ -17,10 +17,9 @@ interface Caller {
  */
 type Needed = Access | 'sight' | 'open';
 
-/** What each method needs on the resources its request names. A method that is not here needs `write` on all of them. */
+/** What each method needs on the resources its request names. A method that is not here needs `manage` on all of them. */
 const NEEDS: Readonly<Record<string, Needed>> = {
   acknowledge: 'read',
-  createSubscription: 'write',
   getIamPolicy: 'sight',
   getSchema: 'sight',
   getSnapshot: 'sight',
@@ -34,6 +33,7 @@ const NEEDS: Readonly<Record<string, Needed>> = {
   listTopicSubscriptions: 'sight',
   listTopics: 'open',
   modifyAckDeadline: 'read',
+  publish: 'write',
   pull: 'read',
   seek: 'read',
   streamingPull: 'read',
@@ -73,7 +73,7 @@ const RESOURCE_NAME = /^projects\/([^/]+)\/(topics|subscriptions|snapshots|schem
  * operation to refuse.
  */
 export function requireAccess(caller: Caller, method: string, request: unknown): void {
-  const needed = NEEDS[method] ?? 'write';
+  const needed = NEEDS[method] ?? 'manage';
   const places = PLACE_NEEDS[method];
   for (const [place, name] of namesIn(request)) requireOne(caller, places?.[place] ?? needed, name);
   if (method === 'createSubscription') requireRedirection(caller, request as Subscription, undefined);

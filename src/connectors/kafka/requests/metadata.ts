@@ -92,7 +92,7 @@ async function topicOf(
       `One request creates at most ${CREATIONS_MAX} topics.`,
     );
   try {
-    return await shared.topics.create(broker, { name });
+    return await shared.topics.createOnFirstUse(client, name);
   } catch (caught) {
     const isRace = caught instanceof KafkaError && caught.code === ErrorCode.TOPIC_ALREADY_EXISTS;
     const created = isRace ? findTopic(broker.registry, name) : undefined;

@@ -27,14 +27,14 @@ export function runningResources(
     schema: topicDefinition,
     idOf: ({ name }) => name,
     async create({ client }, definition) {
-      client?.require('log', 'write', channelOf(definition.name));
+      client?.require('log', 'manage', channelOf(definition.name));
       await topics.create(client?.broker ?? own, {
         ...definition,
         configs: withoutEmpty(definition.configs ?? {}),
       });
     },
     async update({ client }, name, { partitions, configs }) {
-      client?.require('log', 'write', channelOf(name));
+      client?.require('log', 'manage', channelOf(name));
       await topics.update(client?.broker ?? own, name, (topic) => ({
         // A declared topic to which clients have added partitions must not prevent the next start.
         partitions: client === undefined ? Math.max(partitions ?? 0, topic.partitions) : partitions,
@@ -47,7 +47,7 @@ export function runningResources(
     },
     // Like DeleteRecords up to the end of each partition, but the records of open transactions stay.
     async purge({ client }, { id, channel, partitions }) {
-      client?.require('log', 'write', channel);
+      client?.require('log', 'manage', channel);
       if (!topicRulesOf(findTopic(own.registry, id)?.configs ?? {}, config).isDeleting)
         throw new BrokerError(
           'precondition',

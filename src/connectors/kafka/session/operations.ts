@@ -18,23 +18,28 @@ const IDEMPOTENT_WRITE = 1 << 12;
 export function topicOperationsOf(client: Client, topic: string): number {
   const channel = channelOf(topic);
   const reading = client.may({ kind: 'log', access: 'read', channel }) ? READ : 0;
-  const mayWrite = client.may({ kind: 'log', access: 'write', channel });
+  const writing = client.may({ kind: 'log', access: 'write', channel }) ? WRITE : 0;
+  const mayManage = client.may({ kind: 'log', access: 'manage', channel });
   return (
-    DESCRIBE | DESCRIBE_CONFIGS | reading | (mayWrite ? WRITE | CREATE | DELETE | ALTER | ALTER_CONFIGS : 0)
+    DESCRIBE |
+    DESCRIBE_CONFIGS |
+    reading |
+    writing |
+    (mayManage ? CREATE | DELETE | ALTER | ALTER_CONFIGS : 0)
   );
 }
 
 /** No topic has the name that is tried here, so in practice only a rule for all of `kafka.` covers it. */
 export function clusterOperationsOf(client: Client): number {
-  const mayWriteAll = client.may({
+  const mayManageAll = client.may({
     kind: 'log',
-    access: 'write',
+    access: 'manage',
     channel: `${PREFIX}~cluster` as ChannelName,
   });
   return (
     DESCRIBE |
     DESCRIBE_CONFIGS |
     IDEMPOTENT_WRITE |
-    (mayWriteAll ? CREATE | ALTER | ALTER_CONFIGS | CLUSTER_ACTION : 0)
+    (mayManageAll ? CREATE | ALTER | ALTER_CONFIGS | CLUSTER_ACTION : 0)
   );
 }

@@ -14,6 +14,7 @@ import { Capacity } from './capacity.js';
 import { channelOf, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
 import { topicRulesOf } from './topic-config.js';
 import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 
 /** A topic's entry in the registry. */
 export interface TopicRecord {
@@ -119,7 +120,15 @@ export class Topics {
     this.#capacity.stop();
   }
 
-  /** The caller must have checked the right to write, because the first topic changes the store's format. */
+  /** A topic with the default settings needs only the right to write, like a channel that a send creates. */
+  async createOnFirstUse(client: Client, name: string): Promise<Topic> {
+    client.require('log', 'write', channelOf(name));
+    const topic = await this.create(this.#ownBroker, { name });
+    client.noteChange('create-log', channelOf(name));
+    return topic;
+  }
+
+  /** The caller must have checked the right to manage, because the first topic changes the store's format. */
   async create(broker: Broker, wanted: NewTopic, { validateOnly }: ChangeOptions = {}): Promise<Topic> {
     const { name, partitions = this.#config.numPartitions } = wanted;
     requireTopicName(name);

@@ -52,6 +52,7 @@ export function createClients(
     requireSight: (kind, channel) => client.requireSight(kind, channel),
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
     reaches: (prefix) => client.reaches(prefix),
+    noteRefusal: (requirement) => client.noteRefusal(requirement),
     noteChange: (action, resource) => client.noteChange(action, resource),
     reportRefused: (error, describe) => refusedSends.report(client, error, describe),
     suggest: (known) => refusedSends.suggest(client, known),

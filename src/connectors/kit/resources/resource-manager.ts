@@ -140,7 +140,9 @@ export class ResourceManager {
     return this.#change(kind, async (operations) => {
       const definition = readDefinition(kind, operations, given);
       await operations.create(actor, definition);
-      return this.get(undefined, { kind, id: operations.idOf(definition) ?? '' });
+      const id = operations.idOf(definition) ?? '';
+      actor.client?.noteChange(`create ${kind}`, id);
+      return this.get(undefined, { kind, id });
     });
   }
 
@@ -159,19 +161,23 @@ export class ResourceManager {
         given[field] = current[field];
       }
       await operations.update(actor, key.id, readDefinition(key.kind, operations, given));
+      actor.client?.noteChange(`update ${key.kind}`, key.id);
       return this.get(undefined, key);
     });
   }
 
   async delete(actor: Actor, key: ResourceKey): Promise<void> {
     await this.#change(key.kind, (operations) => operations.delete(actor, this.get(actor.client, key)));
+    actor.client?.noteChange(`delete ${key.kind}`, key.id);
   }
 
   /** Deletes the stored messages of a topic, and returns their number. */
   purge(actor: Actor, resource: Resource): Promise<number> {
     return this.#change(resource.kind, async (operations) => {
-      if (operations.purge !== undefined) return operations.purge(actor, resource);
-      throw notPurgeable(resource);
+      if (operations.purge === undefined) throw notPurgeable(resource);
+      const count = await operations.purge(actor, resource);
+      actor.client?.noteChange(`purge ${resource.kind}`, resource.id);
+      return count;
     });
   }
 

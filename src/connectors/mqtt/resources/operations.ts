@@ -145,7 +145,7 @@ function sessionOperations(services: Services): ResourceOperations<SessionDefini
       name,
       textProblem(name, () => undefined),
     );
-    client?.require('queue', 'write', sessionChannel(name));
+    client?.require('queue', 'manage', sessionChannel(name));
     for (const { filter } of given ?? []) {
       requireUsableFilter(filter);
       if (mapping?.owns(filter) === true)
@@ -191,14 +191,14 @@ function sessionOperations(services: Services): ResourceOperations<SessionDefini
     idOf: ({ name }) => name,
     async create(actor, definition) {
       const channel = sessionChannel(definition.name);
-      actor.client?.require('queue', 'write', channel);
+      actor.client?.require('queue', 'manage', channel);
       if (services.parts.queues.exists(channel))
         throw new BrokerError('already-exists', `The MQTT session '${definition.name}' exists already.`);
       await set(actor, definition);
     },
     update: (actor, _id, definition) => set(actor, definition),
     async delete({ client }, { id, channel }) {
-      client?.require('queue', 'write', channel);
+      client?.require('queue', 'manage', channel);
       const session = sessions.get(id);
       if (session !== undefined) await sessions.end(session);
     },
@@ -213,12 +213,12 @@ function shareOperations(services: Services): ResourceOperations<ShareDefinition
     async create(actor, { name: group, filter }) {
       if (group.includes('/')) refuseProblem('share name', group, 'cannot contain a slash');
       requireUsableFilter(sharedFilter(group, filter));
-      actor.client?.require('queue', 'write', shareChannel(group, filter));
+      actor.client?.require('queue', 'manage', shareChannel(group, filter));
       if (actor.client !== undefined) subscriptions.requireAccess(actor.client, sharedFilter(group, filter));
       await shares.open({ group, filter, isKept: true, createdBy: creatorOf(actor, services) });
     },
     async delete({ client }, { id, channel }) {
-      client?.require('queue', 'write', channel);
+      client?.require('queue', 'manage', channel);
       const { group = '', filter } = parseFilter(`$share/${id}`);
       const share = shares.get(group, filter);
       if (share !== undefined) await shares.delete(share);

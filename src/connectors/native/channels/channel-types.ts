@@ -36,5 +36,5 @@ export function channelOfKey(key: string): readonly [type: LiveKind, channel: Ch
 /** To create or delete a live channel, a client must be allowed to write to it. */
 export const channelRule: RegistryRule = (key) => {
   const [kind, channel] = channelOfKey(key);
-  return [{ kind, access: 'write', channel }];
+  return [{ kind, access: 'manage', channel }];
 };

@@ -90,7 +90,7 @@ export async function createChannel(
     default: {
       const key = channelKey(type, channel);
       // Checked even if the channel exists, or any client could find out whether it does.
-      client.require(type, 'write', channel);
+      if (!client.may({ kind: type, access: 'manage', channel })) client.require(type, 'write', channel);
       if (broker.registry.get(CHANNEL_KIND, key) !== undefined) return;
       await broker.change([{ do: 'put', kind: CHANNEL_KIND, key, value: { createdAt: clock.now() } }]);
     }
@@ -104,7 +104,7 @@ export async function deleteChannel(
 ): Promise<undefined> {
   const channel = check(type, name);
   // Checked first, so that only a client that may delete an alias learns what it points to.
-  client.require(KIND_OF[type], 'write', channel);
+  client.require(KIND_OF[type], 'manage', channel);
   const real = broker.resolve(channel);
   if (prefixOf(real) !== undefined) throw new ManagementError(OWN_TEXTS.foreignChannel(name));
   switch (type) {

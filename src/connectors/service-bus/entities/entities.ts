@@ -62,7 +62,7 @@ export class Entities {
     changes: EntityChanges,
   ): Promise<Entity> {
     checkPath(kind, path);
-    client?.require('queue', 'write', channelOf(path.toLowerCase()));
+    client?.require('queue', 'manage', channelOf(path.toLowerCase()));
     const creation = this.#lastCreation.then(() => this.#create(client, kind, path, changes));
     this.#lastCreation = creation.catch(() => undefined);
     return creation;
@@ -100,6 +100,7 @@ export class Entities {
       const entity = entityOf({ key: path.toLowerCase(), value: record, version: 1 });
       this.#check(client, entity);
       await ownBroker.change(creationOf(entity, record, topic));
+      client?.noteChange(`create-${kind}`, entity.channel);
       return entity;
     });
   }
@@ -186,7 +187,7 @@ export class Entities {
     changesOf: (entity: Entity) => EntityChanges,
   ): Promise<Entity> {
     const { ownBroker, clock } = this.#context;
-    client?.require('queue', 'write', channelOf(path.toLowerCase()));
+    client?.require('queue', 'manage', channelOf(path.toLowerCase()));
     return retryOnConflict(ownBroker, async () => {
       const before = requireEntity(ownBroker.registry, path);
       const { settings, rules = before.rules } = changesOf(before);
@@ -206,6 +207,7 @@ export class Entities {
         { do: 'put', kind: ENTITY_KIND, key, value: record, expected: version },
         { do: 'update-queue', channel, settings: queueSettingsOf(record) },
       ]);
+      client?.noteChange(`update-${kind}`, channel);
       return entity;
     });
   }
@@ -213,13 +215,14 @@ export class Entities {
   /** Deletes the entity with its messages, and a topic with its subscriptions. */
   async delete(client: Client | undefined, path: string): Promise<void> {
     const { ownBroker } = this.#context;
-    client?.require('queue', 'write', channelOf(path.toLowerCase()));
+    client?.require('queue', 'manage', channelOf(path.toLowerCase()));
     await retryOnConflict(ownBroker, async () => {
       const entity = requireEntity(ownBroker.registry, path);
       const subscriptions = subscriptionsOf(ownBroker.registry, entity);
       for (let i = 0; i < subscriptions.length; i += DELETIONS_PER_CHANGE)
         await ownBroker.change(subscriptions.slice(i, i + DELETIONS_PER_CHANGE).flatMap(deletionOf));
       await ownBroker.change(deletionOf(entity));
+      client?.noteChange(`delete-${entity.kind}`, entity.channel);
     });
   }
 

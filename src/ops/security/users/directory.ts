@@ -4,9 +4,10 @@ import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets
 import type { Policy } from '../../../core/access/policy.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { RegistryView } from '../../../core/registry/types.js';
-import { USER_KIND, type DeclaredUser, type Rights } from '../../config/users.js';
+import type { DeclaredUser, Rights } from '../../config/users.js';
 import { policyWithUsers, type ConnectorRights } from './rights.js';
 import { readVerifier } from './verifier.js';
+import { USER_KIND } from '../../../core/access/resource.js';
 
 export interface StoredSecret {
   readonly verifier: string;

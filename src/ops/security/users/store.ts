@@ -5,9 +5,10 @@ import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Json } from '../../api/responses/json.js';
-import { USER_KIND, type Rights } from '../../config/users.js';
+import type { Rights } from '../../config/users.js';
 import type { Directory, UserRecord } from './directory.js';
 import { issueSecret, type IssuedSecret } from './verifier.js';
+import { USER_KIND } from '../../../core/access/resource.js';
 
 const STORED_USERS_MAX = 10_000;
 

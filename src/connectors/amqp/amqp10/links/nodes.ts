@@ -2,7 +2,7 @@
 import type { Link, Terminus } from '../../../../transport/amqp10/dialect.js';
 import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
 import { of } from '../../../../transport/amqp10/types/value.js';
-import { requirePermission } from '../../channel/checks.js';
+import { requirePermission, REDECLARE } from '../../channel/checks.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import { EMPTY_TABLE, stringField } from '../../wire/field-table.js';
 import { parseAddress, queueAddress, type Address } from '../addresses.js';
@@ -39,7 +39,7 @@ export async function declareNamed(
 ): Promise<void> {
   const { host } = channel.model;
   if (queue === undefined || declares !== true) return;
-  requirePermission(host, 'configure', 'queue', queue);
+  requirePermission(host, REDECLARE, 'queue', queue);
   if (host.vhost.queues.has(queue)) return;
   const durable = (terminus?.durable ?? 0) > 0;
   await channel.call('queue.declare', { ...DECLARE, queue, durable, exclusive: false });

@@ -1,7 +1,13 @@
 import type { Binding } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { checkBinding, existingExchange, refuseDefaultExchange, requireBinding } from '../checks.js';
+import {
+  checkBinding,
+  existingExchange,
+  refuseDefaultExchange,
+  requireBinding,
+  noteChange,
+} from '../checks.js';
 
 /** exchange.bind: messages of the source also go through the destination. Idempotent. */
 export async function exchangeBind(channel: AmqpChannel, args: MethodArgs<'exchange.bind'>): Promise<void> {
@@ -22,5 +28,6 @@ export async function exchangeBind(channel: AmqpChannel, args: MethodArgs<'excha
     };
   };
   await host.topology.bind(host.vhost, define);
+  noteChange(host, 'exchange.bind', args.destination);
   if (!args.nowait) channel.answer('exchange.bind-ok', {});
 }

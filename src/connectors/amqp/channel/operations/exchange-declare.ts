@@ -12,6 +12,10 @@ import {
   refuseDefaultExchange,
   requirePermission,
   requireVisible,
+  CONFIGURE_TEMPORARY,
+  noteChange,
+  REDECLARE,
+  toRedirect,
 } from '../checks.js';
 
 /**
@@ -43,6 +47,7 @@ export async function exchangeDeclare(
       if (name.startsWith('amq.'))
         throw new ReplyError(403, `exchange name '${name}' contains reserved prefix 'amq.*'`);
       await host.topology.createExchange(host.vhost, wanted);
+      noteChange(host, 'exchange.declare', name);
     }
     checkEquivalent(existingExchange(channel, name), wanted, host.vhost.name);
   }
@@ -53,8 +58,13 @@ export async function exchangeDeclare(
  * Unroutable messages go to the alternate exchange, so naming one needs read permission on this
  * exchange and write permission on the alternate.
  */
-function requireDeclaration({ host }: AmqpChannel, { name, arguments: table }: ExchangeDefinition): void {
-  requirePermission(host, 'configure', 'exchange', name);
+function requireDeclaration(
+  { host }: AmqpChannel,
+  { name, autoDelete, arguments: table }: ExchangeDefinition,
+): void {
+  const exists = host.vhost.exchanges.has(name);
+  const toCreate = autoDelete ? CONFIGURE_TEMPORARY : 'configure';
+  requirePermission(host, exists ? REDECLARE : toCreate, 'exchange', name);
   const field = table.get('alternate-exchange');
   if (field === undefined) return;
   if (field.tag !== 'S') {
@@ -63,8 +73,8 @@ function requireDeclaration({ host }: AmqpChannel, { name, arguments: table }: E
       `invalid type '${erlangType(field)}' for arg 'alternate-exchange' in exchange '${name}' in vhost '${host.vhost.name}'`,
     );
   }
-  requirePermission(host, 'read', 'exchange', name);
-  requirePermission(host, 'write', 'exchange', Buffer.from(field.value).toString('utf8'));
+  requirePermission(host, toRedirect('read', exists), 'exchange', name);
+  requirePermission(host, toRedirect('write', exists), 'exchange', Buffer.from(field.value).toString('utf8'));
 }
 
 function exchangeType(text: string): ExchangeType {

@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { refuseDefaultExchange, requirePermission } from '../checks.js';
+import { refuseDefaultExchange, requirePermission, noteChange } from '../checks.js';
 
 /** exchange.delete also removes the exchange's bindings. A missing exchange is not an error. */
 export async function exchangeDelete(
@@ -23,6 +23,7 @@ export async function exchangeDelete(
         throw new ReplyError(406, `exchange '${name}' in vhost '${vhost.name}' in use`);
       }
     });
+    noteChange(host, 'exchange.delete', name);
   }
   if (!args.nowait) channel.answer('exchange.delete-ok', {});
 }

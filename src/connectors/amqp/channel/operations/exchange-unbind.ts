@@ -1,6 +1,6 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { refuseDefaultExchange, requireBinding } from '../checks.js';
+import { refuseDefaultExchange, requireBinding, noteChange } from '../checks.js';
 
 /** exchange.unbind: removes exactly that binding; a missing one is fine. */
 export async function exchangeUnbind(
@@ -18,5 +18,6 @@ export async function exchangeUnbind(
     arguments: args.arguments,
     durable: true,
   });
+  noteChange(host, 'exchange.unbind', args.destination);
   if (!args.nowait) channel.answer('exchange.unbind-ok', {});
 }

@@ -11,6 +11,7 @@ import {
   requirePermission,
   requireTopic,
   usableQueue,
+  noteChange,
 } from '../checks.js';
 
 /** queue.bind: messages of an exchange with this key (or these headers) reach the queue. Idempotent. */
@@ -35,5 +36,6 @@ export async function queueBind(channel: AmqpChannel, args: MethodArgs<'queue.bi
     };
   };
   await host.topology.bind(host.vhost, define);
+  noteChange(host, 'queue.bind', name);
   if (!args.nowait) channel.answer('queue.bind-ok', {});
 }

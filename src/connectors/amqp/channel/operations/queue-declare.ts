@@ -19,6 +19,10 @@ import {
   requirePermission,
   requireVisible,
   usableQueue,
+  CONFIGURE_TEMPORARY,
+  noteChange,
+  REDECLARE,
+  toRedirect,
 } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
@@ -90,6 +94,7 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
   });
   // Another connection may have created the queue first.
   checkEquivalent(channel, queue, args);
+  noteChange(host, 'queue.declare', name);
   // The queue's channel may have existed already, with messages in it.
   const counting = recount(host.broker, [queue.channel]);
   if (counting !== undefined) await counting;
@@ -100,6 +105,9 @@ async function declare(channel: AmqpChannel, asked: Args): Promise<Queue> {
 function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDefinition {
   const context = { vhost: host.vhost.name, queue: name };
   const channel = unusedChannel(host.broker, host.topology.vhosts, host.topology.channelOf(host.vhost, name));
+  // A temporary queue that took over an existing channel would delete it.
+  if ((host.broker.queueStats(channel) ?? host.broker.logStats(channel)) !== undefined)
+    requirePermission(host, 'configure', 'queue', name);
   checkQueueArguments(args.arguments, context);
   if (args.queue === '') checkServerNamed(args.arguments);
   checkQueueType(args.arguments, context, args);
@@ -123,17 +131,23 @@ function typeOfSetting({ defaultQueueType }: AmqpConfig): QueueType | undefined 
  * exchange.
  */
 function requireDeclaration({ host }: AmqpChannel, name: string, args: Args): void {
-  requirePermission(host, 'configure', 'queue', name);
+  const exists = host.vhost.queues.has(name);
+  const toCreate = isTemporary(args) ? CONFIGURE_TEMPORARY : 'configure';
+  requirePermission(host, exists ? REDECLARE : toCreate, 'queue', name);
   const exchange = textOf(args.arguments.get('x-dead-letter-exchange'));
   if (exchange === undefined) return;
-  requirePermission(host, 'read', 'queue', name);
-  requirePermission(host, 'write', 'exchange', exchange);
-  if (exchange !== '' || !host.access.asksAlways) return;
+  requirePermission(host, toRedirect('read', exists), 'queue', name);
+  requirePermission(host, toRedirect('write', exists), 'exchange', exchange);
+  if (exists || exchange !== '' || !host.access.asksAlways) return;
   // With the default exchange, the dead-letter routing key names the target queue. Without that
   // key, messages keep their own keys and can reach any queue.
   const key = textOf(args.arguments.get('x-dead-letter-routing-key'));
   if (key === undefined) requireAnyQueue(host);
   else requirePermission(host, 'write', 'queue', key);
+}
+
+function isTemporary({ queue, exclusive, autoDelete }: Args): boolean {
+  return exclusive || autoDelete || queue === '';
 }
 
 function textOf(field: FieldValue | undefined): string | undefined {

@@ -2,7 +2,15 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, readyCount, refuseLocked, requirePermission } from '../checks.js';
+import {
+  queueName,
+  readyCount,
+  refuseLocked,
+  requirePermission,
+  CONFIGURE_TEMPORARY,
+  noteChange,
+} from '../checks.js';
+import type { Queue } from '../../topology/types.js';
 
 /**
  * queue.delete also cancels the queue's consumers. A missing queue is not an error and reports 0
@@ -11,8 +19,8 @@ import { queueName, readyCount, refuseLocked, requirePermission } from '../check
 export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.delete'>): Promise<void> {
   const { host } = channel;
   const name = queueName(channel, args.queue);
-  requirePermission(host, 'configure', 'queue', name);
   const queue = host.vhost.queues.get(name);
+  requirePermission(host, needsManage(channel, queue) ? 'configure' : CONFIGURE_TEMPORARY, 'queue', name);
   let messageCount = 0;
   if (queue !== undefined) {
     refuseLocked(channel, queue);
@@ -27,6 +35,7 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
     };
     try {
       await host.topology.deleteQueue(host.vhost, queue, { check, ifEmpty: args.ifEmpty });
+      noteChange(host, 'queue.delete', name);
     } catch (caught) {
       // `precondition` means that messages arrived between the check and the deletion.
       throw args.ifEmpty && caught instanceof BrokerError && caught.kind === 'precondition'
@@ -35,4 +44,11 @@ export async function queueDelete(channel: AmqpChannel, args: MethodArgs<'queue.
     }
   }
   if (!args.nowait) channel.answer('queue.delete-ok', { messageCount });
+}
+
+/** A temporary queue can be deleted by its connection or its readers, and may have deleted itself already. */
+function needsManage({ host }: AmqpChannel, queue: Queue | undefined): boolean {
+  if (queue === undefined || queue.exclusiveTo === host.connectionId) return false;
+  const isTemporary = queue.autoDelete || queue.name.startsWith('amq.gen-');
+  return !isTemporary || !host.access.rulesAllow(host.identity, host.vhost.name, 'read', queue.name);
 }

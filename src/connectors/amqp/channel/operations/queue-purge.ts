@@ -1,7 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, requirePermission, usableQueue } from '../checks.js';
+import { queueName, requirePermission, usableQueue, noteChange } from '../checks.js';
 
 /** queue.purge removes the ready messages. Unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {
@@ -21,6 +21,7 @@ export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.p
     delayed: false,
     inFlight: false,
   });
+  noteChange(channel.host, 'queue.purge', name);
   if (args.nowait) return;
   channel.answer('queue.purge-ok', { messageCount: purged.ready });
 }

@@ -7,6 +7,7 @@ import {
   requirePermission,
   requireTopic,
   usableQueue,
+  noteChange,
 } from '../checks.js';
 
 /**
@@ -27,5 +28,6 @@ export async function queueUnbind(channel: AmqpChannel, args: MethodArgs<'queue.
     arguments: args.arguments,
     durable: true,
   });
+  noteChange(host, 'queue.unbind', name);
   channel.answer('queue.unbind-ok', {});
 }

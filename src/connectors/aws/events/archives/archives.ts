@@ -109,7 +109,7 @@ export const createArchive = changing('CreateArchive', async (call) => {
   const key = namedKey(call);
   checked(input, (the) => the.text('EventSourceArn', ARN));
   const bus = namedBus(call, 'read', 'EventSourceArn');
-  requireRight(call, 'write', busChannel(bus.key));
+  requireRight(call, 'manage', busChannel(bus.key));
   if (prefixOfKey(bus.key) !== prefixOfKey(key))
     throw invalid(
       'Parameter EventSourceArn is not valid. Reason: The event bus is in another account or region.',
@@ -142,7 +142,7 @@ export const updateArchive = changing('UpdateArchive', async (call) => {
   const settings = readSettings(call.input);
   if (Object.keys(settings).length === 0)
     throw invalid('At least one of EventPattern, RetentionDays or Description must be provided.');
-  const archive = namedArchive(call, 'write');
+  const archive = namedArchive(call, 'manage');
   const { key } = archive;
   const value = { ...archive.value, ...settings };
   const rule = ruleOf(services, archive);
@@ -173,7 +173,7 @@ export const updateArchive = changing('UpdateArchive', async (call) => {
 /** Deletes the archive with its events, its rule and its replays. */
 export const deleteArchive = changing('DeleteArchive', async (call) => {
   const { broker } = call.services;
-  const archive = namedArchive(call, 'write');
+  const archive = namedArchive(call, 'manage');
   const replays = broker.registry
     .list<ReplayRecord>(REPLAY_KIND)
     .filter(({ value }) => value.archive === archive.key);

@@ -85,7 +85,7 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   }));
   const key = keyOf(config, name);
   const { key: connection = '', rest: connectionId = '' } = readEventsArn(config, arn) ?? {};
-  requireRight(call, 'write', destinationResource(key));
+  requireRight(call, 'manage', destinationResource(key));
   // A destination decides where its connection's secrets are sent.
   requireRight(call, 'write', connectionResource(connection));
   checkHost(services, checkEndpoint('InvocationEndpoint', given.endpoint));
@@ -114,11 +114,11 @@ function checkHost({ config }: AwsServices, endpoint: string): void {
 export const createApiDestination = changing('CreateApiDestination', (call) => store(call, undefined));
 
 export const updateApiDestination = changing('UpdateApiDestination', (call) =>
-  store(call, namedDestination(call, 'write', 'update')),
+  store(call, namedDestination(call, 'manage', 'update')),
 );
 
 export const deleteApiDestination = changing('DeleteApiDestination', async (call) => {
-  const { key, version } = namedDestination(call, 'write', 'delete');
+  const { key, version } = namedDestination(call, 'manage', 'delete');
   await call.services.broker.change([{ do: 'remove', kind: DESTINATION_KIND, key, expected: version }]);
 });
 

@@ -67,7 +67,7 @@ export const createConnection = changing('CreateConnection', async (call) => {
     authorizationType: the.text('AuthorizationType', AUTHORIZATION_TYPE),
   }));
   const key = keyOf(config, name);
-  requireRight(call, 'write', connectionResource(key));
+  requireRight(call, 'manage', connectionResource(key));
   const auth = readAuth(given.authorizationType, optionalStructure(call.input, 'AuthParameters') ?? {});
   if (broker.registry.get(CONNECTION_KIND, key) !== undefined)
     throw alreadyExists(`Connection ${name} already exists.`);
@@ -87,7 +87,7 @@ export const createConnection = changing('CreateConnection', async (call) => {
 });
 
 export const updateConnection = changing('UpdateConnection', (call) => {
-  const connection = namedConnection(call, 'write', 'update');
+  const connection = namedConnection(call, 'manage', 'update');
   const { value: before } = connection;
   const { description, authorizationType } = checked(call.input, (the) => ({
     description: the.optional('Description', DESCRIPTION) ?? before.description,
@@ -106,7 +106,7 @@ export const updateConnection = changing('UpdateConnection', (call) => {
 });
 
 const deauthorizeConnection = changing('DeauthorizeConnection', (call) => {
-  const connection = namedConnection(call, 'write', 'deauthorize');
+  const connection = namedConnection(call, 'manage', 'deauthorize');
   return store(call, {
     ...connection,
     value: { ...connection.value, auth: undefined, modifiedAt: call.services.clock.now() },
@@ -114,7 +114,7 @@ const deauthorizeConnection = changing('DeauthorizeConnection', (call) => {
 });
 
 export const deleteConnection = changing('DeleteConnection', async (call) => {
-  const connection = namedConnection(call, 'write', 'delete');
+  const connection = namedConnection(call, 'manage', 'delete');
   await call.services.broker.change([
     { do: 'remove', kind: CONNECTION_KIND, key: connection.key, expected: connection.version },
   ]);

@@ -18,7 +18,7 @@ export const createEventBus = changing('CreateEventBus', async (call) => {
       'Polymq has no partner event sources, so a bus takes no EventSourceName, and no slash in its name.',
     );
   const key = namedBusKey(call, 'Name');
-  requireRight(call, 'write', busChannel(key));
+  requireRight(call, 'manage', busChannel(key));
   if (findBus(services, key) !== undefined) throw alreadyExists(`Event bus ${name} already exists.`);
   const now = services.clock.now();
   const value = { createdAt: now, modifiedAt: now, settings: readBusSettings(input), tags: readTags(input) };

@@ -11,7 +11,7 @@ import { deliveryQueueRemoval } from '../targets/delivery-queue.js';
 export const deleteEventBus = changing('DeleteEventBus', async (call) => {
   const { services } = call;
   const key = namedBusKey(call, 'Name');
-  requireRight(call, 'write', busChannel(key));
+  requireRight(call, 'manage', busChannel(key));
   if (isDefaultBus(key)) throw invalid('Cannot delete event bus default.');
   const bus = findBus(services, key);
   if (bus === undefined) return;

@@ -8,7 +8,7 @@ import { checkedPolicy, policyWith, statementsOf } from '../policy.js';
 /** PutPermission: replaces the policy, or adds or replaces one of its statements. */
 export const putPermission = changing('PutPermission', async (call) => {
   const { services, input } = call;
-  const bus = namedBus(call, 'write');
+  const bus = namedBus(call, 'manage');
   const policy = optionalText(input, 'Policy');
   if (policy !== undefined) return updateBus(services, bus, { policy: checkedPolicy(policy) });
   const statement = checked(input, (the) => {

@@ -5,7 +5,7 @@ import { changing } from '../operation.js';
 import { policyWith, statementsOf } from '../policy.js';
 
 export const removePermission = changing('RemovePermission', async (call) => {
-  const bus = namedBus(call, 'write');
+  const bus = namedBus(call, 'manage');
   if (call.input['RemoveAllPermissions'] === true)
     return updateBus(call.services, bus, { policy: undefined });
   const id = checked(call.input, (the) => the.text('StatementId', { min: 1, max: 64 }));

@@ -5,7 +5,7 @@ import { changing } from '../operation.js';
 
 /** UpdateEventBus: changes the settings that it lists. */
 export const updateEventBus = changing('UpdateEventBus', async (call) => {
-  const bus = namedBus(call, 'write', 'Name');
+  const bus = namedBus(call, 'manage', 'Name');
   const settings = { ...bus.value.settings, ...readBusSettings(call.input) };
   await updateBus(call.services, bus, { settings });
   return { Name: nameOfKey(bus.key), Arn: busArn(call.services.config, bus.key), ...settings };

@@ -17,7 +17,7 @@ export const createScheduleGroup: ServiceOperation = {
       const { broker, config, clock } = call.services;
       const { Name, ClientToken: token } = readInput(groupNames, call.input);
       const key = keyOf(config, Name);
-      call.client?.require('queue', 'write', groupChannel(key));
+      call.client?.require('queue', 'manage', groupChannel(key));
       const value: GroupRecord = {
         createdAt: clock.now(),
         tags: withTags({}, call),

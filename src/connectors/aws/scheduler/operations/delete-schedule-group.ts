@@ -15,7 +15,7 @@ export const deleteScheduleGroup: ServiceOperation = {
   name: 'DeleteScheduleGroup',
   async run(call) {
     const { broker, config } = call.services;
-    const { key } = requireGroup(call, keyOf(config, readInput(groupNames, call.input).Name), 'write');
+    const { key } = requireGroup(call, keyOf(config, readInput(groupNames, call.input).Name), 'manage');
     if (nameOfKey(key) === DEFAULT_GROUP) throw invalid('The default schedule group cannot be deleted.');
     const removals = Array.from(
       broker.registry.scan(SCHEDULE_KIND, '', scheduleKey(key, '')),

@@ -7,7 +7,7 @@ export const deleteSchedule: ServiceOperation = {
   name: 'DeleteSchedule',
   run: (call) =>
     retryOnConflict(call.services.broker, async () => {
-      const { key, version } = requireSchedule(call, 'write');
+      const { key, version } = requireSchedule(call, 'manage');
       await call.services.broker.change([{ do: 'remove', kind: SCHEDULE_KIND, key, expected: version }]);
     }),
 };

@@ -7,7 +7,7 @@ export const tagResource: ServiceOperation = {
   name: 'TagResource',
   run: (call) =>
     retryOnConflict(call.services.broker, async () => {
-      const { key, value, version } = groupOfArn(call, 'write');
+      const { key, value, version } = groupOfArn(call, 'manage');
       const tags = withTags(value.tags, call);
       await call.services.broker.change([
         { do: 'put', kind: GROUP_KIND, key, value: { ...value, tags }, expected: version },

@@ -8,7 +8,7 @@ export const untagResource: ServiceOperation = {
   name: 'UntagResource',
   run: (call) =>
     retryOnConflict(call.services.broker, async () => {
-      const { key, value, version } = groupOfArn(call, 'write');
+      const { key, value, version } = groupOfArn(call, 'manage');
       const removed = new Set(textsOf(call.input, 'TagKeys'));
       const tags = Object.fromEntries(Object.entries(value.tags).filter(([name]) => !removed.has(name)));
       await call.services.broker.change([

@@ -10,7 +10,7 @@ export const updateSchedule: ServiceOperation = {
   run: (call) =>
     retryOnConflict(call.services.broker, async () => {
       const { broker, config, clock, ids } = call.services;
-      const { key, value: current, version } = requireSchedule(call, 'write');
+      const { key, value: current, version } = requireSchedule(call, 'manage');
       const settings = permittedSettings(call, key);
       const differs = (member: keyof typeof settings): boolean =>
         settings[member] !== current.settings[member];

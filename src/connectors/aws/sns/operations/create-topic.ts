@@ -10,6 +10,7 @@ import { readTags } from '../topics/tags.js';
 import { checkTopicName, readTopicAttributes } from '../topics/topic-attributes.js';
 import { checkTopicCount } from '../topics/topic-limits.js';
 import type { TopicRecord } from '../topics/topic-registry.js';
+import { topicResource } from '../../access/requirements.js';
 
 /** CreateTopic: repeating the same request returns the same ARN. */
 export const createTopic = retriedOperation({
@@ -38,6 +39,7 @@ export const createTopic = retriedOperation({
       requireSame(known.record, { attributes, tags });
       return answer;
     }
+    call.client?.require('queue', 'manage', topicResource(name));
     if (known === undefined) checkTopicCount(services.topics, fifo);
     await storeTopic(services, name, { attributes, tags, dataProtectionPolicy }, known);
     return answer;

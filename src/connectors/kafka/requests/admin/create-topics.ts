@@ -17,7 +17,7 @@ export const createTopics: Handler<'CreateTopics'> = {
   async handle({ topics, validateOnly }, call) {
     const { client, shared } = call;
     const create = async (one: Creatable): Promise<object> => {
-      requireRight(client, 'write', channelOf(one.name));
+      requireRight(client, 'manage', channelOf(one.name));
       const wanted = { name: one.name, configs: configsOf(one), partitions: partitionsOf(one) };
       const topic = await shared.topics.create(client.broker, wanted, { validateOnly });
       return {

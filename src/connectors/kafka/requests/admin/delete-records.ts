@@ -31,7 +31,7 @@ async function deleteBefore(
   offset: number,
   { client, shared }: Call,
 ): Promise<number> {
-  const topic = requireTopic(client, 'write', name);
+  const topic = requireTopic(client, 'manage', name);
   const channel = partitionLog(topic, partition);
   const { isCompacted, isDeleting } = topicRulesOf(topic.configs, shared.config);
   if (isCompacted && !isDeleting)

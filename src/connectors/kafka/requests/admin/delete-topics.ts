@@ -17,7 +17,7 @@ export const deleteTopics: Handler<'DeleteTopics'> = {
       if ((name === null) === (topicId === NO_TOPIC_ID))
         throw invalidRequest('Give either the name or the id of the topic to delete.');
       const topic =
-        name === null ? requireTopicById(client, 'write', topicId) : requireTopic(client, 'write', name);
+        name === null ? requireTopicById(client, 'manage', topicId) : requireTopic(client, 'manage', name);
       await shared.topics.delete(client.broker, topic);
       return { name: topic.name, topicId: topic.id };
     };

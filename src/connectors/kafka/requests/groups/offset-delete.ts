@@ -22,6 +22,7 @@ export const offsetDelete: Handler<'OffsetDelete'> = {
         }
       });
       const subscribed = new Set(await call.shared.groups.deleteOffsets({ groupId, partitions }));
+      call.client.noteChange('OffsetDelete', groupId);
       for (const topic of results.filter(({ name }) => subscribed.has(name)))
         for (const result of topic.partitions) result.errorCode ||= ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC;
       return { topics: results };
