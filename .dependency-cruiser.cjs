@@ -13,10 +13,21 @@ const CORE_ORDER = [
   'recovery/',
   'live/',
   'faults/',
-  '(broker|broker-api|broker-life|broker-types|channel-calls|local-broker)\\.ts$',
+  '(broker|broker-api|broker-life|broker-types|channel-calls|local-broker|own-broker)\\.ts$',
   'access/',
 ];
 const inCore = (parts) => parts.map((part) => `^src/core/${part}`);
+
+/** The code that runs a client's requests, below `src/connectors/`. */
+const SESSION_CODE = [
+  '.+/operations/',
+  'amqp/(amqp10|channel|connection|stomp|translated)/',
+  'aws/(sns/(mobile-push|publishing|sms)|requests)/',
+  'gcp/(requests/|rest/|subscriber/(pull-stream|settle|subscription-changes)\\.ts$)',
+  'kafka/(requests|session)/',
+  'mqtt/(connection|sessions)/',
+  'service-bus/links/',
+];
 
 module.exports = {
   forbidden: [
@@ -32,6 +43,13 @@ module.exports = {
       severity: 'error',
       from: { path: '^src/' },
       to: { path: '^src/core/', pathNot: inCore(CORE_ORDER) },
+    },
+    {
+      name: 'sessions-have-no-own-authority',
+      comment: "session code uses its client's broker or a grant (ADR-0010)",
+      severity: 'error',
+      from: { path: SESSION_CODE.map((part) => `^src/connectors/${part}`), pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/core/(broker|broker-types|local-broker|own-broker|access/own-authority)\\.ts$' },
     },
     {
       name: 'no-cycles',

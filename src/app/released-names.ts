@@ -1,4 +1,3 @@
-import type { Broker } from '../core/broker-api.js';
 import type { CoreLimits } from '../core/core-context.js';
 import type { LiveTraffic } from '../core/live/types.js';
 import type { Journal } from '../core/ports/journal.js';
@@ -9,25 +8,26 @@ import type {
   DispatchMode,
   ReceiveRequest,
 } from '../core/queue-types.js';
+import type { OwnBroker } from '../core/own-broker.js';
 
 type WithHandOut<Request> = Omit<Request, 'dispatchMode'> & { readonly handOut: DispatchMode };
 
 /** The broker of `startPolymq`. It also has the names that earlier releases used. */
-export interface PublicBroker extends Broker {
+export interface PublicBroker extends OwnBroker {
   /** `handOut` is the older name of `dispatchMode`. */
   receive(request: ReceiveRequest | WithHandOut<ReceiveRequest>): Promise<readonly Delivery[]>;
   consume(request: ConsumeRequest | WithHandOut<ConsumeRequest>): Consumer;
   /** The older name of `resourceAlarms`. */
-  readonly shortages: Broker['resourceAlarms'];
+  readonly shortages: OwnBroker['resourceAlarms'];
   /** The older name of `pendingDeadLetters`. */
-  readonly lettersInto: Broker['pendingDeadLetters'];
+  readonly lettersInto: OwnBroker['pendingDeadLetters'];
   /** `figures` is the older name of `stats`. */
   readonly live: LiveTraffic & { readonly figures: LiveTraffic['stats'] };
 }
 
-const publicBrokers = new WeakMap<Broker, PublicBroker>();
+const publicBrokers = new WeakMap<OwnBroker, PublicBroker>();
 
-export function withReleasedNames(broker: Broker): PublicBroker {
+export function withReleasedNames(broker: OwnBroker): PublicBroker {
   const known = publicBrokers.get(broker);
   if (known !== undefined) return known;
   const released: Pick<PublicBroker, 'receive' | 'consume' | 'shortages' | 'lettersInto' | 'live'> = {

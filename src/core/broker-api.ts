@@ -4,11 +4,10 @@ import type { ChannelName } from './channel-name.js';
 import type { Commit, CommitResult, ParkedRequest } from './commit-types.js';
 import type { GroupLocks } from './lock-types.js';
 import type { LiveTraffic } from './live/types.js';
-import type { OutgoingMessage, Translator } from './message.js';
+import type { OutgoingMessage } from './message.js';
 import type {
   Consumer,
   ConsumeRequest,
-  DeadLetterRouter,
   Delivery,
   LeaseToken,
   PeekedMessage,
@@ -25,14 +24,10 @@ import type {
 } from './queue-types.js';
 import type {
   AppendResult,
-  CopiesLeft,
-  FanOutTarget,
   LogEvent,
   LogReadRequest,
   LogStats,
   LogSubscription,
-  RewindRequest,
-  RewindResult,
   SubscribeRequest,
 } from './log-types.js';
 import type { Change, RegistryView } from './registry/types.js';
@@ -45,12 +40,12 @@ export interface Alias {
 }
 
 /**
- * The broker's interface for connectors. Any channel name may be an alias; results carry the real name.
+ * What a client may ask of the broker. Any channel name may be an alias; results carry the real name.
  * Methods reject with BrokerError: `not-found` for a missing channel, `invalid-argument`, `unavailable`
  * during a resource alarm (sends only) and `draining` at shutdown.
  *
  * In a cluster with several partitions, only the channel's leader (see `Placement`) answers `remembers`,
- * `holds`, `sequenceAt`, `copiesLeft`, `trimConsumed` and `rewind`; other nodes fail with `unavailable`. On those nodes,
+ * `holds` and `sequenceAt`; other nodes fail with `unavailable`. On those nodes,
  * `consume` and `subscribe` report every error except `not-found` later, through `onCancel` and `next`.
  */
 export interface Broker {
@@ -115,17 +110,6 @@ export interface Broker {
   sequenceAt(channel: ChannelName, time: number): number;
   logStats(channel: ChannelName): LogStats | undefined;
   logs(prefix: string): readonly ChannelName[];
-  /** Replaces a log's fan-out targets. The array is not copied: a caller may change it in place and then call this again. */
-  setFanOut(channel: ChannelName, targets: readonly FanOutTarget[]): void;
-  /** The events of a log whose copies are still in a queue or its groups. Throws `not-found`. */
-  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
-  /** Drops the events stored before `time`, up to the oldest that a fan-out target in the log's partition still holds. */
-  trimConsumed(log: ChannelName, time: number): void;
-  /**
-   * Replaces a queue's messages, including leased ones, with copies of the wanted events in log order, in one
-   * entry. Copies that arrive meanwhile stay. Resolves when durable. Throws `not-found` or `limit`.
-   */
-  rewind(request: RewindRequest): Promise<RewindResult>;
   readonly batches: BatchLogs;
 
   // Live events and requests ---------------------------------------------------------------------------------
@@ -143,8 +127,22 @@ export interface Broker {
   baseOf(name: ChannelName): ChannelName;
   /** All aliases, or only those that are called `name` or point to it. */
   aliases(name?: ChannelName): readonly Alias[];
-
-  // Connector hooks -----------------------------------------------------------------------------------------
-  registerTranslator(protocol: string, translator: Translator): void;
-  registerRouter(scheme: string, router: DeadLetterRouter): void;
 }
+
+/** Names, counts and the registry. It reaches no message and changes nothing. */
+export type BrokerView = Pick<
+  Broker,
+  | 'registry'
+  | 'resolve'
+  | 'baseOf'
+  | 'aliases'
+  | 'channelNames'
+  | 'queues'
+  | 'logs'
+  | 'queueStats'
+  | 'logStats'
+  | 'refresh'
+  | 'holds'
+  | 'pendingDeadLetters'
+  | 'resourceAlarms'
+>;

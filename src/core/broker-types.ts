@@ -1,7 +1,6 @@
 import type { Clock } from '../base/clock.js';
 import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
-import type { Broker } from './broker-api.js';
 import type { ChannelName } from './channel-name.js';
 import type { CoreLimits } from './core-context.js';
 import type { Journal } from './ports/journal.js';
@@ -14,6 +13,7 @@ import type { ResourceAlarm } from './queue-types.js';
 import type { Snapshot } from './recovery/snapshot.js';
 import type { RegistryEntry } from './registry/types.js';
 import type { Faults } from './faults/faults.js';
+import type { OwnBroker } from './own-broker.js';
 
 export interface BrokerOptions {
   /** Opened but not started. The broker replays, starts and closes it. */
@@ -62,8 +62,8 @@ export interface BrokerStats {
   readonly outage?: string | undefined;
 }
 
-/** A broker with its life cycle methods. Connectors see only `Broker`. */
-export interface OpenBroker extends Broker {
+/** A broker with its life cycle methods. Connectors see only `OwnBroker`. */
+export interface OpenBroker extends OwnBroker {
   stats(): BrokerStats;
   /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;

@@ -169,8 +169,11 @@ const CHANGES: readonly (readonly [string, string, (login: Login, name: string) 
   [
     'Kafka',
     'DeleteRecords',
-    async (login, topic) =>
-      (await kafka(login)).deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '-1' }] }),
+    async (login, topic) => {
+      const admin = await kafka(login);
+      await admin.fetchTopicMetadata({ topics: [topic] });
+      await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '-1' }] });
+    },
   ],
   [
     'Service Bus',
@@ -186,7 +189,8 @@ const CHANGES: readonly (readonly [string, string, (login: Login, name: string) 
 
 it.each(CHANGES)('%s: a sender is refused %s, and the owner is not', async (protocol, _, change) => {
   const [, driver] = EACH_DRIVER.find(([name]) => name === protocol)!;
-  const { name } = await openQueue(driver, broker(), { login: owner });
+  const { client, name } = await openQueue(driver, broker(), { login: owner });
+  await client.send(name, 'first', 'red');
   const audit = watchAudit();
   await expect(change(sender, name)).rejects.toThrow();
   await change(owner, name);

@@ -7,11 +7,11 @@ import type {
   StoredData,
 } from '../../connectors/kit/descriptor.js';
 import { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import { ProtocolCatalog } from '../../ops/protocols.js';
 import { CONNECTORS } from '../connector-list.js';
 import type { Config } from '../settings.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 
@@ -95,7 +95,7 @@ export function runsOnController(name: string): boolean {
  * listed too, and the admin API must not take them for stray queues.
  */
 export async function openResources(
-  { broker, placement }: { readonly broker: Broker; readonly placement?: Placement | undefined },
+  { broker, placement }: { readonly broker: OwnBroker; readonly placement?: Placement | undefined },
   config: Config,
   running: readonly Connector[],
 ): Promise<ResourceManager> {
@@ -108,13 +108,13 @@ export async function openResources(
   return new ResourceManager(await Promise.all(all), { prefixes: CHANNELS, prefixOf }, placement);
 }
 
-export function registerTranslators(broker: Broker, { translators }: StoredData<Config>): void {
+export function registerTranslators(broker: OwnBroker, { translators }: StoredData<Config>): void {
   for (const [protocol, translator] of Object.entries(translators))
     broker.registerTranslator(protocol, translator);
 }
 
 /** Lets every node of a cluster read the messages of the enabled connectors that run only on the controller. */
-export async function registerControllerTranslators(broker: Broker, config: Config): Promise<void> {
+export async function registerControllerTranslators(broker: OwnBroker, config: Config): Promise<void> {
   for (const descriptor of enabledConnectors(config))
     if (descriptor.runsOn === 'controller') registerTranslators(broker, await descriptor.loadStored());
 }

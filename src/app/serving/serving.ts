@@ -8,7 +8,6 @@ import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
@@ -37,6 +36,7 @@ import { withinMemory } from '../process/memory-limit.js';
 import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
 import type { SecuritySource } from '../../ops/api/security.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -73,7 +73,8 @@ export class Serving {
   #security: Security | undefined;
   #peers: Peers | undefined;
   #faults: Faults | undefined;
-  #served: { readonly broker: Broker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
+  #served:
+    { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
 
   constructor(parts: InstanceParts, lifetime?: Lifetime) {
     this.#lifetime = lifetime;
@@ -194,7 +195,7 @@ export class Serving {
   }
 
   /** Sets the broker to serve. Call before the connectors or the API start. */
-  serve(broker: Broker, placement?: Placement): void {
+  serve(broker: OwnBroker, placement?: Placement): void {
     this.#served = { broker, gate: this.security.gateOf(broker, placement), ...(placement && { placement }) };
   }
 
@@ -416,7 +417,7 @@ export class Serving {
     return manager.with(routeResources({ broker, manager }, this.#routes));
   }
 
-  #serves(): { readonly broker: Broker; readonly gate: Gatekeeper } {
+  #serves(): { readonly broker: OwnBroker; readonly gate: Gatekeeper } {
     if (this.#served === undefined) throw new Error('The broker has not been opened yet');
     return this.#served;
   }

@@ -7,11 +7,11 @@ import { QUEUE_KIND, queueRecord, resourceKey } from '../../connectors/amqp/topo
 import type { FieldTable } from '../../connectors/amqp/wire/field-table.js';
 import { SUBSCRIPTION_KIND, subscriptionRecord } from '../../connectors/gcp/registry/records.js';
 import { SubscriptionSchema } from '../../connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Change } from '../../core/registry/types.js';
 import { restoreRouting, targetsBy } from './stored-channels.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const TOPIC = on('gcp.readings');
@@ -22,7 +22,7 @@ const SUBSCRIPTIONS = {
   orphan: { topicId: '' },
 };
 
-function withSubscriptions(use: (broker: Broker) => Promise<void> | void): Promise<void> {
+function withSubscriptions(use: (broker: OwnBroker) => Promise<void> | void): Promise<void> {
   return new StoppedJournals(1).serve(CONTROLLER, async (broker) => {
     await broker.change([{ do: 'create-log', channel: TOPIC }]);
     for (const [key, { topicId, ...resource }] of Object.entries(SUBSCRIPTIONS)) {

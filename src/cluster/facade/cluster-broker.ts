@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { BatchLogs } from '../../core/batch-types.js';
-import type { Alias, Broker } from '../../core/broker-api.js';
+import type { Alias } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
@@ -27,6 +27,7 @@ import { Counts } from './counts.js';
 import { Dispatcher, type Scope } from './dispatcher.js';
 import type { Call, Routes } from './route.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
 const CONSUME_RETRY_MS = 100;
@@ -50,7 +51,7 @@ export interface ClusterBrokerParts {
  * The broker that every node's connectors use in a cluster with several partitions. It routes each call to the leader
  * of the channel's partition.
  */
-export class ClusterBroker extends ChannelCalls implements Broker {
+export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly live: LiveTraffic;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
@@ -293,7 +294,7 @@ export class ClusterBroker extends ChannelCalls implements Broker {
    * Returns the local broker for a call that only the channel's leader can answer. For a channel that does not exist,
    * any local partition gives the same answer.
    */
-  #localBrokerOf(kind: ChannelKind, channel: ChannelName): Broker {
+  #localBrokerOf(kind: ChannelKind, channel: ChannelName): OwnBroker {
     const exists = this.#catalog.find(kind, channel) !== undefined;
     const own = exists ? this.ledPartitionOf(kind, channel) : this.#parts.own.all()[0];
     if (own === undefined)

@@ -1,7 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
-import type { Broker } from '../../core/broker-api.js';
 import { openBroker, type OpenBroker } from '../../core/broker.js';
 import { isInternal, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
@@ -13,6 +12,7 @@ import { Catalog, knownBy, recordFact, type Fact } from '../catalog/catalog.js';
 import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
 import { Reconciler, type ReconcilerParts } from '../partitions/reconciler.js';
 import type { StoppedCluster } from './stopped-cluster.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** How often the outboxes are polled, and how long delivery may make no progress before the export fails. */
 const POLL_MS = 10;
@@ -22,7 +22,7 @@ const STUCK_MS = 30_000;
  * Registers with the brokers of all partitions (the controller's first) the routing that connectors normally provide,
  * as far as it decides where an outbox message goes.
  */
-export type RestoreRouting = (brokers: readonly [Broker, ...Broker[]]) => void;
+export type RestoreRouting = (brokers: readonly [OwnBroker, ...OwnBroker[]]) => void;
 
 export function hasOutboxMessages(state: PartitionState): boolean {
   return groupedQueuesOf(state).some(({ base }) => isInternal(base.name) && !base.empty);

@@ -20,6 +20,7 @@ import { DelayQueues } from './delays/delay-queues.js';
 import { amqpHooks } from './hooks.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
+import { createGrants } from '../../core/access/own-authority.js';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
@@ -57,6 +58,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const limits = new Limits(broker, () => this.#occupants());
     this.#shared = {
       broker,
+      grants: createGrants(broker),
       clients,
       events: context.events,
       faults: context.faults,

@@ -24,6 +24,7 @@ import type { Triggers } from './triggers/triggers.js';
 import type { Signing } from './webhooks/signing.js';
 import type { Webhooks } from './webhooks/webhooks.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
+import type { Grants } from '../../core/access/grants.js';
 
 /** Plain counters, read at scrape time. */
 export interface AwsCounters {
@@ -41,8 +42,9 @@ export interface AwsCounters {
 
 /** The services that every operation uses. */
 export interface AwsServices {
-  /** The client's authorized broker for messages and queues, or the connector's own broker for topics. */
+  /** In a client's call, the broker of `brokerForCall`. In background work, the connector's own. */
   readonly broker: Broker;
+  readonly grants: Grants;
   /** Absent: the test API is off. */
   readonly faults?: Faults | undefined;
   /** Undefined on a single node, which has all channels. */

@@ -44,6 +44,7 @@ import { Webhooks } from './webhooks/webhooks.js';
 import { withAwsRouteEnds } from './declared/route-ends.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Http1Server } from '../../transport/http1/server.js';
+import { createGrants } from '../../core/access/own-authority.js';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -75,6 +76,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     const signing = new Signing(broker, clock, ids);
     const services = {
       broker,
+      grants: createGrants(broker),
       faults: context.faults,
       placement,
       events: context.events,

@@ -1,4 +1,3 @@
-import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { FanOutTarget } from '../../core/log-types.js';
 import type { StoredData } from '../kit/descriptor.js';
@@ -10,6 +9,7 @@ import { subscriptionChannel, topicChannel } from './names/resource-names.js';
 import { declaresNameTwice } from './names/shared-names.js';
 import { Projects } from './names/projects.js';
 import { gcpResources } from './resources.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 export const stored: StoredData<{
   readonly namespaces: { readonly enable: boolean };
@@ -43,7 +43,7 @@ export const stored: StoredData<{
 };
 
 /** The subscriptions of each topic, by the topic's log. */
-function fanOutsOf(broker: Broker): ReadonlyMap<ChannelName, readonly FanOutTarget[]> {
+function fanOutsOf(broker: OwnBroker): ReadonlyMap<ChannelName, readonly FanOutTarget[]> {
   const fanOuts = new Map<ChannelName, FanOutTarget[]>();
   for (const info of broker.registry.list(SUBSCRIPTION_KIND).map(subscriptionInfo)) {
     if (info.record.topicId === '' || info.resource.detached) continue;

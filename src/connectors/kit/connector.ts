@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { Broker } from '../../core/broker-api.js';
 import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -19,6 +18,7 @@ import type { ConnectorResources } from './resources/resources.js';
 import type { PortGuest } from '../../transport/net/shared-port.js';
 import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -94,7 +94,7 @@ export interface SavedResources {
 /** What every connector gets from the composition root. */
 export interface ConnectorContext {
   /** Checks no access rules and applies no faults. It is for the connector's own work, such as fan-out and redrives. */
-  readonly ownBroker: Broker;
+  readonly ownBroker: OwnBroker;
   /** What a client asks for goes to the broker that this has for the client. */
   readonly clients: Clients;
   /** Absent: this node has all channels. Else the connector runs on every node of a cluster. */

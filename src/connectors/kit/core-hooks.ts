@@ -1,11 +1,11 @@
 import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Translator } from '../../core/message.js';
 import type { DeliveryGuarantees, FaultKind } from '../../core/ports/faults.js';
 import type { MessageEvents, ProtocolView } from '../../core/ports/observer.js';
 import type { DeadLetterRouter } from '../../core/queue-types.js';
 import { belongsTo, type ChannelPrefix } from './channel-prefixes.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** What the core must know of a protocol. Every part is required, so that leaving one empty is a decision. */
 export interface CoreHooks {
@@ -30,7 +30,7 @@ export interface ChannelHooks {
 
 /** The parts of a broker that hooks are installed in. Connectors never get them in this form. */
 export interface HookTargets {
-  readonly broker: Broker;
+  readonly broker: OwnBroker;
   readonly gate: Gatekeeper;
   readonly events: MessageEvents;
   readonly faults?: Faults | undefined;

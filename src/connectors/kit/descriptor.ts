@@ -17,6 +17,7 @@ import type { ConnectorResources } from './resources/resources.js';
 import type { BridgePlan, InboxReader } from './topic-bridge.js';
 import type { ListedUser } from './access/secrets.js';
 import type { Log } from '../../base/log.js';
+import type { OwnBroker } from '../../core/own-broker.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -237,5 +238,5 @@ export interface StoredData<Settings = unknown> {
     registry: RegistryView,
   ): (kind: 'queue' | 'log', channel: ChannelName) => RoutingTarget | undefined;
   /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
-  restoreRouting?(brokers: readonly [Broker, ...Broker[]]): void;
+  restoreRouting?(brokers: readonly [OwnBroker, ...OwnBroker[]]): void;
 }

@@ -10,14 +10,21 @@ import { StateMap } from './store/state-map.js';
 import { Writer } from './store/writer.js';
 import { FilterTree } from './topics/filter-tree.js';
 import { RecentTopics } from './topics/recent-topics.js';
+import { createGrants } from '../../core/access/own-authority.js';
+import type { Grants } from '../../core/access/grants.js';
+import type { Broker } from '../../core/broker-api.js';
+import { withFaults } from '../kit/access/with-faults.js';
 
 /** Clients decide how often work fails, so each warning is logged at most this often. */
 const WARNING_MS = 10_000;
 
-/** What the services of the server are built on. It has the connector's own broker, so no connection gets it. */
+/** What the services of the server are built on. No connection gets it. */
 export interface Parts {
   readonly config: MqttConfig;
-  readonly context: ServerContext;
+  readonly context: Omit<ServerContext, 'ownBroker'>;
+  readonly grants: Grants;
+  /** Reads the queues of sessions. The rules apply to each message's topic when it is delivered. */
+  readonly reader: Pick<Broker, 'consume' | 'settle'>;
   readonly counters: Counters;
   readonly queues: Queues;
   readonly state: StateMap;
@@ -50,5 +57,19 @@ export function createParts(config: MqttConfig, context: ServerContext): Parts {
     log.warn(message, { error });
   };
   const [retained, recent] = [new Retained(config, clock, writer), new RecentTopics(clock)];
-  return { config, context, counters, queues, state, writer, retained, recent, tree: new FilterTree(), warn };
+  const reader = context.faults === undefined ? ownBroker : withFaults(ownBroker, context.faults);
+  return {
+    config,
+    context,
+    grants: createGrants(ownBroker),
+    reader,
+    counters,
+    queues,
+    state,
+    writer,
+    retained,
+    recent,
+    tree: new FilterTree(),
+    warn,
+  };
 }

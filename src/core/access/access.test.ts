@@ -9,7 +9,8 @@ import { NO_TAGS } from '../message.js';
 import type { DeadLetterSettings } from '../queue-types.js';
 import { OpenGate, PolicyGate, type Client } from './gatekeeper.js';
 import { AccessPolicy, compilePattern, type AccessRule } from './policy.js';
-import { AccessDenied, ACCESSES, RESOURCE_KINDS } from './resource.js';
+import { AccessDenied, ACCESSES, RESOURCE_KINDS, USER_KIND } from './resource.js';
+import { createGrants } from './own-authority.js';
 
 const name = (text: string): ChannelName => text as ChannelName;
 const body = Buffer.from('x');
@@ -20,7 +21,7 @@ const RULES: readonly AccessRule[] = [
   { clientId: 'writer', channel: 'jobs', kinds: ['queue', 'log', 'events'], accesses: ['write'] },
   { clientId: 'reader', channel: 'jobs', kinds: ['queue', 'log', 'events'], accesses: ['read'] },
   { clientId: 'reader', channel: 'a\\..*', kinds: ['events'], accesses: ['read'] },
-  { clientId: 'family', channel: 'f', kinds: ['queue'], accesses: ['read', 'write'] },
+  { clientId: 'family', channel: 'f', kinds: ['queue'], accesses: ACCESSES },
 ];
 
 const brokers: OpenBroker[] = [];
@@ -216,7 +217,7 @@ describe('a client behind a policy', () => {
 
   it('changing where dead letters go needs Read on the queue, and keeping it does not', async () => {
     const { broker, client } = await gate([
-      { clientId: 'writer', channel: '.*', kinds: ['queue'], accesses: ['write'] },
+      { clientId: 'writer', channel: '.*', kinds: ['queue'], accesses: ['write', 'manage'] },
     ]);
     const deadLetter = {
       target: { channel: name('dead') },
@@ -293,7 +294,7 @@ describe('a client behind a policy', () => {
     const { gate: own, client } = await gate([
       ...RULES,
       { clientId: 'maker', channel: 'topic\\.t', kinds: ['log'], accesses: ['write'] },
-      { clientId: 'maker', channel: 'x\\.other\\.k', kinds: ['queue'], accesses: ['write'] },
+      { clientId: 'maker', channel: 'x\\.other\\.k', kinds: ['queue'], accesses: ['manage'] },
     ]);
     own.describe('x.topic', (key) => [{ kind: 'log', access: 'write', channel: name(`topic.${key}`) }]);
     const put = (kind: string, key: string) =>
@@ -364,12 +365,22 @@ describe('a client behind a policy', () => {
     expect(own.refusals.every(({ count }) => count === 0)).toBe(true);
   });
 
-  it('operations that are meant for connectors are refused', async () => {
+  it('no rule lets a client change users', async () => {
     const { client } = await gate();
-    const { broker } = client('owner');
-    expect(() => broker.setFanOut(name('jobs'), [])).toThrow('only to connectors');
-    expect(() => broker.registerTranslator('x', () => ({ tags: NO_TAGS }))).toThrow('only to connectors');
-    expect(() => broker.registerRouter('x', () => [])).toThrow('only to connectors');
+    await expect(
+      client('owner').broker.change([{ do: 'remove', kind: USER_KIND, key: 'x' }]),
+    ).rejects.toMatchObject({ kind: 'forbidden' });
+  });
+
+  it('a grant reaches the queues behind a topic, and is refused once the right is gone', async () => {
+    const { broker, gate: own, client } = await gate();
+    await broker.change([{ do: 'create-queue', channel: name('behind') }]);
+    const grant = () => createGrants(broker).toPublish(client('writer'), 'queue', name('jobs'));
+    const copies = [{ channel: name('behind'), body }];
+    expect(await client('writer').broker.send(copies)).toMatchObject([{ ok: false }]);
+    expect(await grant().send(copies)).toMatchObject([{ ok: true }]);
+    own.replace(new AccessPolicy([]));
+    expect(grant).toThrow(AccessDenied);
   });
 });
 

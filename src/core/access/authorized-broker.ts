@@ -220,22 +220,6 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#broker.logs(prefix).filter((channel) => this.#client.sees('log', channel));
   }
 
-  setFanOut(): never {
-    throw notForClients();
-  }
-
-  copiesLeft(): never {
-    throw notForClients();
-  }
-
-  trimConsumed(): never {
-    throw notForClients();
-  }
-
-  rewind(): never {
-    throw notForClients();
-  }
-
   // Registry and names ---------------------------------------------------------------------------------------
 
   /** Unfiltered: each connector decides which of its resources a client may see. */
@@ -341,16 +325,6 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
       this.#client.sees('queue', channel) || this.#client.sees('log', channel);
     return this.#broker.aliases(name).filter(({ channel }) => sees(channel));
   }
-
-  // Connector hooks -------------------------------------------------------------------------------------------
-
-  registerTranslator(): never {
-    throw notForClients();
-  }
-
-  registerRouter(): never {
-    throw notForClients();
-  }
 }
 
 /** A registry entry that changes together with a channel describes that channel, so it is not named too. */
@@ -367,12 +341,5 @@ function isSameRedirection(a: DeadLetterSettings, b: DeadLetterSettings): boolea
   return isDeepStrictEqual(
     [a.target, a.maxReceiveCount, a.reasons],
     [b.target, b.maxReceiveCount, b.reasons],
-  );
-}
-
-function notForClients(): BrokerError {
-  return new BrokerError(
-    'internal',
-    'This broker operation is available only to connectors, not to their clients',
   );
 }

@@ -40,7 +40,7 @@ const letters = { 'x-dead-letter-exchange': 'x-letters' };
 
 const DECLARATIONS: readonly PolicyCase[] = [
   row('queue.declare', [queue('new', 'Write')], () => amqp.declare('new'), { prepare: unmade('new') }),
-  row('queue.declare', [queue('q', 'Write')], () => amqp.declare('q'), {
+  row('queue.declare', [queue('q', 'Sight')], () => amqp.declare('q'), {
     what: 'there already',
     prepare: makeQ,
   }),
@@ -72,7 +72,7 @@ const DECLARATIONS: readonly PolicyCase[] = [
   row('exchange.declare', [exchange('x-new', 'Write')], () => amqp.declareExchange('x-new'), {
     prepare: () => amqp.deleteExchange('x-new'),
   }),
-  row('exchange.declare', [exchange('x', 'Write')], () => amqp.declareExchange('x'), {
+  row('exchange.declare', [exchange('x', 'Sight')], () => amqp.declareExchange('x'), {
     what: 'there already',
     prepare: makeX,
   }),
@@ -248,14 +248,14 @@ describe('AMQP', () => {
     ]);
   });
 
-  testCases(server, ROWS, (operation, missing, { needs }) => {
+  testCases(server, ROWS, (operation, missing, { needs, what }) => {
     const { access, channel } = missing;
     const name = channel.replace('amqp.default.', '');
     const kind = /^(x|x-.*|amq\..*)$/.test(name) ? 'exchange' : 'queue';
     // The first right of a row is for the queue or exchange that is declared or deleted.
     const configures = /\.(declare|delete)$/.test(operation) && missing === needs[0];
     const writing = configures ? 'configure' : 'write';
-    const permission = access === 'Write' ? writing : 'read';
+    const permission = access === 'Write' || what === 'there already' ? writing : 'read';
     return `ACCESS_REFUSED - ${permission} access to ${kind} '${name}' in vhost '/' refused for user 'guest'`;
   });
 

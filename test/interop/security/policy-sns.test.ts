@@ -51,7 +51,7 @@ const SNS: readonly PolicyCase[] = [
     await makeTopic();
     await sns('RemovePermission', { ...TOPIC, Label: 'l' }).catch(() => undefined);
   }),
-  topicRow('CreateTopic', 'Write', { Name: 't' }),
+  topicRow('CreateTopic', 'Sight', { Name: 't' }),
   topicRow('DeleteTopic', 'Write', TOPIC),
   topicRow('GetDataProtectionPolicy', 'Sight', resource),
   {

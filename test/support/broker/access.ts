@@ -5,15 +5,15 @@ import { prefixFinder } from '../../../src/connectors/kit/channel-prefixes.js';
 import { createClients } from '../../../src/connectors/kit/access/clients.js';
 import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
 import { OpenGate } from '../../../src/core/access/gatekeeper.js';
-import type { Broker } from '../../../src/core/broker-api.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { openConnector, type ConnectorHost } from '../../../src/app/serving/open-connectors.js';
 import { configFrom } from '../../../src/app/read-config.js';
 import type { Config } from '../../../src/app/settings.js';
+import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 /** What a connector's context holds when there is no security and no observer. */
-export function openAccess(broker: Broker) {
+export function openAccess(broker: OwnBroker) {
   const events = new MessageEvents();
   return {
     ownBroker: broker,

@@ -8,11 +8,11 @@ import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../..
 import { withFeatures } from '../../../src/cluster/features.js';
 import { ClusterNode, type NodeParts } from '../../../src/cluster/node.js';
 import { leadershipNameOf } from '../../../src/cluster/partitions/leadership-name.js';
-import type { Broker } from '../../../src/core/broker-api.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { RoutingTarget } from '../../../src/core/ports/placement.js';
 import { MemoryBus } from './memory-bus.js';
 import { WatchedJournal } from '../core/watched-journal.js';
+import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 /** Short, so that nodes poll often. Leases never expire in this cluster. */
 const LEASE_MS = 40;
@@ -31,7 +31,7 @@ export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
 export interface MemoryNode {
   readonly id: string;
   readonly node: ClusterNode;
-  readonly broker: Broker;
+  readonly broker: OwnBroker;
   readonly bus: MemoryBus;
   /** Completes the node's heartbeat. Replace it to make the node look like an older release. */
   announce: (about: MemberAbout) => MemberAbout;

@@ -3,7 +3,6 @@ import { setTimeout } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { ClusterRoot } from '../../../src/app/cluster/root.js';
-import type { Broker } from '../../../src/core/broker-api.js';
 import type { LiveStats } from '../../../src/core/live/types.js';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
 import type { RoutingTarget } from '../../../src/core/ports/placement.js';
@@ -21,6 +20,7 @@ import {
   type StartOptions,
 } from '../../../src/app/start.js';
 import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
+import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 /** What `npm run test:cluster` passes to the tests, as JSON in POLYMQ_TEST_CLUSTER. */
 export interface TestCluster {
@@ -217,11 +217,11 @@ export function partitionsOf(node: RunningBroker): readonly number[] {
 }
 
 /** The first node's broker, except that synchronous reads of a channel go to the channel's leader. */
-export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): Broker {
+export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 'placement'>[]): OwnBroker {
   const { broker } = nodes[0] as RunningBroker;
-  const at = (target: RoutingTarget): Broker =>
+  const at = (target: RoutingTarget): OwnBroker =>
     nodes.find(({ placement }) => placement?.owns(target))?.broker ?? broker;
-  const local: Partial<Broker> = {
+  const local: Partial<OwnBroker> = {
     queueStats: (queue) => at({ queue }).queueStats(queue),
     logStats: (log) => at({ log }).logStats(log),
     remembers: (queue, id) => at({ queue }).remembers(queue, id),

@@ -1,9 +1,9 @@
 import { NO_PRODUCER, type BatchPage, type NewBatch } from '../../../src/core/batch-types.js';
-import type { Broker } from '../../../src/core/broker-api.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { LogSettings } from '../../../src/core/log-types.js';
 import type { Translator } from '../../../src/core/message.js';
 import { BATCH_LOGS, useStoreFeature } from '../../../src/core/ports/store-features.js';
+import type { OwnBroker } from '../../../src/core/own-broker.js';
 
 export const BATCH_LOG = 'batches' as ChannelName;
 
@@ -19,7 +19,7 @@ export const COMMAS: Translator = Object.assign(() => ({ tags: new Map<string, s
 });
 
 export async function createBatchLog(
-  broker: Broker,
+  broker: OwnBroker,
   channel = BATCH_LOG,
   settings: Partial<LogSettings> = {},
 ): Promise<void> {
@@ -43,13 +43,13 @@ export function batchOf(records: string, more: Partial<NewBatch> = {}): NewBatch
   };
 }
 
-export function readAll(broker: Broker, offset = 0, committedOnly = false): Promise<BatchPage> {
+export function readAll(broker: OwnBroker, offset = 0, committedOnly = false): Promise<BatchPage> {
   const request = { channel: BATCH_LOG, offset, maxBytes: Infinity, atLeastOne: true, committedOnly };
   return broker.batches.read(request);
 }
 
 /** What other protocols read, as `offset:text`. */
-export async function committedRecords(broker: Broker): Promise<string[]> {
+export async function committedRecords(broker: OwnBroker): Promise<string[]> {
   const events = await broker.readLog({ channel: BATCH_LOG, fromSequence: 1, max: 100_000 });
   return events.map(({ sequence, message }) => `${sequence - 1}:${Buffer.from(message.body).toString()}`);
 }

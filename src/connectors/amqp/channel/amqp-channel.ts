@@ -132,8 +132,7 @@ export class AmqpChannel implements AckedChannel {
   }
 
   #startDispatch(consumer: Consumer, credit: number): BrokerConsumer {
-    const { broker } = this.host;
-    const { queue, noAck, priority, exclusive, single } = consumer.options;
+    const { grant, queue, noAck, priority, exclusive, single } = consumer.options;
     const common = {
       channel: queue.channel,
       consumer: consumer.options.tag,
@@ -149,10 +148,10 @@ export class AmqpChannel implements AckedChannel {
       },
     };
     if (queue.type === 'stream') {
-      return new StreamReader(this.host, { ...common, sequence: consumer.streamSequence });
+      return new StreamReader(this.host, { ...common, grant, sequence: consumer.streamSequence });
     }
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
-    return broker.consume({
+    return grant.consume({
       ...common,
       dispatchMode,
       priority,

@@ -1,4 +1,4 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import { weightOf } from '../topology/consistent-hash.js';
 import { matchMode } from '../topology/headers-match.js';
 import type { Binding, Exchange, Queue } from '../topology/types.js';
@@ -141,7 +141,7 @@ export function noQueue(channel: AmqpChannel, name: string): ReplyError {
 }
 
 /** The message count in declare-ok and delete-ok. */
-export function readyCount(broker: Broker, queue: Queue): number {
+export function readyCount(broker: BrokerView, queue: Queue): number {
   return queue.type === 'stream'
     ? (broker.logStats(queue.channel)?.events ?? 0)
     : (broker.queueStats(queue.channel)?.ready ?? 0);

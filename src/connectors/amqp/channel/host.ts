@@ -1,4 +1,4 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { Broker, BrokerView } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
@@ -17,6 +17,7 @@ import type { Consumer } from './consuming/consumer.js';
 import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
+import type { Grants } from '../../../core/access/grants.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -25,15 +26,13 @@ export interface ClientCapabilities {
   readonly authenticationFailureClose: boolean;
 }
 
+/** A session can always settle what it holds. To send or take messages, it needs a grant from `access/grants.ts`. */
+export type SessionBroker = BrokerView & Pick<Broker, 'settle'>;
+
 /** What a channel needs of its connection. */
 export interface ChannelHost {
-  /**
-   * Unchecked, because AMQP's permissions differ from the channels' rules: a client that may write to an exchange reaches every queue
-   * that is bound to it. Each operation checks `access` first.
-   */
-  readonly broker: Broker;
-  /** Checks the access rules and applies faults. */
-  clientBroker(): Broker;
+  readonly broker: SessionBroker;
+  readonly grants: Grants;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
   /** Undefined when all channels are on this node. */

@@ -1,8 +1,9 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Queue } from '../topology/types.js';
 import type { ChannelHost } from './host.js';
+import type { ReadGrant } from '../../../core/access/grants.js';
 
 /*
  * Whether another node leads the queue's partition. This connector's own channels are on the node
@@ -18,7 +19,7 @@ export function isRemote({ placement }: ChannelHost, { type, channel }: Queue): 
  * Like `Broker.refresh`, but ignores a failure. Use it where the last known counts are better than
  * failing the operation.
  */
-export function recount(broker: Broker, channels: readonly ChannelName[]): Promise<void> | undefined {
+export function recount(broker: BrokerView, channels: readonly ChannelName[]): Promise<void> | undefined {
   return broker.refresh(channels)?.catch(() => undefined);
 }
 
@@ -27,7 +28,11 @@ export function recount(broker: Broker, channels: readonly ChannelName[]): Promi
  * reports its refusal asynchronously, but the client must get it instead of consume-ok, so this
  * tries with a consumer that has no credit.
  */
-export async function tryConsuming(broker: Broker, channel: ChannelName, exclusive: boolean): Promise<void> {
+export async function tryConsuming(
+  broker: ReadGrant,
+  channel: ChannelName,
+  exclusive: boolean,
+): Promise<void> {
   let refusal = undefined as BrokerError | undefined;
   const consumer = broker.consume({
     channel,
@@ -46,7 +51,11 @@ export async function tryConsuming(broker: Broker, channel: ChannelName, exclusi
 }
 
 /** `Broker.sequenceAt` for a remote log: a binary search within the stats of the last `refresh`. */
-export async function searchSequenceAt(broker: Broker, channel: ChannelName, time: number): Promise<number> {
+export async function searchSequenceAt(
+  broker: ReadGrant,
+  channel: ChannelName,
+  time: number,
+): Promise<number> {
   const { events = 0, lastSequence = 0 } = broker.logStats(channel) ?? {};
   let [low, high] = [lastSequence + 1 - events, lastSequence + 1];
   while (low < high) {

@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
-import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { BodyBudget } from '../../../base/body-budget.js';
 import type { Faults } from '../../../core/faults/faults.js';
@@ -17,6 +16,8 @@ import type { ConnectionInfo } from './connection-info.js';
 import type { PublishScheduler } from './publish-scheduler.js';
 import type { Topology } from '../topology/topology.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { Grants } from '../../../core/access/grants.js';
+import type { SessionBroker } from '../channel/host.js';
 
 /** A connection that has logged in, of AMQP 0-9-1 or of a protocol that is translated to it. */
 export interface OpenConnection {
@@ -26,7 +27,8 @@ export interface OpenConnection {
 
 /** What all connections share. */
 export interface ConnectionContext {
-  readonly broker: Broker;
+  readonly broker: SessionBroker;
+  readonly grants: Grants;
   readonly clients: Clients;
   readonly events: MessageEvents;
   /** Absent when the test API is off. */

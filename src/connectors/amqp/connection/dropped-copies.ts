@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
@@ -35,7 +35,7 @@ export function dropCopy(
 
 /** Drops the copies for streams that were deleted after the routing, and returns the others. */
 export function withoutDeletedStreams(
-  host: Host & { readonly broker: Broker },
+  host: Host & { readonly broker: BrokerView },
   copies: readonly OutgoingMessage[],
 ): OutgoingMessage[] {
   return copies.filter((copy) => {

@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import { logRefusal } from '../../../base/refusal-log.js';
-import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
@@ -11,7 +10,7 @@ import type { Limits } from '../access/limits.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
-import type { ClientCapabilities, SettleHow } from '../channel/host.js';
+import type { ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
 import type { AmqpConfig } from '../config.js';
@@ -38,6 +37,7 @@ import { connectionId } from '../../../transport/net/client-connection.js';
 import { describeConnection } from '../../../transport/net/consumer-connection.js';
 import { clientTextsOf } from './client-texts.js';
 import type { Clients } from '../../kit/access/clients.js';
+import type { Grants } from '../../../core/access/grants.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -66,7 +66,8 @@ export interface SessionLine {
  * exclusive queues.
  */
 export class OpenSession implements ChannelsHost, PublisherHost {
-  readonly broker: Broker;
+  readonly broker: SessionBroker;
+  readonly grants: Grants;
   readonly events: MessageEvents;
   readonly clients: Clients;
   readonly faults: Faults | undefined;
@@ -100,6 +101,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     const { context } = line;
     this.#line = line;
     this.broker = context.broker;
+    this.grants = context.grants;
     this.events = context.events;
     this.clients = context.clients;
     this.faults = context.faults;
@@ -125,10 +127,6 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));
     this.publisher = this.faults === undefined ? new Publisher(this) : new FaultyPublisher(this, this.faults);
     this.channels = new Channels(this);
-  }
-
-  clientBroker(): Broker {
-    return this.#line.context.clients.clientOf(this.identity.user).broker;
   }
 
   get bufferedBytes(): number {

@@ -11,6 +11,8 @@ import type { PublishMethod } from '../wire/command-reader.js';
 import type { Properties } from '../wire/properties.js';
 import { decodeProperties } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';
+import type { Grants, PublishGrant } from '../../../core/access/grants.js';
+import { grantPublish } from '../access/grants.js';
 
 /** The cached route of the last publish, because the next one is usually the same. */
 interface LastRoute {
@@ -22,6 +24,7 @@ interface LastRoute {
 }
 
 interface PublishRouterHost {
+  readonly grants: Grants;
   readonly vhost: Vhost;
   readonly topology: Topology;
   readonly identity: Identity;
@@ -46,6 +49,7 @@ export class PublishRouter {
   readonly #vhost: Vhost;
   /** The exchange of the publish that was routed last; undefined for the default exchange. */
   lastExchange: Exchange | undefined;
+  #grant: PublishGrant | undefined;
   #lastRoute: LastRoute | undefined;
   #lastProperties: Buffer | undefined;
   #lastRead: PublishProperties | undefined;
@@ -55,6 +59,12 @@ export class PublishRouter {
   constructor(host: PublishRouterHost) {
     this.#host = host;
     this.#vhost = host.vhost;
+  }
+
+  /** Stores the copies for the queues that `route` has returned. */
+  get grant(): PublishGrant {
+    if (this.#grant === undefined) throw new Error('Cannot store a publish that has not been routed');
+    return this.#grant;
   }
 
   read(properties: Buffer): PublishProperties {
@@ -124,7 +134,7 @@ export class PublishRouter {
     const { exchange: name, immediate } = publish.args;
     if (immediate) throw new ReplyError(540, 'immediate=true');
     const vhost = this.#vhost;
-    requirePublish(this.#host, name, keys);
+    this.#grant = grantPublish(this.#host, name, keys);
     if (name === '') return undefined;
     const exchange = vhost.exchanges.get(name);
     if (exchange === undefined) throw new ReplyError(404, `no exchange '${name}' in vhost '${vhost.name}'`);

@@ -1,6 +1,5 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
-import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
@@ -24,11 +23,14 @@ import { withoutGone, type Taken } from './gone-queues.js';
 import { PublishEvents, type Published, type Reached } from './publish-events.js';
 import { keysOf, PublishRouter } from './publish-router.js';
 import { reportRefusedCopies, type RefusalHost } from './refused-publishes.js';
+import type { Grants } from '../../../core/access/grants.js';
+import type { SessionBroker } from '../channel/host.js';
 
 export interface PublisherHost extends RefusalHost {
   /** Set for a client without a connection, whose caller reports what is refused. */
   readonly isInProcess?: boolean;
-  readonly broker: Broker;
+  readonly broker: SessionBroker;
+  readonly grants: Grants;
   readonly ids: IdSource;
   readonly clock: Clock;
   readonly config: AmqpConfig;
@@ -351,10 +353,10 @@ export class Publisher {
    * journal entry.
    */
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { broker } = this.#host;
-    if (commit === undefined && events.length === 0) return broker.send(messages, EARLY);
+    const { grant } = this.#router;
+    if (commit === undefined && events.length === 0) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
-    return broker.send(
+    return grant.send(
       messages,
       commit === undefined ? { append } : { append, allOrNothing: true, acks: commit.acks },
     );

@@ -8,6 +8,7 @@ import type { Delays } from '../topology/topology.js';
 import { isDelayed, type Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 const QUEUE: Omit<Queue, 'channel'> = {
   name: DELAYS_SUFFIX.slice(1),
@@ -84,7 +85,8 @@ export class DelayQueues implements Delays {
   }
 
   async #review(vhost: Vhost, isDeleted: boolean): Promise<void> {
-    const { broker, topology } = this.#context;
+    const { topology } = this.#context;
+    const broker = ownBrokerOf(this.#context);
     if (!this.#isStarted) return;
     const channel = `${PREFIX}${topology.mapping.vhostSegment(vhost.name)}${DELAYS_SUFFIX}` as ChannelName;
     const exists = broker.queueStats(channel) !== undefined;

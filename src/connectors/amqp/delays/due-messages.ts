@@ -14,6 +14,7 @@ import { readPublishProperties, type PublishProperties } from '../mapping/publis
 import type { Queue } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { decodeProperties } from '../wire/properties.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 /** The messages, and their bytes, that are being routed at once. */
 const WINDOW = 200;
@@ -29,7 +30,8 @@ interface DelayQueue {
 
 /** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
 export function routeWhenDue(context: ConnectionContext, from: DelayQueue): DeliveryLoop<Delivery> {
-  const { broker, clock, log } = context;
+  const { clock, log } = context;
+  const broker = ownBrokerOf(context);
   const { channel } = from;
   const warn = (error: BrokerError): void => {
     if (error.kind !== 'not-found')
@@ -97,7 +99,8 @@ async function store(
   { policy, priority, bytes }: PublishProperties,
   { queues, publication }: { readonly queues: readonly Queue[]; readonly publication: number | undefined },
 ): Promise<void> {
-  const { broker, events } = context;
+  const { events } = context;
+  const broker = ownBrokerOf(context);
   const { id, body, origin, clientId, note } = delivery.message;
   const provenance = events.isObserved ? { source: delivery.channel, parentId: id, publication } : undefined;
   const copyFor = ({ channel }: Queue): OutgoingMessage => ({

@@ -9,6 +9,7 @@ import { stringField, type FieldValue } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';
 import { propertiesToJson } from './views/message-properties.js';
 import { connectionName, NODE } from './views/views.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 const TRACE_EXCHANGE = 'amq.rabbitmq.trace';
 const ROUTING_KEY_BYTES_MAX = 255;
@@ -79,7 +80,7 @@ export class Firehose implements Tracer {
     const bytes = (message.body.length + origin.bytes.length) * queues.length;
     this.#pendingBytes += bytes;
     try {
-      await this.#context.broker.send(copies(false), { append: copies(true) });
+      await ownBrokerOf(this.#context).send(copies(false), { append: copies(true) });
     } finally {
       this.#pendingBytes -= bytes;
     }

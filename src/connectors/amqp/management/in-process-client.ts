@@ -1,6 +1,5 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
-import type { Broker } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
@@ -8,7 +7,7 @@ import { AmqpChannel } from '../channel/amqp-channel.js';
 import { Confirms } from '../channel/confirms.js';
 import { operationOf, runSettled } from '../channel/dispatch.js';
 import type { Limits } from '../access/limits.js';
-import type { ChannelHost, ClientCapabilities, SettleHow } from '../channel/host.js';
+import type { ChannelHost, ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
 import { SETTLEMENTS } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
@@ -27,6 +26,7 @@ import type { ReplyError } from '../wire/reply.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Queue } from '../topology/types.js';
+import type { Grants } from '../../../core/access/grants.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -48,7 +48,8 @@ export interface PublishOutcome {
  * and errors apply. The frames written to it are discarded.
  */
 export class InProcessClient implements ChannelHost, PublisherHost {
-  readonly broker: Broker;
+  readonly broker: SessionBroker;
+  readonly grants: Grants;
   readonly events: MessageEvents;
   readonly clients: Clients;
   readonly placement: Placement | undefined;
@@ -77,6 +78,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   constructor(context: ConnectionContext, vhost: Vhost, identity: Identity) {
     this.#context = context;
     this.broker = context.broker;
+    this.grants = context.grants;
     this.events = context.events;
     this.clients = context.clients;
     this.placement = context.placement;
@@ -91,10 +93,6 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     this.identity = identity;
     this.#publisher = new Publisher(this);
     this.#channel = new AmqpChannel(1, this);
-  }
-
-  clientBroker(): Broker {
-    return this.broker;
   }
 
   /** Runs one method. Rejects with the ReplyError that would close a network client's channel. */

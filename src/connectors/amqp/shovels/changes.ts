@@ -10,6 +10,7 @@ import { SHOVEL_LIMITS } from './limits.js';
 import { InvalidShovel, planOf, type ShovelPlan } from './plan.js';
 import { SHOVEL_KIND, type ShovelRecord } from './records.js';
 import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue'> & { readonly value: unknown };
 
@@ -35,15 +36,15 @@ export function putShovel(
       before !== undefined && hasSameSource(planOf(before.value), plan) ? before.copyQueue : undefined;
     const copyQueue = plan.source.queue === undefined ? (kept ?? `polymq-shovel-${ids.uuid()}`) : undefined;
     const record: ShovelRecord = { vhost, name, value, owner, copyQueue };
-    await broker.change([
+    await ownBrokerOf(context).change([
       { do: 'put', kind: SHOVEL_KIND, key, value: record, expected: entry?.version ?? 0 },
     ]);
   });
 }
 
 /** Resolves when the shovel has stopped. */
-export async function removeShovel({ broker, shovels }: ConnectionContext, key: string): Promise<void> {
-  await broker.change([{ do: 'remove', kind: SHOVEL_KIND, key }]);
+export async function removeShovel({ grants, shovels }: ConnectionContext, key: string): Promise<void> {
+  await ownBrokerOf({ grants }).change([{ do: 'remove', kind: SHOVEL_KIND, key }]);
   await shovels.settled(key);
 }
 

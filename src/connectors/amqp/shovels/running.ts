@@ -3,6 +3,7 @@ import type { MetricFamily } from '../../kit/connector.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from './records.js';
 import type { Shovel } from './shovel.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 /** Runs the shovels of the registry. Their code is loaded with the first one. */
 export class RunningShovels {
@@ -99,7 +100,9 @@ export class RunningShovels {
     return this.#inTurn(key, async () => {
       if (this.#running.get(key) !== shovel || this.#entryOf(key)?.version !== version) return;
       await shovel.stop(false);
-      await this.#context().broker.change([{ do: 'remove', kind: SHOVEL_KIND, key, expected: version }]);
+      await ownBrokerOf(this.#context()).change([
+        { do: 'remove', kind: SHOVEL_KIND, key, expected: version },
+      ]);
     });
   }
 

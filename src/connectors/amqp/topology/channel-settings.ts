@@ -1,4 +1,4 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import { DEFAULT_LOG_SETTINGS } from '../../../core/log-types.js';
 import type { LogSettings } from '../../../core/log-types.js';
@@ -36,7 +36,11 @@ function logSettingsOf(vhost: string, name: string, effective: FieldTable): Part
  * The channel for a new queue: `wanted`, or `wanted:2` and so on when another AMQP queue has it. That happens only to a queue stored under
  * other settings for strict names or the default virtual host. No queue name maps to a channel with a colon.
  */
-export function unusedChannel(broker: Broker, vhosts: readonly Vhost[], wanted: ChannelName): ChannelName {
+export function unusedChannel(
+  broker: BrokerView,
+  vhosts: readonly Vhost[],
+  wanted: ChannelName,
+): ChannelName {
   const isUsed = (channel: ChannelName): boolean =>
     (broker.queueStats(channel) ?? broker.logStats(channel)) !== undefined &&
     vhosts.some(({ queues }) => [...queues.values()].some((queue) => queue.channel === channel));
@@ -47,7 +51,7 @@ export function unusedChannel(broker: Broker, vhosts: readonly Vhost[], wanted: 
 
 /** The changes that create a queue's channel (a log, for a stream) unless it exists. */
 export function creationOf(
-  broker: Broker,
+  broker: BrokerView,
   vhost: string,
   queue: QueueDefinition,
   of: { readonly type: QueueType; readonly effective: FieldTable },
@@ -65,7 +69,11 @@ export function creationOf(
 }
 
 /** Removes what `creationOf` made. */
-export function deletionOf(broker: Broker, { type, channel }: Queue, ifEmpty: boolean): readonly Change[] {
+export function deletionOf(
+  broker: BrokerView,
+  { type, channel }: Queue,
+  ifEmpty: boolean,
+): readonly Change[] {
   // If the name is an operator's alias, the channel belongs to something else, so only the AMQP
   // queue is removed.
   const isOwn = broker.resolve(channel) === channel;
@@ -75,7 +83,7 @@ export function deletionOf(broker: Broker, { type, channel }: Queue, ifEmpty: bo
 }
 
 /** The changes that apply a queue's effective arguments to its channel. */
-export function updateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
+export function updateOf(broker: BrokerView, vhost: string, queue: Queue): readonly Change[] {
   const { name, channel, type, effective } = queue;
   // If the name is an operator's alias, the channel belongs to something else and keeps its
   // settings.
@@ -89,7 +97,7 @@ export function updateOf(broker: Broker, vhost: string, queue: Queue): readonly 
  * The update for a stored quorum queue whose dead-letter settings are out of date: an earlier version ignored the at-least-once strategy, or
  * the default delivery limit has changed since the last start.
  */
-export function deadLetterUpdateOf(broker: Broker, vhost: string, queue: Queue): readonly Change[] {
+export function deadLetterUpdateOf(broker: BrokerView, vhost: string, queue: Queue): readonly Change[] {
   const { name, channel, type, effective } = queue;
   const settings = type === 'quorum' ? broker.queueStats(channel)?.settings : undefined;
   if (settings === undefined || broker.resolve(channel) !== channel) return [];

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import { channelName, type ChannelName } from '../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { DeadLetterRouter } from '../../../core/queue-types.js';
@@ -27,7 +27,7 @@ export function delayQueueOf(stream: ChannelName): ChannelName {
  * The changes that create a stream's delay queue or correct its route. Empty if the queue is
  * already right.
  */
-export function delayQueueChanges(broker: Broker, stream: ChannelName): readonly Change[] {
+export function delayQueueChanges(broker: BrokerView, stream: ChannelName): readonly Change[] {
   const channel = delayQueueOf(stream);
   const route = `${DUE_SCHEME}:${stream}`;
   const settings = { deadLetter: { target: { route }, reasons: ['expired' as const] } };

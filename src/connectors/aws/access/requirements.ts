@@ -144,6 +144,7 @@ export function topicUsedBy({ services: { config }, operation, input }: Asked): 
       return topicIn('ResourceArn');
     case 'GetSubscriptionAttributes':
     case 'SetSubscriptionAttributes':
+    case 'Unsubscribe':
       return topicIn('SubscriptionArn');
     case 'Publish':
       // The operation refuses a request that has both.

@@ -39,6 +39,7 @@ import type { RunningService } from '../services/service.js';
 import { replyServiceError, serviceError } from '../services/service-errors.js';
 import type { BatchResult } from './batch.js';
 import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { brokerForCall, withAudit } from '../access/call-broker.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
@@ -165,9 +166,10 @@ export class AwsEndpoint implements CallHost {
       operationName = operation.name;
       const accessKey = this.#accessKeyOf(exchange);
       const senderId = senderOf(accessKey);
+      const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined;
       const call = new RequestCall(this, exchange, {
-        services: this.#servicesIn(config),
-        client: clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined,
+        services: withAudit(this.#servicesIn(config), client, operation.name),
+        client,
         input,
         senderId,
         signed: accessKey !== '',
@@ -399,12 +401,14 @@ export class AwsEndpoint implements CallHost {
     const client = clients.hasRules ? caller : undefined;
     // The access rules do not apply to an unsigned request for an operation that allows one.
     const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;
-    // A topic delivers with the rights of its subscribers, not of the publisher, so SNS uses the connector's own
-    // broker.
-    const shared = service === 'sqs' ? this.#servicesWith(caller.broker) : this.#services;
-    const services = config === shared.config ? shared : { ...shared, config };
-    if (client !== undefined && !open)
-      requireAccess(client, { services, service, operation: operation.name, input, path });
+    const shared = this.#servicesWith(caller.broker);
+    let services = config === shared.config ? shared : { ...shared, config };
+    if (client !== undefined) {
+      const asked = { services, service, operation: operation.name, input, path };
+      if (!open) requireAccess(client, asked);
+      const broker = brokerForCall(client, asked);
+      if (broker !== services.broker) services = { ...services, broker };
+    }
     noteCaller(this.#services, { exchange, parameters, operation: operation.name, input });
     return new RequestCall(this, exchange, {
       services,

@@ -7,6 +7,7 @@ import type { Input } from './input.js';
 import type { AwsServices, Call, Operation } from '../operation.js';
 import { AwsError } from '../wire/error.js';
 import { configOfKey } from '../namespaces/namespaces.js';
+import { brokerForCall } from '../access/call-broker.js';
 
 /** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
 export function inProcessCall(services: AwsServices, senderId: string, input: Input): Call {
@@ -28,10 +29,10 @@ export type Run = (actor: Actor, operation: Operation, input: Input) => Promise<
 
 export function runnerOf(services: AwsServices, service: 'sqs' | 'sns'): Run {
   return async ({ client, senderId }, operation, input) => {
-    if (client !== undefined)
-      requireAccess(client, { services, service, operation: operation.name, input, path: '/' });
-    // As in the endpoint, SNS works with the connector's own broker.
-    const own = client === undefined || service === 'sns' ? services : { ...services, broker: client.broker };
+    if (client === undefined) return operation.run(inProcessCall(services, senderId, input));
+    const asked = { services, service, operation: operation.name, input, path: '/' };
+    requireAccess(client, asked);
+    const own = { ...services, broker: brokerForCall(client, asked) };
     return operation.run({ ...inProcessCall(own, senderId, input), client });
   };
 }

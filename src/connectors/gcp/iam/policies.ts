@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { create, fromJson, toBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
-import type { Broker } from '../../../core/broker-api.js';
+import type { Broker, BrokerView } from '../../../core/broker-api.js';
 import type { Change } from '../../../core/registry/types.js';
 import { invalidArgument } from '../errors.js';
 import { POLICY_KIND } from '../registry/records.js';
@@ -17,7 +17,7 @@ interface PolicyRecord {
 
 /** The registry key of a resource's policy; throws `invalid-argument`, and `not-found` when there is no such resource. */
 export function policyKey(
-  { broker, projects }: { readonly broker: Broker; readonly projects: Projects },
+  { broker, projects }: { readonly broker: BrokerView; readonly projects: Projects },
   resource: string,
 ): string {
   const [, , kind = ''] = resource.split('/');
@@ -56,7 +56,7 @@ export async function storePolicy(
 }
 
 /** The changes that remove a resource's policy when the resource is deleted. */
-export function forgetPolicy(broker: Broker, collection: Collection, id: string): Change[] {
+export function forgetPolicy(broker: BrokerView, collection: Collection, id: string): Change[] {
   const key = `${collection}/${id}`;
   return broker.registry.get(POLICY_KIND, key) === undefined
     ? []

@@ -6,6 +6,7 @@ import { TOPIC_KIND } from '../registry/records.js';
 import { LOG_RETENTION_MS } from '../registry/topic-rules.js';
 import { topicChannel, topicIdOfChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 type Services = Pick<GcpServices, 'catalog' | 'config'>;
 
@@ -22,7 +23,7 @@ export async function deleteAbandonedLogs(services: Services): Promise<void> {
 
 /** Does nothing if the topic has been created again. */
 export async function deleteLogIfAbandoned({ catalog, config }: Services, topicId: string): Promise<void> {
-  const { broker } = catalog;
+  const broker = ownBrokerOf(catalog);
   const channel = topicChannel(topicId);
   await broker.refresh([channel]);
   if (!isAbandoned(broker, channel, config.keepAcked)) return;

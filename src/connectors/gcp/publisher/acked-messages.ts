@@ -4,6 +4,7 @@ import type { TopicInfo } from '../registry/records.js';
 import { retentionMs } from '../registry/topic-rules.js';
 import { topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 type Services = Pick<GcpServices, 'catalog' | 'clock' | 'placement' | 'snapshots'>;
 
@@ -14,7 +15,7 @@ export function dropAckedMessages(services: Services): Promise<void> {
     const log = topicChannel(topic.id);
     if (placement?.isHere({ log }) === false || (catalog.broker.logStats(log)?.events ?? 0) === 0) return;
     if (snapshots.mayNeedLogOf(topic)) return;
-    catalog.broker.trimConsumed(log, clock.now() - replayWindowMs(services, topic));
+    ownBrokerOf(catalog).trimConsumed(log, clock.now() - replayWindowMs(services, topic));
   });
 }
 

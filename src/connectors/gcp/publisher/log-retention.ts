@@ -1,6 +1,7 @@
 import { logRetentionMs } from '../registry/topic-rules.js';
 import { topicChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 /**
  * Updates the retention of a topic's log to what the topic and its subscriptions need. A log
@@ -14,5 +15,5 @@ export async function keepLog({ catalog }: Pick<GcpServices, 'catalog'>, topicId
   if (kept === 0) return;
   const retentionMs = logRetentionMs(topic.resource, catalog.longestRetentionMs(topicId));
   if (retentionMs === kept) return;
-  await catalog.broker.change([{ do: 'update-log', channel, settings: { retentionMs } }]);
+  await ownBrokerOf(catalog).change([{ do: 'update-log', channel, settings: { retentionMs } }]);
 }

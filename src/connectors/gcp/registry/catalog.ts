@@ -1,5 +1,5 @@
 import { inSlices } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { groupChannelOf } from '../../../core/group-names.js';
 import type { FanOutTarget } from '../../../core/log-types.js';
@@ -27,16 +27,17 @@ import {
 } from './records.js';
 import { retentionMs } from './topic-rules.js';
 import { TopicSubscriptions } from './topic-subscriptions.js';
+import { createGrants, ownBrokerOf } from '../../../core/access/own-authority.js';
+import type { Grants } from '../../../core/access/grants.js';
+import type { OwnBroker } from '../../../core/own-broker.js';
 
 /**
  * Caches the registry's topics and subscriptions in decoded form, and maintains the fan-out between
  * them. It follows every committed change, including those of other nodes.
  */
 export class Catalog {
-  /**
-   * The unchecked broker, for the side effects of an operation that has already been authorized.
-   */
-  readonly broker: Broker;
+  readonly broker: BrokerView;
+  readonly grants: Grants;
   readonly projects: Projects;
   readonly creationTimes = new CreationTimes();
   readonly #topics = new Map<string, TopicInfo>();
@@ -46,9 +47,10 @@ export class Catalog {
   readonly #changed = new Set<(id: string, info: SubscriptionInfo | undefined) => void>();
   readonly #unwatch: (() => void)[] = [];
 
-  constructor(broker: Broker, projects = new Projects(broker.registry)) {
+  constructor(broker: OwnBroker, projects = new Projects(broker.registry)) {
     this.projects = projects;
     this.broker = broker;
+    this.grants = createGrants(broker);
   }
 
   /** Restores everything, fan-out included, and follows changes from here on. */
@@ -189,7 +191,7 @@ export class Catalog {
   #fanOut(topicId: string, targets: readonly FanOutTarget[]): void {
     const channel = topicChannel(topicId);
     // Another protocol may have deleted the log; then there is nothing to fan out, and publishing says so.
-    if (this.broker.logStats(channel) !== undefined) this.broker.setFanOut(channel, targets);
+    if (this.broker.logStats(channel) !== undefined) ownBrokerOf(this).setFanOut(channel, targets);
   }
 }
 
@@ -200,7 +202,7 @@ type Route = NonNullable<FanOutTarget['route']>;
  * enabled, and undefined for a message that the filter rejects. Without a route, every message goes
  * to the subscription's queue.
  */
-export function routeOf(broker: Broker, { id, resource }: SubscriptionInfo): Route | undefined {
+export function routeOf(broker: BrokerView, { id, resource }: SubscriptionInfo): Route | undefined {
   const queue = subscriptionChannel(id);
   const { enableMessageOrdering, filter } = resource;
   if (filter === '' && !enableMessageOrdering) return undefined;
@@ -210,7 +212,7 @@ export function routeOf(broker: Broker, { id, resource }: SubscriptionInfo): Rou
   return (message) => (matches(messageAttributes(message)) ? place(message) : undefined);
 }
 
-function orderedPlace(broker: Broker, queue: ChannelName): (message: StoredMessage) => ChannelName {
+function orderedPlace(broker: BrokerView, queue: ChannelName): (message: StoredMessage) => ChannelName {
   // All messages of a request have the same key, so the last channel is cached.
   let lastKey = '';
   let lastChannel = queue;

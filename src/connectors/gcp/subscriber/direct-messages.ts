@@ -1,4 +1,3 @@
-import type { Broker } from '../../../core/broker-api.js';
 import type { MessageRef } from '../../../core/browse-types.js';
 import { groupChannelOf } from '../../../core/group-names.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -8,6 +7,7 @@ import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import { orderingKeySuffix, subscriptionChannel, topicChannel } from '../names/resource-names.js';
 import { decodeMessageFields } from '../wire/message-fields.js';
+import type { ReplayGrant } from '../../../core/access/grants.js';
 
 /*
  * A direct message has entered a subscription without its topic: it was redriven, or another protocol sent it to the subscription's
@@ -29,7 +29,7 @@ interface DirectMessage {
 
 /** Encodes a subscription's direct messages as ASCII text, which is empty if there are none. Throws `precondition` above the limits. */
 export async function saveDirectMessages(
-  broker: Broker,
+  broker: ReplayGrant,
   info: SubscriptionInfo,
   refs: readonly MessageRef[],
 ): Promise<string> {
@@ -46,7 +46,7 @@ export async function saveDirectMessages(
 
 /** Enqueues the saved messages that pass the subscription's filter, unless it still holds them. */
 export async function restoreDirectMessages(
-  broker: Broker,
+  broker: ReplayGrant,
   info: SubscriptionInfo,
   saved: string,
 ): Promise<void> {
@@ -70,7 +70,7 @@ export async function restoreDirectMessages(
 }
 
 /** How many direct messages the subscription holds with each message id. */
-async function heldById(broker: Broker, info: SubscriptionInfo): Promise<Map<string, number>> {
+async function heldById(broker: ReplayGrant, info: SubscriptionInfo): Promise<Map<string, number>> {
   const { others = [] } = broker.copiesLeft(subscriptionChannel(info.id), topicChannel(info.record.topicId));
   const counts = new Map<string, number>();
   for await (const { fields } of read(broker, info, others)) {
@@ -82,7 +82,7 @@ async function heldById(broker: Broker, info: SubscriptionInfo): Promise<Map<str
 
 /** `refs` are in sequence order. Messages that have been acknowledged meanwhile are left out. */
 async function* read(
-  broker: Broker,
+  broker: ReplayGrant,
   { id }: SubscriptionInfo,
   refs: readonly MessageRef[],
 ): AsyncGenerator<DirectMessage> {

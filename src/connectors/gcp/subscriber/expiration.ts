@@ -6,6 +6,7 @@ import { isPush } from '../registry/subscription-rules.js';
 import type { GcpServices } from '../services.js';
 import { subscriptionTarget } from '../requests/routing.js';
 import { removalOf } from './subscription-changes.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.
@@ -60,7 +61,7 @@ export class Expiration {
 
   async sweep(): Promise<void> {
     const { catalog, clock, log, placement, subscriptions } = this.#services;
-    const { broker } = catalog;
+    const broker = ownBrokerOf(catalog);
     const now = clock.now();
     const notes: Change[] = [];
     for (const info of [...catalog.subscriptions()]) {
@@ -100,7 +101,7 @@ export class Expiration {
     const { catalog, log } = this.#services;
     if (catalog.subscription(id) === undefined) return;
     this.#noting.add(id);
-    catalog.broker
+    ownBrokerOf(catalog)
       .change([note(info, now)])
       // The next use tries again, and so does the sweep.
       .catch((caught: unknown) =>

@@ -34,7 +34,7 @@ export async function storeSubscription(
   changed: Subscription,
 ): Promise<Subscription> {
   const { catalog, client, config, extensions } = services;
-  const { broker } = catalog;
+  const broker = catalog.grants.toManage(client, 'queue', subscriptionChannel(info.id));
   const { id, version, record, resource } = info;
   if (client !== undefined) requireRedirection({ client, projects: catalog.projects }, changed, resource);
   checkSubscription(changed);
@@ -55,6 +55,7 @@ export async function storeSubscription(
     changes.push({ do: 'update-queue', channel, settings: queueSettings(id, subscription) });
   }
   await broker.change(changes);
+  client?.noteChange('UpdateSubscription', channel);
   await keepLog(services, record.topicId);
   return subscription;
 }

@@ -1,4 +1,4 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 
 /** How much a queue can take before it drops its oldest messages. Moves and redrives stop there, because they must lose nothing. */
@@ -7,7 +7,7 @@ export class Room {
   #bytes = Infinity;
 
   /** In a cluster, refresh the queue's counts first. `alsoIfRejecting` applies the limit to a queue that refuses new messages too. */
-  constructor(broker: Broker, queue: ChannelName, { alsoIfRejecting = false } = {}) {
+  constructor(broker: BrokerView, queue: ChannelName, { alsoIfRejecting = false } = {}) {
     const stats = broker.queueStats(broker.baseOf(queue));
     if (stats === undefined || (stats.settings.overflow !== 'drop-head' && !alsoIfRejecting)) return;
     const { maxLength, maxLengthBytes } = stats.settings;

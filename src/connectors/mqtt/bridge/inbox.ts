@@ -11,6 +11,7 @@ import type { Publisher } from '../publishing/publisher.js';
 import type { Limits } from '../store/queues.js';
 import { INBOX_CHANNEL } from '../topics/names.js';
 import { isTopic, messageFrom } from './messages.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 const MIB = 1024 * 1024;
 /** Beyond these, the exchange's publishers are refused as by any full queue. */
@@ -98,9 +99,9 @@ export class Inbox {
 
   /** Returns whether the inbox is empty. */
   async #removeIfEmpty(): Promise<boolean> {
-    const { context, queues, warn } = this.#parts;
+    const { queues, warn } = this.#parts;
     if (queues.recordOf(INBOX_CHANNEL) === undefined) return true;
-    const { ready = 0, delayed = 0, inFlight = 0 } = context.ownBroker.queueStats(INBOX_CHANNEL) ?? {};
+    const { ready = 0, delayed = 0, inFlight = 0 } = ownBrokerOf(this.#parts).queueStats(INBOX_CHANNEL) ?? {};
     if (ready + delayed + inFlight > 0) return false;
     // An attempt of the loop calls this, so it cannot wait for the loop.
     void this.#loop?.drain();
@@ -112,7 +113,8 @@ export class Inbox {
 
   #consume(read: InboxReader): void {
     const { context, warn } = this.#parts;
-    const { ownBroker: broker, clock } = context;
+    const { clock } = context;
+    const broker = ownBrokerOf(this.#parts);
     const onError = (error: unknown): void => warn(FAILED, error);
     this.#source = new ConsumerSource({
       broker,
@@ -166,7 +168,7 @@ export class Inbox {
       });
     });
     // A message without a queued copy has no journal entry that could have removed it.
-    if (error === undefined) return { kind: context.ownBroker.holds(delivery) ? 'done' : 'settled' };
+    if (error === undefined) return { kind: ownBrokerOf(this.#parts).holds(delivery) ? 'done' : 'settled' };
     this.#pause(error);
     return { kind: 'interrupted', isCounted: false };
   }

@@ -20,6 +20,7 @@ import { NO_BYTES, type Qos } from '../wire/packets.js';
 import { encodeProperties, readForwarded, type PropertyValues } from '../wire/properties.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import { isOrdinary, REPLY_PREFIX, targetOf, topicOf, type Target } from './topics.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 /** Events of a log that are read at a time. */
 const EVENTS_PER_READ = 100;
@@ -69,9 +70,9 @@ export class KubeMqMapping implements Mapping {
   }
 
   publishWill({ message, note }: Will): Promise<void> | undefined {
-    const { config, context } = this.#parts;
+    const { config } = this.#parts;
     if (isOrdinary(message.topic, config)) return undefined;
-    const sender = { broker: context.ownBroker, clientId: note.clientId };
+    const sender = { broker: ownBrokerOf(this.#parts), clientId: note.clientId };
     return (async () =>
       this.#send(sender, targetOf(message.topic, config, REASON.topicNameInvalid), message))();
   }
@@ -102,15 +103,15 @@ export class KubeMqMapping implements Mapping {
   }
 
   async start(session: Session, link: Link, subscription: Subscription): Promise<SourceOptions | undefined> {
-    const { config, context } = this.#parts;
+    const { config } = this.#parts;
     const { group = '', filter } = parseFilter(subscription.filter);
     if (filter.startsWith(REPLY_PREFIX)) return undefined;
     this.grant(link, subscription.filter, subscription.qos);
     const { kind, channel, prefix } = targetOf(filter, config, REASON.topicFilterInvalid);
     const { broker } = link.client;
     if (kind === 'queue') {
-      if (context.ownBroker.queueStats(channel) === undefined)
-        await context.ownBroker.change([{ do: 'create-queue', channel, ifMissing: true }]);
+      if (ownBrokerOf(this.#parts).queueStats(channel) === undefined)
+        await ownBrokerOf(this.#parts).change([{ do: 'create-queue', channel, ifMissing: true }]);
       return { channel, broker, leaseMs: config.queueAckTimeoutSeconds * 1000, topic: filter, subscription };
     }
     const send = ({ channel: from, body, tags }: Pick<LiveMessage, 'channel' | 'body' | 'tags'>): void =>

@@ -5,11 +5,11 @@ import { mqttErrorOf } from '../errors.js';
 import { expiryOf, type Message } from '../messages/message.js';
 import { reportRefused, requireTopics } from '../publishing/incoming.js';
 import { PRESENT } from '../sessions/deliveries.js';
-import { deleteState, putState } from '../store/state-map.js';
-import { topicChannel } from '../topics/names.js';
+import { putState } from '../store/state-map.js';
 import { encodeAcknowledgement } from '../wire/encode.js';
 import type { Publish } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
+import type { PublishGrant } from '../../../core/access/grants.js';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
 export function publish(peer: Peer, packet: Publish): undefined {
@@ -37,7 +37,7 @@ export function publish(peer: Peer, packet: Publish): undefined {
     const answer = (): void => replies.finish(reply, () => refuse(peer, packet, error));
     // A full queue of the bridged exchange refuses a message whose identifier has been stored. The client may use that one again.
     if (state !== undefined && isMatched && BrokerError.from(error).kind === 'limit')
-      shared.writer.write({ messages: [deleteState(session.stateKey('received', packetId))], done: answer });
+      shared.writer.forget(session.stateKey('received', packetId), answer);
     else answer();
   };
   const mapped = shared.mapping?.publish(peer, message, state);
@@ -46,13 +46,14 @@ export function publish(peer: Peer, packet: Publish): undefined {
       () => done(undefined, true),
       (error: unknown) => done(error, false),
     );
+  let grant: PublishGrant;
   try {
-    if (shared.hasRules) client.require('queue', 'write', topicChannel(message.topic));
+    grant = shared.publisher.grantTo(client, message.topic);
   } catch (error) {
     done(error, false);
     return;
   }
-  shared.publisher.publishForClient({
+  shared.publisher.publishForClient(grant, {
     message,
     clientId: client.clientId,
     sender: session,

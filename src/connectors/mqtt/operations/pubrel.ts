@@ -1,6 +1,5 @@
 import type { BrokerError } from '../../../core/errors.js';
 import type { Peer } from '../connection/peer.js';
-import { deleteState } from '../store/state-map.js';
 import type { Acknowledgement } from '../wire/packets.js';
 import { REASON } from '../wire/reasons.js';
 
@@ -17,7 +16,6 @@ export function pubrel(peer: Peer, { packetId }: Acknowledgement): undefined {
       else peer.acknowledge('pubcomp', packetId, isKnown ? REASON.success : REASON.packetIdentifierNotFound);
     });
   };
-  if (isKnown && session.isDurable)
-    shared.writer.write({ messages: [deleteState(session.stateKey('received', packetId))], done });
+  if (isKnown && session.isDurable) shared.writer.forget(session.stateKey('received', packetId), done);
   else done();
 }

@@ -16,6 +16,9 @@ import { DirectCopy, queuedCopy, QueuedCopies, type CopySource } from './copies.
 import { optionsFor, qosFor, subscriptionsFor, type Subscriber, type Subscription } from './subscriber.js';
 import { PublishTrace } from './trace.js';
 import type { Writer } from '../store/writer.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import type { PublishGrant } from '../../../core/access/grants.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 
 export interface Publication {
   readonly message: Message;
@@ -48,7 +51,7 @@ const NOT_CONNECTED: Drop = {
   reason: 'no client is connected, and QoS 0 messages are not queued',
 };
 
-/** Passes messages to the subscriptions that match them. It does not check the publisher's access. */
+/** Passes messages to the subscriptions that match them. */
 export class Publisher {
   readonly #parts: Parts;
 
@@ -56,8 +59,16 @@ export class Publisher {
     this.#parts = parts;
   }
 
+  /** Throws AccessDenied. Without rules, the topic's channel name is not even built. */
+  grantTo(client: Client, topic: string): PublishGrant {
+    const { context, grants } = this.#parts;
+    return context.clients.hasRules
+      ? grants.toPublish(client, 'queue', topicChannel(topic))
+      : ownBrokerOf(this.#parts);
+  }
+
   /** Applies the test API's faults for a send to the topic, and then publishes. */
-  publishForClient(publication: Publication): void {
+  publishForClient(_proof: PublishGrant, publication: Publication): void {
     const { faults } = this.#parts.context;
     if (faults?.isActive !== true) {
       this.publish(publication);

@@ -28,9 +28,10 @@ import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
 import { messageOf, previewOf, publishAs, publisherOf } from './publish.js';
 import { nameProblem } from './route-names.js';
 import { portableWriter, readPortable } from './portable.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 export function runningResources(services: Services): ConnectorResources {
-  const stored = readResources(services.parts.context.ownBroker, true, services);
+  const stored = readResources(ownBrokerOf(services.parts), true, services);
   const current = (id: string) =>
     stored.collections
       .find(({ kind }) => kind === RETAINED)

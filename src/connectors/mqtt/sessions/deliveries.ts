@@ -298,15 +298,9 @@ export class Deliveries {
     const { id, clientId } = delivery.message;
     const provenance = { source: delivery.channel, parentId: id };
     const moved = queuedCopy({ message: copy, clientId, id, provenance, now }, this.#session, copy);
-    const move = async (): Promise<void> => {
-      const [outcome] = await this.#parts.context.ownBroker.send([moved], {
-        acks: [delivery],
-        allOrNothing: true,
-      });
-      if (outcome?.ok === false) throw outcome.error;
-    };
     this.#moving++;
-    void move()
+    void this.#parts.queues
+      .move(delivery, moved)
       .then(
         () => source.grant([pending]),
         () =>

@@ -11,7 +11,7 @@ import type { Share } from './shares.js';
 export interface SourceOptions {
   readonly channel: ChannelName;
   /** It applies the test API's faults. */
-  readonly broker: Broker;
+  readonly broker: Pick<Broker, 'consume' | 'settle'>;
   /** 0: until the connection ends. */
   readonly leaseMs: number;
   /** For messages of other protocols. */

@@ -1,8 +1,6 @@
 import { realTime } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
-import { withFaults } from '../../kit/access/with-faults.js';
 import { refuseProblem } from '../errors.js';
 import type { Parts } from '../parts.js';
 import type { Subscription } from '../publishing/subscriber.js';
@@ -50,14 +48,11 @@ export class Subscriptions {
   readonly #parts: Parts;
   readonly #shares: Shares;
   readonly #mapping: Mapping | undefined;
-  readonly #broker: Broker;
 
   constructor(parts: Parts, shares: Shares, mapping: Mapping | undefined) {
-    const { ownBroker, faults } = parts.context;
     this.#parts = parts;
     this.#shares = shares;
     this.#mapping = mapping;
-    this.#broker = faults === undefined ? ownBroker : withFaults(ownBroker, faults);
   }
 
   /** Stores a session that has a queue. The caller has the session's turn. */
@@ -156,7 +151,7 @@ export class Subscriptions {
   async deliver(session: Session, subscriptions: readonly Subscription[]): Promise<void> {
     const { link } = session;
     if (link === undefined) return;
-    const common = { broker: this.#broker, leaseMs: 0 };
+    const common = { broker: this.#parts.reader, leaseMs: 0 };
     if (session.hasQueue)
       this.#consume(session, OWN_QUEUE, { ...common, channel: session.channel, topic: FOREIGN_TOPIC });
     for (const subscription of subscriptions) {

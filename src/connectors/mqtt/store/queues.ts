@@ -2,10 +2,11 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { QueueSettings } from '../../../core/queue-types.js';
+import type { QueueSettings, LeaseToken } from '../../../core/queue-types.js';
 import type { Change, RegistryView } from '../../../core/registry/types.js';
 import type { MqttConfig } from '../config.js';
 import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.js';
+import type { OutgoingMessage } from '../../../core/message.js';
 
 export type Limits = Partial<Pick<QueueSettings, 'durable' | 'maxLength' | 'maxLengthBytes' | 'overflow'>>;
 
@@ -40,6 +41,12 @@ export class Queues {
 
   get registry(): RegistryView {
     return this.#broker.registry;
+  }
+
+  /** Stores the copy and acknowledges the delivery atomically. */
+  async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<void> {
+    const [outcome] = await this.#broker.send([copy], { acks: [delivery], allOrNothing: true });
+    if (outcome?.ok === false) throw outcome.error;
   }
 
   /** Runs `work` after the earlier work on this queue. `save` and `remove` read the store before they change it, so they need this. */

@@ -3,7 +3,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOptions, SendOutcome } from '../../../core/queue-types.js';
 import { STATE_CHANNEL } from '../topics/names.js';
-import type { StateMap } from './state-map.js';
+import { type StateMap, deleteState } from './state-map.js';
 
 /** Of one send. The core takes 10,000 messages and 256 MiB, and counts shared content for every copy. */
 const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
@@ -55,6 +55,11 @@ export class Writer {
     this.#isRunning = true;
     // The other sockets that have data in this turn of the event loop share the batch.
     setImmediate(() => void this.#run());
+  }
+
+  /** Removes an entry of the state map. */
+  forget(key: string, done: Write['done']): void {
+    this.write({ messages: [deleteState(key)], done });
   }
 
   /** `write` as a promise. */

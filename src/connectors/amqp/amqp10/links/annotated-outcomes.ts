@@ -1,8 +1,9 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
-import { COMMITS, STORE_FEATURE_KIND, useStoreFeature } from '../../../../core/ports/store-features.js';
+import { COMMITS } from '../../../../core/ports/store-features.js';
 import type { Unacked } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { modified, type Modification } from '../messages/modified.js';
+import { grantModify, useFeature } from '../../access/grants.js';
 
 /** For each connection, resolves when its last such outcome has taken effect. */
 const applied = new WeakMap<TranslatedConnection, Promise<void>>();
@@ -18,7 +19,7 @@ export function settleAnnotated(
   how: 'requeue' | 'reject',
   change: Modification,
 ): void {
-  const { broker, config, log, supervise } = connection.context;
+  const { config, log, supervise } = connection.context;
   const { channel, sequence, attempt, queue } = unacked;
   const token = { channel, sequence, attempt };
   const settlePlainly = (error: unknown): void => {
@@ -30,16 +31,17 @@ export function settleAnnotated(
     connection.session.flushSettlements();
   };
   const apply = async (): Promise<void> => {
-    if (broker.registry.get(STORE_FEATURE_KIND, COMMITS) === undefined)
-      await broker.change([useStoreFeature(COMMITS)]);
+    const grant = grantModify(connection.session, queue.name);
+    const noting = useFeature(connection.context, COMMITS);
+    if (noting !== undefined) await noting;
     const select = { state: 'in-flight', after: sequence - 1, upTo: sequence } as const;
-    const [held] = (await broker.browse({ channel, select, max: 1, maxBytes: 1 })).messages;
+    const [held] = (await grant.browse({ channel, select, max: 1, maxBytes: 1 })).messages;
     // The message was purged, or has been requeued after a consumer timeout.
     if (held?.attempt !== attempt) return;
     const replacement = modified(held, queue.name, change, config.maxFrameSize);
     const outcome = how === 'reject' ? 'reject' : 'nack';
     supervise(
-      broker.commit({ settlements: [{ token, outcome, replacement }] }).then(() => undefined, settlePlainly),
+      grant.commit({ settlements: [{ token, outcome, replacement }] }).then(() => undefined, settlePlainly),
     );
   };
   applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));

@@ -1,8 +1,4 @@
-import {
-  MESSAGE_SECTIONS,
-  STORE_FEATURE_KIND,
-  useStoreFeature,
-} from '../../../../core/ports/store-features.js';
+import { MESSAGE_SECTIONS } from '../../../../core/ports/store-features.js';
 import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.js';
 import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.js';
 import { readBeginning } from '../../../../transport/amqp10/message/beginning.js';
@@ -28,6 +24,7 @@ import {
   TEMPORARY_QUEUE,
 } from './nodes.js';
 import { addRecheck } from './rechecks.js';
+import { useFeature } from '../../access/grants.js';
 
 /** The messages of one link that may be on their way or unconfirmed. */
 const WINDOW = 4_000;
@@ -41,7 +38,7 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
 
 /** Serves a link on which the client sends. Without a target address, each message names its own in `to`. */
 export async function attachPublisher(connection: TranslatedConnection, link: IncomingLink): Promise<void> {
-  const { broker, supervise, config } = connection.context;
+  const { supervise, config } = connection.context;
   const channel = connection.openChannel({ closed: (error) => endLink(connection, link, error) });
   // The transport holds a message's bytes until it is settled, so the outcomes are awaited.
   link.onEnd(() => supervise(Promise.resolve(channel.model.publishesDone()).then(() => channel.close())));
@@ -57,8 +54,8 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
     checkTarget(connection, address);
     addRecheck(connection, link, () => requireWrite(connection.session, address));
   }
-  if (broker.registry.get(STORE_FEATURE_KIND, MESSAGE_SECTIONS) === undefined)
-    await broker.change([useStoreFeature(MESSAGE_SECTIONS)]);
+  const noting = useFeature(connection.context, MESSAGE_SECTIONS);
+  if (noting !== undefined) await noting;
   const publisher = new PublisherLink(connection, link, channel, address);
   link.accept(
     { target: target ?? {}, receiverSettleMode: 'first', messageBytesMax: config.maxMessageSize },

@@ -2,6 +2,7 @@ import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../co
 import type { FieldTable } from '../../wire/field-table.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { Queue } from '../../topology/types.js';
+import type { ReadGrant } from '../../../../core/access/grants.js';
 
 /** The channel of a consumer, which decides how much credit the consumer gets. */
 export interface ConsumerChannel {
@@ -17,6 +18,7 @@ export interface ConsumerChannel {
 }
 
 export interface ConsumerOptions {
+  readonly grant: ReadGrant;
   readonly tag: string;
   readonly queue: Queue;
   readonly noAck: boolean;

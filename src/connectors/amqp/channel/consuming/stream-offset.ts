@@ -1,4 +1,4 @@
-import type { Broker } from '../../../../core/broker-api.js';
+import type { BrokerView } from '../../../../core/broker-api.js';
 import { ageMs, integerOf } from '../../mapping/queue-arguments.js';
 import type { Queue } from '../../topology/types.js';
 import type { FieldTable, FieldValue } from '../../wire/field-table.js';
@@ -11,7 +11,7 @@ import { ReplyError } from '../../wire/reply.js';
  */
 export function streamSequence<T>(
   parts: {
-    readonly broker: Broker;
+    readonly broker: BrokerView;
     readonly now: number;
     readonly vhost: string;
     readonly sequenceAt: (time: number) => T;

@@ -5,10 +5,12 @@ import type { LogEvent, LogSubscription } from '../../../../core/log-types.js';
 import type { Consumer, Delivery } from '../../../../core/queue-types.js';
 import type { ChannelHost } from '../host.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
+import type { ReadGrant } from '../../../../core/access/grants.js';
 
-type Host = Pick<ChannelHost, 'broker' | 'placement' | 'clock'>;
+type Host = Pick<ChannelHost, 'placement' | 'clock'>;
 
 export interface StreamReaderOptions {
+  readonly grant: ReadGrant;
   readonly channel: ChannelName;
   readonly consumer?: string | undefined;
   readonly connection?: ConsumerConnection | undefined;
@@ -69,7 +71,7 @@ export class StreamReader implements Consumer {
   #subscribe(): LogSubscription {
     const start = { from: 'sequence', sequence: this.#sequence } as const;
     const { channel, consumer, connection } = this.#options;
-    return this.#host.broker.subscribe({ channel, start, consumer, connection });
+    return this.#options.grant.subscribe({ channel, start, consumer, connection });
   }
 
   /**

@@ -11,10 +11,11 @@ import type { ConsumerOptions } from '../consuming/consumer.js';
 import { REPLY_QUEUE } from '../direct-replies.js';
 import type { ChannelHost } from '../host.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
-import { noQueue, queueName, requirePermission, usableQueue } from '../checks.js';
+import { noQueue, queueName, usableQueue } from '../checks.js';
 import { isRemote, searchSequenceAt, tryConsuming } from '../remote-queue.js';
 import { consumeReplies } from '../consuming/reply-consumer.js';
 import { streamSequence } from '../consuming/stream-offset.js';
+import { grantRead } from '../../access/grants.js';
 
 type Args = MethodArgs<'basic.consume'>;
 type Asked = Omit<ConsumerOptions, 'streamSequence'>;
@@ -31,7 +32,7 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   const options = optionsOf(channel, tag, args);
   const { queue } = options;
   if (isRemote(host, queue)) return consumeRemote(channel, options, args);
-  const first = firstSequence(host, options, (time) => host.broker.sequenceAt(queue.channel, time));
+  const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
   begin(channel, { ...options, streamSequence: first }, args);
 }
 
@@ -41,7 +42,7 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
 function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   const { host } = channel;
   const name = queueName(channel, args.queue);
-  requirePermission(host, 'read', 'queue', name);
+  const grant = grantRead(host, name);
   const queue = usableQueue(channel, name);
   if (channel.consumers.has(tag) || channel.replyConsumer?.tag === tag)
     throw new ReplyError(530, `attempt to reuse consumer tag '${tag}'`);
@@ -56,6 +57,7 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   if (args.noLocal)
     host.topology.ignored.check('consumer flag', ['no-local'], { vhost: host.vhost.name, queue: name });
   return {
+    grant,
     tag,
     queue,
     noAck: args.noAck,
@@ -76,15 +78,14 @@ function firstSequence<T>(host: ChannelHost, asked: Asked, sequenceAt: (time: nu
 
 async function consumeRemote(channel: AmqpChannel, asked: Asked, args: Args): Promise<void> {
   const { host } = channel;
-  const { broker } = host;
-  const { queue } = asked;
+  const { grant, queue } = asked;
   try {
-    if (queue.type === 'stream') await broker.refresh([queue.channel]);
-    else await tryConsuming(broker, queue.channel, asked.exclusive);
+    if (queue.type === 'stream') await grant.refresh([queue.channel]);
+    else await tryConsuming(grant, queue.channel, asked.exclusive);
   } catch (caught) {
     throw refusalOf(caught, queue, host.vhost.name);
   }
-  const first = await firstSequence(host, asked, (time) => searchSequenceAt(broker, queue.channel, time));
+  const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
   if (channel.closed) return;
   if (!queue.alive) throw noQueue(channel, queue.name);
   begin(channel, { ...asked, streamSequence: first }, args);

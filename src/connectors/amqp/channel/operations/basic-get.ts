@@ -5,29 +5,32 @@ import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
-import { queueName, requirePermission, usableQueue } from '../checks.js';
+import { queueName, usableQueue } from '../checks.js';
 import { recount } from '../remote-queue.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
+import { grantRead } from '../../access/grants.js';
+import type { ReceiveRequest } from '../../../../core/queue-types.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts
  * it.
  */
 export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get'>): Promise<void> {
-  const { broker, identity, topology, writer } = channel.host;
+  const { broker, faults, identity, topology, writer } = channel.host;
   const name = queueName(channel, args.queue);
-  requirePermission(channel.host, 'read', 'queue', name);
+  const grant = grantRead(channel.host, name);
   const queue = usableQueue(channel, name);
   refuseGet(queue, channel.host.vhost.name);
   topology.touch(queue);
-  const [delivery] = await channel.host.clientBroker().receive({
+  const request: ReceiveRequest = {
     channel: queue.channel,
     consumer: identity.user,
     connection: takingFrom(queue.channel, channel.host.connection),
     max: 1,
     waitMs: 0,
     dispatchMode: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
-  });
+  };
+  const [delivery] = await (faults?.calls.receive(grant, request) ?? grant.receive(request));
   if (delivery === undefined) {
     channel.answer('basic.get-empty', { reserved1: '' });
     return;

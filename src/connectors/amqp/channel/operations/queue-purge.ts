@@ -1,12 +1,13 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, requirePermission, usableQueue, noteChange } from '../checks.js';
+import { queueName, usableQueue, noteChange } from '../checks.js';
+import { grantRead } from '../../access/grants.js';
 
 /** queue.purge removes the ready messages. Unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {
   const name = queueName(channel, args.queue);
-  requirePermission(channel.host, 'read', 'queue', name);
+  const grant = grantRead(channel.host, name);
   const queue = usableQueue(channel, name);
   if (queue.type === 'stream') {
     const { vhost } = channel.host;
@@ -15,7 +16,7 @@ export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.p
       `queue.purge not supported by stream queues queue '${queue.name}' in vhost '${vhost.name}'`,
     );
   }
-  const purged = await channel.host.broker.purge(queue.channel, {
+  const purged = await grant.purge(queue.channel, {
     client: channel.host.identity.user,
     ready: true,
     delayed: false,

@@ -1,5 +1,4 @@
 import { silentLog } from '../../../../base/log.js';
-import type { Broker } from '../../../../core/broker-api.js';
 import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.js';
 import type { Change, RegistryView } from '../../../../core/registry/types.js';
 import { Limits } from '../../access/limits.js';
@@ -7,6 +6,8 @@ import { LocalAccess } from '../../access/local-access.js';
 import { QueueChannelMapping } from '../../mapping/queue-channel.js';
 import { Topology } from '../../topology/topology.js';
 import { Api } from '../api.js';
+import { createGrants, ownBrokerOf } from '../../../../core/access/own-authority.js';
+import type { OwnBroker } from '../../../../core/own-broker.js';
 
 type Watcher = Parameters<RegistryView['watch']>[1];
 
@@ -16,7 +17,7 @@ type Watcher = Parameters<RegistryView['watch']>[1];
  */
 export function dryRunOf({ context, listeners }: Api): Api {
   const { config } = context;
-  const broker = withoutWrites(context.broker);
+  const broker = withoutWrites(ownBrokerOf(context));
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
   const clock = { now: () => context.clock.now(), after: () => ({ cancel: () => undefined }) };
   const topology = new Topology(broker, mapping, clock, () => undefined);
@@ -29,11 +30,15 @@ export function dryRunOf({ context, listeners }: Api): Api {
     for (const exchange of exchanges.values()) copy.putExchange(exchange);
     for (const queue of queues.values()) copy.putQueue(queue);
   }
-  return new Api({ ...context, broker, topology, limits, log: silentLog }, users, listeners);
+  return new Api(
+    { ...context, broker, grants: createGrants(broker), topology, limits, log: silentLog },
+    users,
+    listeners,
+  );
 }
 
 /** Reads from the broker. A change goes only to those who watch the returned broker's registry. */
-function withoutWrites(broker: Broker): Broker {
+function withoutWrites(broker: OwnBroker): OwnBroker {
   const watchers: { readonly kind: string; readonly seen: Watcher }[] = [];
   const watch: RegistryView['watch'] = (kind, seen) => {
     watchers.push({ kind, seen });

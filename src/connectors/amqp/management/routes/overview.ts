@@ -14,6 +14,7 @@ import { adminRoute, route } from './route.js';
 import type { Json } from '../views/views.js';
 import { depthOf, statsOf } from '../views/totals.js';
 import { NODE } from '../views/views.js';
+import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 
 /** Queue of the aliveness test. */
 const TEST_QUEUE = 'aliveness-test';
@@ -73,7 +74,7 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const queue = vhost.queues.get(TEST_QUEUE);
   if (queue === undefined) throw notFound();
   await client.publish('', TEST_QUEUE, {}, Buffer.from('test_message'));
-  const taken = await api.context.broker.receive({
+  const taken = await ownBrokerOf(api.context).receive({
     channel: queue.channel,
     max: 1,
     waitMs: 1000,

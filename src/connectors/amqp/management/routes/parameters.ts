@@ -17,6 +17,7 @@ import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { adminRoute } from './route.js';
 import { NO_FEDERATION, shovelParameter } from './shovels.js';
 import type { Json } from '../views/views.js';
+import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 
 /** The parameter components that RabbitMQ has without plug-ins. */
 const POLICY = 'policy';
@@ -159,7 +160,7 @@ function globalRoutes(api: Api): readonly Route[] {
     adminRoute('DELETE', 'global-parameters/:', async (call) => {
       const entry = found(call);
       if (entry === undefined) throw notFound();
-      await api.context.broker.change([{ do: 'remove', kind: GLOBAL_PARAMETER_KIND, key: entry.key }]);
+      await ownBrokerOf(api.context).change([{ do: 'remove', kind: GLOBAL_PARAMETER_KIND, key: entry.key }]);
       return {};
     }),
   ];
@@ -176,7 +177,7 @@ export async function putGlobalParameter(api: Api, name: string, values: Table):
   if (values['value'] === undefined) throw badRequest('[{key_missing,value}]');
   if (name.startsWith('mqtt_')) api.context.topology.ignored.check('global parameter', [name], {});
   const value: GlobalParameter = { name, value: values['value'] };
-  await api.context.broker.change([
+  await ownBrokerOf(api.context).change([
     { do: 'put', kind: GLOBAL_PARAMETER_KIND, key: percentEncode(name), value },
   ]);
 }

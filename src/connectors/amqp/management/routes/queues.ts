@@ -8,7 +8,6 @@ import { withEncodedValue } from '../../mapping/value-bodies.js';
 import type { Content } from '../../wire/frame-writer.js';
 import type { Queue } from '../../topology/types.js';
 import type { Vhost } from '../../topology/vhost.js';
-import { requirePermission } from '../../channel/checks.js';
 import { recount } from '../../channel/remote-queue.js';
 import { decodeProperties } from '../../wire/properties.js';
 import type { Api } from '../api.js';
@@ -22,6 +21,7 @@ import { route } from './route.js';
 import { sortedByName, sortedQueues } from '../views/sorted-resources.js';
 import type { Json } from '../views/views.js';
 import { defaultBinding } from '../views/views.js';
+import { grantRead } from '../../access/grants.js';
 
 /** The maximum number of messages that one request may get. */
 const GET_COUNT_MAX = 10_000;
@@ -141,8 +141,7 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   if (!ACK_MODES.includes(mode)) throw badRequest(`unknown ackmode: ${mode}`);
   if (queue.type === 'stream') throw badRequest('basic.get not supported by stream queues');
   const client = api.client(vhost, call.identity);
-  requirePermission(client, 'read', 'queue', queue.name);
-  const { broker } = api.context;
+  const broker = grantRead(client, queue.name);
   const deliveries = await broker.receive({
     channel: queue.channel,
     consumer: call.identity.user,

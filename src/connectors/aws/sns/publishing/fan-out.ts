@@ -2,7 +2,6 @@ import type { Drop } from '../../../../core/drop-reasons.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { SendOutcome } from '../../../../core/queue-types.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { archiveChannel, deliveryChannel, ledgerChannel } from '../../names.js';
 import type { AwsServices, Call } from '../../operation.js';
@@ -15,7 +14,6 @@ import { archivedEvent } from '../archive/archive.js';
 import { captureCopy, recipientProblem } from '../capture/capture.js';
 import type { CapturedCopy } from '../capture/capture.js';
 import { contentBytes } from './content-bytes.js';
-import { LEDGER_SETTINGS } from './deduplication-queue.js';
 import { textFor } from './publication.js';
 import type { Content, Publication } from './publication.js';
 import {
@@ -32,6 +30,8 @@ import type { Subscription } from '../subscriptions/subscription.js';
 import type { Topic } from '../topics/topic-registry.js';
 import { isTapName } from '../../../../core/channel-name.js';
 import type { Copies } from '../../../kit/portable/writer.js';
+import type { PublishGrant } from '../../../../core/access/grants.js';
+import { topicResource } from '../../access/requirements.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
@@ -67,23 +67,26 @@ export async function deliver(
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
+  const grant = call.services.grants.toPublish(call.client, 'queue', topicResource(topic.name));
   const { published } = call.services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + publications.length);
-  if (topic.fifo && topic.archives) return deliverArchived(call.services, topic, publications);
-  if (topic.fifo) return deliverInOrder(call.services, topic, publications);
+  if (topic.fifo && topic.archives) return deliverArchived(call.services, grant, topic, publications);
+  if (topic.fifo) return deliverInOrder(call.services, grant, topic, publications);
   // In a cluster, this node may get requests before the controller has created the signing key.
   if (call.services.config.signQueueDeliveries) await call.services.signing.ready();
   const planned: Planned[] = [];
   const captured: CapturedCopy[] = [];
   for (const publication of publications) addCopies(call.services, topic, publication, { planned, captured });
   if (captured.length > 0) await call.services.signing.ready();
-  await store(call.services, written(call.services, planned));
+  await store(call.services, grant, written(call.services, planned));
   for (const copy of captured) captureCopy(call.services, copy);
   return publications.map(({ messageId }) => ({ MessageId: messageId, SequenceNumber: undefined }));
 }
 
 /** Like `deliver` for a standard topic, but the caller stores the copies. */
 export function copiesOf(services: AwsServices, topic: Topic, publication: Publication): Copies {
+  // A route checks its owner's right to its target.
+  const grant = services.grants.toPublish(undefined, 'queue', topicResource(topic.name));
   const { published } = services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
   const planned: Planned[] = [];
@@ -95,7 +98,7 @@ export function copiesOf(services: AwsServices, topic: Topic, publication: Publi
     ready: captured.length > 0 ? services.signing.ready() : undefined,
     stored(outcomes) {
       for (const copy of captured) captureCopy(services, copy);
-      return handleRefused(services, copies, outcomes);
+      return handleRefused(services, grant, copies, outcomes);
     },
   };
 }
@@ -103,12 +106,13 @@ export function copiesOf(services: AwsServices, topic: Topic, publication: Publi
 /** Publishes to an archived topic. Waits while a replay is switching to live messages. */
 async function deliverArchived(
   services: AwsServices,
+  grant: PublishGrant,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
   await services.replays.enter(topic.name);
   try {
-    return await deliverInOrder(services, topic, publications);
+    return await deliverInOrder(services, grant, topic, publications);
   } finally {
     services.replays.leave(topic.name);
   }
@@ -121,30 +125,25 @@ async function deliverArchived(
  */
 async function deliverInOrder(
   services: AwsServices,
+  grant: PublishGrant,
   topic: Topic,
   publications: readonly Publication[],
 ): Promise<readonly Published[]> {
-  const { broker } = services;
   const ledger = ledgerChannel(topic.name);
   const { createdAt } = topic.record;
-  if (broker.queueStats(ledger) === undefined) {
-    // Recreate the ledger queue if someone deleted it.
-    await broker.change([
-      { do: 'create-queue', channel: ledger, settings: LEDGER_SETTINGS, ifMissing: true, at: ON_CONTROLLER },
-    ]);
-  }
+  if (grant.queueStats(ledger) === undefined) await services.topics.restoreLedger(topic.name);
   const planned: Planned[] = [];
   const notes: OutgoingMessage[] = [];
-  const archives = broker.logStats(archiveChannel(topic.name)) !== undefined;
+  const archives = grant.logStats(archiveChannel(topic.name)) !== undefined;
   const append: OutgoingMessage[] = [];
   const seen = new Set<string>();
-  let next = (broker.queueStats(ledger)?.lastSequence ?? 0) + 1;
+  let next = (grant.queueStats(ledger)?.lastSequence ?? 0) + 1;
   for (const publication of publications) {
     const { dedupId = '', groupId = '', messageId } = publication;
     // Neither id can contain a space, so ids of different groups cannot collide.
     const scoped = topic.dedupPerGroup ? `${groupId} ${dedupId}` : dedupId;
     notes.push({ channel: ledger, body: NO_BODY, id: messageId, dedupId: scoped });
-    if (seen.has(scoped) || broker.remembers(ledger, scoped)) continue;
+    if (seen.has(scoped) || grant.remembers(ledger, scoped)) continue;
     seen.add(scoped);
     publication.sequenceNumber = sequenceNumber(createdAt, next++);
     addCopies(services, topic, publication, { planned, captured: [] });
@@ -154,11 +153,11 @@ async function deliverInOrder(
     }
   }
   const copies = written(services, planned);
-  const outcomes = await broker.send([...notes, ...copies.map(({ message }) => message)], {
+  const outcomes = await grant.send([...notes, ...copies.map(({ message }) => message)], {
     append,
     together: true,
   });
-  await handleRefused(services, copies, outcomes.slice(notes.length));
+  await handleRefused(services, grant, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {
     const outcome = outcomes[i];
     if (outcome?.ok !== true)
@@ -369,7 +368,7 @@ function deadLetterDraft(
   return { queue, subscription, content, body: queueBody(services, subscription, content), failure };
 }
 
-async function store(services: AwsServices, copies: readonly Copy[]): Promise<void> {
+async function store(services: AwsServices, grant: PublishGrant, copies: readonly Copy[]): Promise<void> {
   for (let from = 0; from < copies.length;) {
     let bytes = 0;
     let to = from;
@@ -380,7 +379,7 @@ async function store(services: AwsServices, copies: readonly Copy[]): Promise<vo
     }
     const part = copies.slice(from, to);
     const messages = part.map(({ message }) => message);
-    await handleRefused(services, part, await services.broker.send(messages, TOGETHER));
+    await handleRefused(services, grant, part, await grant.send(messages, TOGETHER));
     from = to;
   }
 }
@@ -388,6 +387,7 @@ async function store(services: AwsServices, copies: readonly Copy[]): Promise<vo
 /** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures. */
 async function handleRefused(
   services: AwsServices,
+  grant: PublishGrant,
   copies: readonly Copy[],
   outcomes: readonly SendOutcome[],
 ): Promise<void> {
@@ -402,7 +402,7 @@ async function handleRefused(
     else deadLetters.push(queueCopy(services, deadLetter, md5Hex(deadLetter.body)));
   }
   if (deadLetters.length === 0) return;
-  for (const outcome of await services.broker.send(deadLetters)) {
+  for (const outcome of await grant.send(deadLetters)) {
     if (outcome.ok) continue;
     if (isPassing(outcome.error)) throw outcome.error;
     countRefused(services, outcome.error);

@@ -1,10 +1,12 @@
 import type { Broker } from '../../../../core/broker-api.js';
 import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, queueNameOfArn } from '../../names.js';
+import { FIFO_SUFFIX, queueNameOfArn, ledgerChannel } from '../../names.js';
 import { archivedMs } from '../archive/archive.js';
 import { readSubscription } from '../subscriptions/subscription.js';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
 import { messageBytesMax } from './topic-limits.js';
+import { LEDGER_SETTINGS } from '../publishing/deduplication-queue.js';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 
 export const TOPIC_KIND = 'aws.topic';
 export const SUBSCRIPTION_KIND = 'aws.subscription';
@@ -77,6 +79,14 @@ export class TopicRegistry {
 
   constructor(broker: Broker) {
     this.#broker = broker;
+  }
+
+  /** Creates a FIFO topic's ledger queue again after someone has deleted it. */
+  async restoreLedger(topic: string): Promise<void> {
+    const channel = ledgerChannel(topic);
+    await this.#broker.change([
+      { do: 'create-queue', channel, settings: LEDGER_SETTINGS, ifMissing: true, at: ON_CONTROLLER },
+    ]);
   }
 
   /** Builds the index and follows the registry. */

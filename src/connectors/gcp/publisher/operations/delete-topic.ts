@@ -10,7 +10,7 @@ import {
   type SubscriptionInfo,
 } from '../../registry/records.js';
 import { queueSettings } from '../../registry/subscription-rules.js';
-import { DELETED_TOPIC, subscriptionChannel } from '../../names/resource-names.js';
+import { DELETED_TOPIC, subscriptionChannel, topicChannel } from '../../names/resource-names.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import type { GcpServices } from '../../services.js';
 import {
@@ -34,9 +34,9 @@ const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
  * deleted too.
  */
 export async function deleteTopic(services: GcpServices, request: DeleteTopicRequest): Promise<Empty> {
-  const { catalog, log } = services;
-  const { broker } = catalog;
+  const { catalog, client, log } = services;
   const { id, version } = catalog.requireTopic(request.topic);
+  const broker = catalog.grants.toManage(client, 'log', topicChannel(id));
   const changes: Change[] = [{ do: 'remove', kind: TOPIC_KIND, key: id, expected: version }];
   const isSender = (info: SubscriptionInfo): boolean => {
     const topic = deadLetterTopicOf(info);
@@ -53,6 +53,7 @@ export async function deleteTopic(services: GcpServices, request: DeleteTopicReq
   }
   changes.push(...forgetPolicy(broker, 'topics', id));
   await broker.change(changes);
+  client?.noteChange('DeleteTopic', topicChannel(id));
   // The topic is gone whatever happens here, and the periodic clean-up tries again.
   await deleteLogIfAbandoned(services, id).catch((error: unknown) =>
     log.warn('Failed to delete the log of a deleted Pub/Sub topic', { topic: id, error }),

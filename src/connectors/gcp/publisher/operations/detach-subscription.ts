@@ -13,15 +13,16 @@ import {
  * leases are discarded. Idempotent.
  */
 export async function detachSubscription(
-  { catalog }: GcpServices,
+  { catalog, client }: GcpServices,
   request: DetachSubscriptionRequest,
 ): Promise<DetachSubscriptionResponse> {
-  const { broker } = catalog;
   const { id, version, record, resource } = catalog.requireSubscription(request.subscription);
   if (!resource.detached) {
+    const queue = subscriptionChannel(id);
+    const broker = catalog.grants.toManage(client, 'queue', queue);
     const value = withResource(record, { ...resource, detached: true });
     await broker.change([{ do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: version }]);
-    const queue = subscriptionChannel(id);
+    client?.noteChange('DetachSubscription', queue);
     // The queue behind an alias is another protocol's.
     if (broker.resolve(queue) === queue) {
       await broker.rewind({

@@ -21,6 +21,7 @@ import {
   type Snapshot,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { saveDirectMessages } from '../direct-messages.js';
+import type { ReplayGrant } from '../../../../core/access/grants.js';
 
 const HOUR_MS = 3600 * 1000;
 
@@ -55,11 +56,12 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   if (snapshots.find(id) !== undefined) throw resourceExists(id);
   const log = topicChannel(topic.id);
   const now = clock.now();
-  const { upTo, runs, others = [] } = catalog.broker.copiesLeft(subscriptionChannel(info.id), log);
-  const direct = await saveDirectMessages(catalog.broker, info, others);
+  const grant = catalog.grants.toReplay(client, 'queue', subscriptionChannel(info.id));
+  const { upTo, runs, others = [] } = grant.copiesLeft(subscriptionChannel(info.id), log);
+  const direct = await saveDirectMessages(grant, info, others);
   // The oldest message may have been stored after `now` was read. That must not extend the
   // snapshot's life.
-  const expiresAt = Math.min(now, await oldestAt(services, log, runs[0])) + SNAPSHOT_LIFE_MS;
+  const expiresAt = Math.min(now, await oldestAt(services, grant, log, runs[0])) + SNAPSHOT_LIFE_MS;
   if (expiresAt < now + HOUR_MS) {
     throw precondition(
       'The snapshot would expire within an hour: its oldest unacknowledged message is too old.',
@@ -87,11 +89,12 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
 
 /** When the oldest of the messages was stored; now when there is none. */
 async function oldestAt(
-  { catalog, clock }: GcpServices,
+  { clock }: GcpServices,
+  grant: ReplayGrant,
   channel: ReturnType<typeof topicChannel>,
   sequence: number | undefined,
 ): Promise<number> {
   if (sequence === undefined) return clock.now();
-  const [event] = await catalog.broker.readLog({ channel, fromSequence: sequence, max: 1 });
+  const [event] = await grant.readLog({ channel, fromSequence: sequence, max: 1 });
   return event?.storedAt ?? clock.now();
 }

@@ -27,10 +27,10 @@ export async function seek(
   services: GcpServices,
   { subscription: name, target }: SeekRequest,
 ): Promise<SeekResponse> {
-  const { catalog, clock, config, log, snapshots, subscriptions } = services;
-  const { broker } = catalog;
+  const { catalog, client, clock, config, log, snapshots, subscriptions } = services;
   const live = subscriptions.require(name);
   const { info } = live;
+  const broker = catalog.grants.toReplay(client, 'queue', live.name);
   const topic = catalog.topic(info.record.topicId);
   if (target.case === undefined) throw invalidArgument('The SeekRequest must have a time or a snapshot.');
   if (info.resource.detached) throw detachedError();
@@ -55,6 +55,7 @@ export async function seek(
   });
   live.held.releaseAll();
   live.used(now);
+  client?.noteChange('Seek', live.name);
   if (direct !== '') await restoreDirectMessages(broker, info, direct);
   if (skipped > 0) {
     log.warn(

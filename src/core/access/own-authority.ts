@@ -1,0 +1,33 @@
+/** The way from `Grants` to the unchecked broker. Session code may not import this file (ADR-0010). */
+import type { OwnBroker } from '../own-broker.js';
+import type { Granted, Grants } from './grants.js';
+import type { Access } from './resource.js';
+
+const OWN = Symbol('own broker');
+
+interface OwnGrants extends Grants {
+  readonly [OWN]: OwnBroker & Granted;
+}
+
+/** A grant is the broker itself under a narrower type, so it costs only its check. */
+export function createGrants(broker: OwnBroker): Grants {
+  const own = broker as OwnBroker & Granted;
+  const after =
+    (access: Access) =>
+    (...[client, kind, channel]: Parameters<Grants['toPublish']>): typeof own => {
+      client?.require(kind, access, channel);
+      return own;
+    };
+  const grants: OwnGrants = {
+    [OWN]: own,
+    toPublish: after('write'),
+    toReplay: after('read'),
+    toManage: after('manage'),
+  };
+  return grants;
+}
+
+/** For a connector's background work, and for the module that checks its protocol's own permissions. It serves as any grant. */
+export function ownBrokerOf({ grants }: { readonly grants: Grants }): OwnBroker & Granted {
+  return (grants as OwnGrants)[OWN];
+}
