@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
+import { Kafka, logLevel } from 'kafkajs';
 import { connectAsync, type IClientOptions } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -106,6 +108,42 @@ describe('users', { timeout: 120_000 }, () => {
     };
     for (const [line, error] of Object.entries(mistakes))
       expect((await cli(server(), `users ${line}`)).error).toContain(error);
+  });
+
+  it('act on the AWS port only as the key that has signed', async () => {
+    const { signingKey } = await issue(server(), 'add signer');
+    const sqs = new SQS({
+      endpoint: urlOf(server(), 'aws'),
+      region: 'us-east-1',
+      maxAttempts: 1,
+      credentials: { accessKeyId: 'signer', secretAccessKey: signingKey },
+    });
+    onTestFinished(() => sqs.destroy());
+    sqs.middlewareStack.add(
+      (next) => (call) => {
+        const { headers } = call.request as { headers: { authorization: string } };
+        headers.authorization = headers.authorization.replace('Credential=', 'Credential=root/, Credential=');
+        return next(call);
+      },
+      { step: 'deserialize' },
+    );
+    await expect(sqs.createQueue({ QueueName: 'unsigned' })).rejects.toThrow('has not signed');
+  });
+
+  it('who may read a Kafka topic have the group of their own name, and no other', async () => {
+    const { password } = await issue(server(), 'add reader --read kafka.prices');
+    const admin = new Kafka({
+      brokers: [`127.0.0.1:${server().address('kafka').port}`],
+      sasl: { mechanism: 'plain', username: 'reader', password },
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: 60_000,
+      retry: { retries: 0 },
+    }).admin();
+    onTestFinished(() => admin.disconnect());
+    await admin.connect();
+    await admin.listTopics();
+    expect(await admin.fetchOffsets({ groupId: 'reader' })).toEqual([]);
+    await expect(admin.fetchOffsets({ groupId: 'other' })).rejects.toThrow(/authorized|coordinator/);
   });
 
   it('need a right for the metrics', async () => {

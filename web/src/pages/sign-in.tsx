@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { token } from '../api/client.js';
 import type { SignInMethods } from '../api/gen/responses.js';
 import logo from '../icon.svg';
@@ -25,6 +25,10 @@ export function SignIn() {
     token.set('');
     if (isBackFromProvider()) task.run(async () => signInWith(await finishSignOn()));
   }, []);
+  const nameInput = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (value === '') nameInput.current?.focus();
+  }, [password]);
   const submit = (event: Event): void => {
     event.preventDefault();
     signInWith(name.trim() === '' || value.includes('~') ? value.trim() : `${name.trim()}~${value.trim()}`);
@@ -45,6 +49,7 @@ export function SignIn() {
             {(control) => (
               <input
                 {...control}
+                ref={nameInput}
                 autocomplete="username"
                 pattern="\s*[!-~]*\s*"
                 value={name}
