@@ -30,6 +30,7 @@ export const SLOW_CLIENTS = files([
 /** These start programs that take long to install or to run. `npm run test:extended` runs them. */
 export const HEAVY = files([
   'install/{git,windows}',
+  'system/browser/users',
   'system/clients/amqp/{management-lists,rabbitmq,shovels}',
   'system/clients/amqp10/clients',
   'system/clients/aws/{other-sdks,other-services}',

@@ -106,6 +106,8 @@ const ROWS: readonly PolicyCase[] = [
     '/api/v1/aliases',
     '/api/v1/resources',
     '/api/v1/protocols',
+    '/api/v1/security',
+    '/api/v1/sign-in',
     '/api/v1/resource-kinds',
     '/api/v1/history',
     '/api/v1/topology',
@@ -137,6 +139,27 @@ const ROWS: readonly PolicyCase[] = [
         expect(String(error)).toContain('no open connection');
       }),
   },
+  row('GET /api/v1/audit', ADMINISTRATOR, '/api/v1/audit'),
+  // This broker has neither users nor a provider, which only an allowed caller learns.
+  ...[
+    'GET users',
+    'POST users',
+    'PATCH users/:name',
+    'DELETE users/:name',
+    'POST users/:name/rotate',
+    'POST sign-in/start',
+    'POST sign-in/finish',
+  ].map((route) => {
+    const [method = '', path = ''] = route.replace(' ', ' /api/v1/').split(' ');
+    return {
+      ...row(`${method} ${path}`, path.includes('users') ? ADMINISTRATOR : [], path),
+      run: () =>
+        ask(method, path).catch((error: unknown) => {
+          if (error instanceof Denied) throw error;
+          expect(String(error)).toContain('412');
+        }),
+    };
+  }),
   row('DELETE /api/v1/captures', [], '/api/v1/captures'),
   row('GET /api/v1/trace', [], '/api/v1/trace?channel=q'),
   row('PUT /api/v1/trace/settings', ADMINISTRATOR, '/api/v1/trace/settings', { enable: false }),
