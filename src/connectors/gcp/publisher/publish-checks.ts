@@ -1,5 +1,6 @@
 import { GCP_LIMITS } from '../config.js';
 import { invalidArgument } from '../errors.js';
+import type { TopicInfo } from '../registry/records.js';
 import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
 
 export function checkRequest(request: PublishRequestView, bytesMax: number): void {
@@ -21,6 +22,10 @@ export function checkRequest(request: PublishRequestView, bytesMax: number): voi
       );
     }
   }
+}
+
+export function hasPublishSteps({ resource }: TopicInfo): boolean {
+  return resource.schemaSettings !== undefined || resource.messageTransforms.length > 0;
 }
 
 function badCount(count: number, problem: 'small' | 'large', bound: number): Error {

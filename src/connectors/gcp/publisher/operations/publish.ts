@@ -4,7 +4,7 @@ import type { TopicInfo } from '../../registry/records.js';
 import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.js';
-import { checkRequest } from '../publish-checks.js';
+import { checkRequest, hasPublishSteps } from '../publish-checks.js';
 
 /**
  * Stores a batch in the topic's log and, in the same entry, in the queues of its subscriptions: all or nothing. Answers
@@ -37,10 +37,6 @@ function append(services: GcpServices, batch: PublishBatch): Promise<unknown> {
     (messageId) => ({ resource: batch.channel, messageId, resourceKind: 'log' }) as const,
   );
   return faults.calls.run({ operation: 'send', subjects }, () => broker.append(events));
-}
-
-export function hasPublishSteps({ resource }: TopicInfo): boolean {
-  return resource.schemaSettings !== undefined || resource.messageTransforms.length > 0;
 }
 
 /** Publishes through the schema and transform steps. A message that they drop still gets an id. */
