@@ -172,7 +172,7 @@ describe('users', { timeout: 120_000 }, () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as Json<'AuditEntry'>);
-    for (const type of ['login', 'login-failed']) {
+    for (const type of ['login', 'login-failed', 'denied', 'resource']) {
       const own = entries.filter((one) => one.type === type && one.user === 'eve');
       expect
         .soft(new Set(own.map(({ protocol, address }) => `${protocol} ${address}`)), type)

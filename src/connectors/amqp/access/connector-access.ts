@@ -134,7 +134,9 @@ export class ConnectorAccess implements AccessPolicy {
   whileReadable(identity: Identity, vhost: string, queue: string, over: () => void): () => void {
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, queue);
-    return clients.clientOf(identity.user).whileAllowed({ kind: 'queue', access: 'read', channel }, over);
+    return clients
+      .clientOf(identity.user, identity.origin)
+      .whileAllowed({ kind: 'queue', access: 'read', channel }, over);
   }
 
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean {

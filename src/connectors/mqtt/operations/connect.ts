@@ -54,6 +54,7 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     expirySeconds,
     user: isGuarded ? client.clientId : undefined,
     hasRights: client.reaches(shared.mapping === undefined ? PREFIX : ''),
+    audit: client,
     will: willOf(connection, packet, client, clientId),
     accept: (session, isPresent) => {
       if (connection.isClosed) return undefined;

@@ -8,6 +8,7 @@ import { MqttError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
 import { Session, type SessionRecord } from './session.js';
 import type { Subscriptions } from './subscriptions.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 
 export interface OpenRequest {
   readonly clientId: string;
@@ -17,6 +18,7 @@ export interface OpenRequest {
   readonly user: string | undefined;
   /** False if the access rules allow the user no topic at all. */
   readonly hasRights: boolean;
+  readonly audit: Pick<Client, 'noteChange' | 'noteRefusal'>;
   readonly will: Will | undefined;
   /** Sends the CONNACK. Returns undefined if the connection has ended meanwhile. */
   readonly accept: (session: Session, isPresent: boolean) => Link | undefined;
@@ -57,6 +59,8 @@ export class Sessions {
       if (earlier !== undefined) await writer.whenIdle();
       if (earlier !== undefined) this.#runDue(earlier);
       if (earlier !== undefined && request.cleanStart) void this.end(earlier);
+      if (earlier?.isDurable === true && request.cleanStart)
+        request.audit.noteChange('delete-session', earlier.channel);
       const isPresent = earlier !== undefined && !earlier.isEnded;
       const session = isPresent
         ? earlier
@@ -79,25 +83,26 @@ export class Sessions {
       }
       if (session.isEnded)
         throw new BrokerError('unavailable', 'The session was deleted while it was being opened');
+      if (!isPresent && session.isDurable) request.audit.noteChange('create-session', session.channel);
       session.link = request.accept(session, isPresent);
       if (session.link === undefined) this.close(session);
     });
   }
 
   #requireAllowed(
-    { clientId, user, hasRights, expirySeconds }: OpenRequest,
+    { clientId, user, hasRights, expirySeconds, audit }: OpenRequest,
     earlier: Session | undefined,
   ): void {
     if (user === undefined) return;
+    const refusal = (reason: string): BrokerError => {
+      audit.noteRefusal({ kind: 'queue', access: 'read', channel: sessionChannel(clientId) });
+      return new BrokerError('forbidden', `Access denied: ${reason}`);
+    };
     const isGuests = earlier !== undefined && this.#guests.has(earlier);
     const isFree = earlier === undefined || (hasRights && (isGuests || earlier.user === undefined));
-    if (!isFree && earlier.user !== user)
-      throw new BrokerError('forbidden', `Access denied: the session '${clientId}' belongs to another user`);
+    if (!isFree && earlier.user !== user) throw refusal(`the session '${clientId}' belongs to another user`);
     if (!hasRights && expirySeconds > 0 && earlier?.isDurable !== true)
-      throw new BrokerError(
-        'forbidden',
-        `Access denied: ${user} has no right to any topic, and so cannot have a persistent session`,
-      );
+      throw refusal(`${user} has no right to any topic, and so cannot have a persistent session`);
   }
 
   /** Creates a session without a client, or changes one. The caller adds the subscriptions. */
