@@ -61,7 +61,9 @@ export class AwsRouting {
   ): Promise<boolean> {
     const { target } = route;
     const takes = operation === 'ReceiveMessage' && typeof target === 'object' && 'queue' in target;
-    const connection = takes ? takingFrom(target.queue, call.connection) : undefined;
+    // With access rules, the leader's audit log needs the client's address.
+    const connection = takes || call.services.clients.hasRules ? call.connection : undefined;
+    if (takes) takingFrom(target.queue, connection);
     const request = encodeRequest(exchange, { requestId, origin: call.origin, connection });
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
       this.forwarder.call(route.target, request, signal);

@@ -20,6 +20,7 @@ export type TargetOf = (request: never) => RoutingTarget | undefined;
 
 export interface RoutingOptions {
   readonly context: Pick<ConnectorContext, 'placement' | 'identity' | 'log'> & {
+    readonly clients?: { readonly hasRules: boolean };
     readonly ownBroker: Pick<ConnectorContext['ownBroker'], 'baseOf' | 'queueStats' | 'logStats'>;
   };
   /** The connector's name between nodes. */

@@ -28,7 +28,7 @@ export interface Head {
   /** The routing target. The field's name is part of the encoding. */
   readonly site: RoutingTarget;
   readonly peerName?: string | undefined;
-  /** For a call that waits for a queue's messages. An earlier release sends none. */
+  /** For a call that waits for a queue's messages, and for the audit log. An earlier release sends none. */
   readonly connection?: ConsumerConnection | undefined;
   readonly fields: Readonly<Record<string, string | undefined>>;
 }

@@ -167,7 +167,9 @@ export class Router {
   #head({ method, call: { metadata } }: PendingCall, target: RoutingTarget): Buffer {
     const fields = Object.fromEntries(this.#fields.map((name) => [name, metadata.get(name)]));
     const takes = (method.waits || method.kind === 'bidi') && typeof target === 'object' && 'queue' in target;
-    const connection = takes ? takingFrom(target.queue, metadata.connection?.()) : undefined;
+    const connection =
+      takes || this.#options.context.clients?.hasRules === true ? metadata.connection?.() : undefined;
+    if (takes) takingFrom(target.queue, connection);
     return encodeHead({ path: method.path, site: target, peerName: metadata.peerName, connection, fields });
   }
 
