@@ -29,8 +29,8 @@ describe('AMQP exchanges, queues and bindings as resources', () => {
     // A declaration that differs would close the channel.
     await channel.assertExchange('events', 'topic');
     await channel.assertQueue('orders', { maxLength: 10 });
-    await resources.publish('amqp-exchange', '%2F/events', { routingKey: 'user.new' });
-    const { ids } = await resources.publish('amqp-exchange', '%2F/events', { routingKey: 'order.new' });
+    await resources.publish('amqp-exchange', '%2F/events', { key: Buffer.from('user.new') });
+    const { ids } = await resources.publish('amqp-exchange', '%2F/events', { key: Buffer.from('order.new') });
     expect(await channel.get('orders', { noAck: true })).toMatchObject({
       content: Buffer.from('hello'),
       fields: { exchange: 'events', routingKey: 'order.new' },
@@ -38,7 +38,7 @@ describe('AMQP exchanges, queues and bindings as resources', () => {
     });
 
     await resources.delete('amqp-binding', binding.id);
-    await resources.publish('amqp-exchange', '%2F/events', { routingKey: 'order.new' });
+    await resources.publish('amqp-exchange', '%2F/events', { key: Buffer.from('order.new') });
     await resources.publish('amqp-queue', '%2F/orders');
     expect(await channel.get('orders', { noAck: true })).toMatchObject({
       fields: { exchange: '', messageCount: 0 },
@@ -146,7 +146,9 @@ describe('AMQP exchanges, queues and bindings as resources', () => {
       ids: [],
       error: { kind: 'limit' },
     });
-    const long = await resources.publish('amqp-exchange', '%2F/amq%2Etopic', { routingKey: 'x'.repeat(256) });
+    const long = await resources.publish('amqp-exchange', '%2F/amq%2Etopic', {
+      key: Buffer.from('x'.repeat(256)),
+    });
     expect(long.error?.kind).toBe('invalid-argument');
   });
 });

@@ -18,6 +18,7 @@ import { DELAYS_SUFFIX, type AmqpConfig } from './config.js';
 import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './declared/kinds.js';
 import { fieldToJson, tableToJson } from './mapping/json-headers.js';
 import { AMQP_FORMAT } from './mapping/message-format.js';
+import { tagsOfPortable } from './mapping/neutral-view.js';
 import { PREFIX, QueueChannelMapping } from './mapping/queue-channel.js';
 import { bindingKey, resourceKey } from './topology/records.js';
 import { delayQueueOf } from './topology/stream-delays.js';
@@ -290,7 +291,13 @@ export const appendToStream: Publish = async ({ resource: { channel }, client, s
     return { ids: [], error: BrokerError.from(error) };
   }
   const stored = await client.broker.append(
-    messages.map(({ body, tags, metadata }) => ({ channel, clientId: senderId, body, tags, metadata })),
+    messages.map((message) => ({
+      channel,
+      clientId: senderId,
+      body: message.body,
+      tags: tagsOfPortable(message),
+      metadata: message.properties.metadata,
+    })),
   );
   return { ids: stored.map(({ id }) => id) };
 };

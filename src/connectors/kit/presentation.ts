@@ -33,7 +33,7 @@ interface CommonPresentation {
 interface SendablePresentation extends CommonPresentation {
   /** What a message can have besides its body and attributes. */
   readonly sendOptions: readonly SendOption[];
-  /** The protocol's own fields of a message. `publish` gets the values in `TopicMessage.properties`, and checks them. */
+  /** The protocol's own fields of a message. `publish` gets the values in `AdminMessage.fields`, and checks them. */
   readonly sendProperties?: readonly SendProperty[];
   /** The types that attributes can have, the default first, and a sentence on how values are written. Absent: they are text. */
   readonly attributeTypes?: { readonly names: readonly string[]; readonly help: string };

@@ -1,6 +1,7 @@
 /** Joins the topics of one connector with an exchange of another. Both run on the controller's leader. See docs/adr/0060. */
 import type { ChannelName } from '../../core/channel-name.js';
-import type { OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';
+import type { OutgoingMessage, StoredMessage } from '../../core/message.js';
+import type { PortableMessage } from './portable/message.js';
 
 /** The bridge that the configuration asks for. */
 export interface BridgePlan {
@@ -8,17 +9,6 @@ export interface BridgePlan {
   readonly exchange: string;
   /** Where the exchange puts its messages for the topics' subscribers. The connector with the topics creates and consumes it. */
   readonly inbox: ChannelName;
-}
-
-/** What crosses the bridge. The levels of a topic are separated by slashes. */
-export interface BridgedMessage {
-  readonly topic: string;
-  readonly body: Uint8Array;
-  readonly isDurable: boolean;
-  readonly contentType: string | undefined;
-  readonly correlationData: Buffer | undefined;
-  readonly responseTopic: string | undefined;
-  readonly attributes: Tags;
 }
 
 /** What the copies of a message are stored with, besides its content. */
@@ -40,7 +30,7 @@ export interface BridgedExchange {
   /** Why it cannot take messages now, as the end of a sentence. */
   problem(): string | undefined;
   /** Routes a message, and leaves storing its copies to the caller. None is for the inbox. Throws BrokerError if it cannot be carried. */
-  route(message: BridgedMessage, send: BridgedSend): BridgedCopies;
+  route(message: PortableMessage, send: BridgedSend): BridgedCopies;
   /** Counts a message in the exchange's statistics. */
   countPublish(): void;
   /** Must be called whenever `TopicBridge.hasSubscribers` may give another answer. */
@@ -48,9 +38,12 @@ export interface BridgedExchange {
 }
 
 /** Reads a message of the inbox. Undefined for one that did not come from an exchange. */
-export type InboxReader = (stored: StoredMessage) => BridgedMessage | undefined;
+export type InboxReader = (stored: StoredMessage) => PortableMessage | undefined;
 
-/** Where the two connectors meet. A node has one, and each connector fills in its part. */
+/**
+ * Where the two connectors meet. A node has one, and each connector fills in its part. The key and the `reply-to` of a message that
+ * crosses it are topics, whose levels are separated by slashes.
+ */
 export interface TopicBridge {
   /** Undefined: the bridge is off. */
   readonly plan: BridgePlan | undefined;

@@ -2,12 +2,13 @@ import { channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import { ANONYMOUS } from '../kit/access/identity.js';
-import type { PublishRequest, TopicMessage } from '../kit/resources/resources.js';
+import { attributeTags } from '../kit/portable/message.js';
+import type { AdminMessage, PublishRequest } from '../kit/resources/resources.js';
 
 /** The fields of a message that is sent through the admin API. A saved one gets its id, metadata and policy back. */
 export function outgoingOf(
   { resource: { channel, usesLog }, client, senderId }: PublishRequest,
-  { body, tags, metadata, delayMs, saved, properties: given }: TopicMessage,
+  { body, attributes, properties: { metadata }, delayMs, saved, fields: given }: AdminMessage,
 ): OutgoingMessage {
   const properties = { ...saved?.properties, ...given };
   const { maxReceiveQueue } = properties;
@@ -35,7 +36,7 @@ export function outgoingOf(
     // A client that has identified itself cannot send under another's name.
     clientId: (client.clientId === ANONYMOUS ? properties['clientId'] : undefined) ?? senderId,
     body,
-    tags,
+    tags: attributeTags(attributes),
     metadata: metadata ?? properties['metadata'],
     policy: usesLog ? undefined : policy,
   };

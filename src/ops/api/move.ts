@@ -1,15 +1,15 @@
-import { createHash } from 'node:crypto';
 import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
+  AdminMessage,
   PublishRequest,
   PublishResult,
   Resource,
-  TopicMessage,
 } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Delivery } from '../../core/queue-types.js';
+import { moveConverter, type MoveConverter } from '../messages/moved-message.js';
 import { VANISH_CAUSES, wouldVanish } from '../messages/reach.js';
 import { noRoomText, Room } from '../../connectors/kit/delivery/room.js';
 import { ANSWER_BYTES_MAX } from './limits.js';
@@ -65,13 +65,20 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
 }
 
 /** Publishes the messages and then removes them from the queue. A crash in between duplicates them and loses none. */
-export async function moveToTopic({ from, max, manager, ...sender }: Move, topic: Resource): Promise<Moved> {
+export async function moveToTopic(
+  { from, max, manager, ...sender }: Move,
+  source: Resource | undefined,
+  topic: Resource,
+): Promise<Moved> {
   const { broker } = sender.client;
   manager.publisherOf(sender.client, topic);
+  const request = { ...sender, resource: topic };
+  const convert = await moveConverter(manager, source, request);
   const deliveries = await lease(broker, from, Math.min(max, TOPIC_MOVE_MESSAGES_MAX));
   if (deliveries.length === 0) return { moved: 0, warnings: [] };
-  const request = { ...sender, resource: topic, messages: deliveries.map(topicMessageOf) };
-  const { ids, error } = await publishWhileTaken(manager, request).catch(async (caught: unknown) => {
+  const { ids, error, omitted } = await publishConverted(deliveries, convert, (messages) =>
+    publishWhileTaken(manager, { ...request, messages }),
+  ).catch(async (caught: unknown) => {
     await release(broker, deliveries);
     throw caught;
   });
@@ -96,12 +103,37 @@ export async function moveToTopic({ from, max, manager, ...sender }: Move, topic
   const lostMetadata =
     topic.keepsMetadata !== true && published.some(({ message }) => message.metadata !== '');
   const warning = `Some messages had metadata, which ${labelOf(topic)} cannot carry. Their bodies and tags were moved.`;
-  return { moved: published.length, warnings: lostMetadata ? [warning] : [] };
+  const warnings = lostMetadata ? [warning] : [];
+  if (omitted.size > 0)
+    warnings.push(
+      `Some messages were moved without what ${labelOf(topic)} has no room for: ${[...omitted].join(', ')}.`,
+    );
+  return { moved: published.length, warnings };
+}
+
+/** What a move adds must not cost the message, so one that is refused is tried again without it. */
+async function publishConverted(
+  deliveries: readonly Delivery[],
+  convert: MoveConverter,
+  publish: (messages: readonly AdminMessage[]) => Promise<PublishResult>,
+): Promise<PublishResult & { readonly omitted: ReadonlySet<string> }> {
+  const messages = deliveries.map((one) => convert(one, false));
+  const ids: string[] = [];
+  let retried: Delivery | undefined;
+  for (;;) {
+    const result = await publish(messages.slice(ids.length));
+    ids.push(...result.ids);
+    const refused = result.error?.kind === 'invalid-argument' ? deliveries[ids.length] : undefined;
+    if (refused === undefined || refused === retried)
+      return { ...result, ids, omitted: new Set(messages.flatMap(({ omitted }) => omitted)) };
+    messages[ids.length] = convert(refused, true);
+    retried = refused;
+  }
 }
 
 /** Stops before the first message that the topic would drop. */
 async function publishWhileTaken(manager: ResourceManager, request: PublishRequest): Promise<PublishResult> {
-  const messages: TopicMessage[] = [];
+  const messages: AdminMessage[] = [];
   for (const message of request.messages) {
     if (await wouldVanish(manager, request, message)) break;
     messages.push(message);
@@ -110,11 +142,6 @@ async function publishWhileTaken(manager: ResourceManager, request: PublishReque
   if (result.error !== undefined || messages.length === request.messages.length) return result;
   const text = `A message would be lost in ${labelOf(request.resource)}: ${VANISH_CAUSES}`;
   return { ...result, error: new BrokerError('precondition', text) };
-}
-
-function topicMessageOf({ message, channel, sequence, enqueuedAt }: Delivery): TopicMessage {
-  const moveId = createHash('sha256').update(`${channel} ${sequence} ${enqueuedAt}`).digest('hex');
-  return { body: message.body, tags: message.tags, metadata: message.metadata, moveId };
 }
 
 function lease(broker: Broker, channel: ChannelName, max: number): Promise<readonly Delivery[]> {

@@ -236,7 +236,8 @@ function moveRoute(app: FastifyInstance, context: Context): void {
       const text = `Cannot move messages to a topic from '${from}': ${labelOf(owner)} uses that queue internally.`;
       throw new BrokerError('invalid-argument', text);
     }
-    const { moved, warnings } = await moveToTopic(move, topic);
+    const source = [resources.manager.find(from), owner].find((one) => one?.role === 'queue');
+    const { moved, warnings } = await moveToTopic(move, source, topic);
     return withWarnings({ moved }, warnings);
   });
 }

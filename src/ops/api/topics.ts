@@ -1,10 +1,11 @@
+import { attributeTags, textAttributes } from '../../connectors/kit/portable/message.js';
 import type { PublishCall } from '../messages/publish.js';
 import { cannotPublish, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type {
+  AdminMessage,
   PublishRequest,
   PublishResult,
   Resource,
-  TopicMessage,
 } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
@@ -33,7 +34,7 @@ export async function sendToTopic(
   const { takesDelay = false, publish } = manager.collection(topic.kind);
   const isElsewhere = publish === undefined && topic.isImplicit === true;
   if (!isElsewhere) manager.publisherOf(sender.client, topic);
-  const converted = messages.map((message) => topicMessageOf(topic, message, takesDelay));
+  const converted = messages.map((message) => adminMessageOf(topic, message, takesDelay));
   const { ids, error, vanished } = isElsewhere
     ? await forwardEach(forward, topic, converted)
     : await publishAndWatch(manager, {
@@ -59,16 +60,16 @@ export async function sendToTopic(
 async function forwardEach(
   forward: Forward,
   { kind, id }: Resource,
-  messages: readonly TopicMessage[],
+  messages: readonly AdminMessage[],
 ): Promise<PublishResult & { readonly vanished: boolean }> {
   const ids: string[] = [];
   let vanished = false;
   try {
-    for (const { body, tags, groupId, deduplicationId } of messages) {
+    for (const { body, attributes, groupId, deduplicationId } of messages) {
       const message = {
         body: Buffer.from(body).toString('base64'),
         bodyEncoding: 'base64',
-        attributes: Object.fromEntries(tags),
+        attributes: Object.fromEntries(attributeTags(attributes)),
         groupId,
         deduplicationId,
         dryRun: false,
@@ -120,7 +121,7 @@ export function rejectTopicOptions(channel: string, messages: readonly NewMessag
   );
 }
 
-function topicMessageOf(topic: Resource, message: NewMessage, takesDelay: boolean): TopicMessage {
+function adminMessageOf(topic: Resource, message: NewMessage, takesDelay: boolean): AdminMessage {
   const { delayMs = 0, expirationMs, groupId, deduplicationId } = message;
   const refusesDelay = delayMs > 0 && !takesDelay;
   if (refusesDelay || expirationMs !== undefined) {
@@ -128,5 +129,6 @@ function topicMessageOf(topic: Resource, message: NewMessage, takesDelay: boolea
     throw cannotPublish(topic, new BrokerError('invalid-argument', `${option} applies only to queues.`));
   }
   const { body, tags = NO_TAGS, metadata } = outgoing(topic.channel, '', message);
-  return { body, tags, metadata, groupId, deduplicationId, ...(delayMs > 0 && { delayMs }) };
+  const portable = { body, key: undefined, attributes: textAttributes(tags), properties: { metadata } };
+  return { ...portable, groupId, deduplicationId, ...(delayMs > 0 && { delayMs }) };
 }

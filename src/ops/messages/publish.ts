@@ -1,3 +1,4 @@
+import { encodeKey, textAttributes } from '../../connectors/kit/portable/message.js';
 import { createStandIn, sendTargetOf } from './implicit-topics.js';
 import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
 import {
@@ -7,11 +8,11 @@ import {
 } from '../../connectors/kit/resources/resource-manager.js';
 import type {
   Actor,
+  AdminMessage,
   Destination,
   PublishRequest,
   Resource,
   SavedFields,
-  TopicMessage,
 } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -41,10 +42,9 @@ interface SavedJson extends Omit<SavedFields, 'attributeTypes'> {
 export interface PublishCall {
   readonly do: 'publish';
   readonly to: ResourceKey | ChannelName;
-  readonly message: Pick<
-    TopicMessage,
-    'groupId' | 'deduplicationId' | 'routingKey' | 'delayMs' | 'properties'
-  > & {
+  readonly message: Pick<AdminMessage, 'groupId' | 'deduplicationId' | 'delayMs'> & {
+    readonly routingKey?: string | undefined;
+    readonly properties?: AdminMessage['fields'];
     readonly body: string;
     readonly bodyEncoding: 'text' | 'base64';
     readonly attributes: Readonly<Record<string, string>>;
@@ -98,10 +98,15 @@ export async function runPublish(
   const message = {
     ...rest,
     body: bodyBytesOf(body, bodyEncoding),
-    tags: new Map([
-      ...(saved?.attributes ?? []).map(({ name, value }) => [name, value] as const),
-      ...Object.entries(attributes),
-    ]),
+    key: encodeKey(rest.routingKey),
+    properties: {},
+    fields: rest.properties,
+    attributes: textAttributes(
+      new Map([
+        ...(saved?.attributes ?? []).map(({ name, value }) => [name, value] as const),
+        ...Object.entries(attributes),
+      ]),
+    ),
     attributeTypes: new Map(Object.entries(attributeTypes)),
     saved: saved && { ...saved, attributeTypes: typesOf(saved) },
   };

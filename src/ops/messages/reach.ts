@@ -1,11 +1,11 @@
 import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { PublishRequest, Resource, TopicMessage } from '../../connectors/kit/resources/resources.js';
+import type { AdminMessage, PublishRequest, Resource } from '../../connectors/kit/resources/resources.js';
 
 /** Whether a publish would store the message nowhere. False if the publish would fail, which then reports its own error. */
 export async function wouldVanish(
   manager: ResourceManager,
   request: Omit<PublishRequest, 'messages'>,
-  message: TopicMessage,
+  message: AdminMessage,
 ): Promise<boolean> {
   const { preview } = manager.collection(request.resource.kind);
   // A log keeps a message whether or not anyone is subscribed.

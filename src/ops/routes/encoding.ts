@@ -1,9 +1,10 @@
 // The option `encode`. docs/routes.md describes the format, so that receivers can decode it too.
 import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
+import { ADDED } from '../../connectors/kit/portable/additions.js';
 import { NO_BODY, type Attribute, type PortableMessage } from '../../connectors/kit/portable/message.js';
 import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
-import { ADDED, attributeList } from './note.js';
+import { attributeList } from './note.js';
 
 /** Stands for an empty body. */
 const EMPTY = '=';

@@ -1,7 +1,6 @@
 // Fits a message to a target. What the target has no field for becomes an attribute, or is left out if there is no room for that.
-import { isUtf8 } from 'node:buffer';
+import { ADDED, Additions } from '../../connectors/kit/portable/additions.js';
 import {
-  formatBytes,
   PROPERTY_NAMES,
   type Attribute,
   type PortableMessage,
@@ -12,7 +11,7 @@ import type { RouteDefinition } from './definition.js';
 import { encodeRefused } from './encoding.js';
 import type { Taken } from './ends.js';
 import { fillKey } from './key-template.js';
-import { ADDED, ADDED_PREFIX, writeNote } from './note.js';
+import { writeNote } from './note.js';
 
 export interface Fitting {
   readonly definition: RouteDefinition & { readonly name: string };
@@ -27,38 +26,6 @@ export interface Fitted {
   readonly omitted: readonly string[];
 }
 
-/** The attributes of a message, which takes further ones while there is room. */
-class Additions {
-  readonly attributes: Attribute[];
-  readonly omitted: string[] = [];
-  readonly #writer: PortableWriter;
-  readonly #max: number;
-
-  constructor(writer: PortableWriter, own: readonly Attribute[], isBare: boolean) {
-    const { attributesMax = Infinity } = writer;
-    this.attributes = [...own];
-    this.#writer = writer;
-    // Once the sender's attributes exceed the limit, further ones cost no receiver.
-    this.#max = isBare ? 0 : own.length > attributesMax ? Infinity : attributesMax;
-  }
-
-  add(name: string, value: string): boolean {
-    const attribute = { name, value };
-    const fits = this.attributes.length < this.#max && this.#writer.takesAttribute?.(attribute) !== false;
-    if (fits) this.attributes.push(attribute);
-    return fits;
-  }
-
-  /** Returns whether the message now shows the exact key. */
-  addKey(key: Uint8Array): boolean {
-    const text = formatBytes(key);
-    if (this.#writer.holdsKey?.(text) === true || this.add(ADDED.key, text))
-      return text !== '' && isUtf8(key);
-    if (!this.add(ADDED.binaryKey, Buffer.from(key).toString('base64'))) this.omitted.push('key');
-    return false;
-  }
-}
-
 /** With `isBare`, nothing is added that the message can do without, for a second attempt with one that was too large. */
 export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, isBare: boolean): Fitted {
   const { message: given, seen } = taken;
@@ -70,7 +37,10 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
     attributes: own ? required : crossing(required, definition.keepTypes === true),
   };
   const { body, attributes } = definition.encode === true ? encodeRefused(plain, writer) : plain;
-  const additions = new Additions(writer, attributes, isBare);
+  const { attributesMax = Infinity } = writer;
+  // Once the sender's attributes exceed the limit, further ones cost no receiver.
+  const max = attributes.length > attributesMax ? Infinity : attributesMax;
+  const additions = new Additions(writer, attributes, isBare ? 0 : max);
   const { omitted } = additions;
   if (plain.attributes.length < required.length) omitted.push('repeated attributes');
   const key = definition.key
@@ -96,7 +66,7 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
     const value = given.properties[name];
     if (!value) continue;
     if ((!isBare || own) && writer.holds?.(name, value, message) === true) properties[name] = value;
-    else if (!additions.add(ADDED_PREFIX + name, value)) omitted.push(name);
+    else additions.addProperty(name, value);
   }
   const noted = body === given.body ? message : { ...message, body: given.body };
   return { message, omitted, note: writeNote(noted, { hops, seen }, showsKey ? 'nothing' : 'key') };

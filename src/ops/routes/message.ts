@@ -1,4 +1,5 @@
 // Reads a message, and puts back what earlier routes have moved into its attributes and its note.
+import { ADDED, ADDED_PREFIX } from '../../connectors/kit/portable/additions.js';
 import {
   attributeTags,
   formatBytes,
@@ -10,7 +11,7 @@ import type { PortableReader } from '../../connectors/kit/resources/route-ends.j
 import type { ChannelName } from '../../core/channel-name.js';
 import { decodeRefused } from './encoding.js';
 import type { Stored, Taken } from './ends.js';
-import { ADDED, ADDED_PREFIX, readNote, type Note } from './note.js';
+import { readNote, type Note } from './note.js';
 import type { RouteParts } from './parts.js';
 import { isDeadLetterQueue } from './records.js';
 

@@ -3,16 +3,6 @@ import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
 import { PROPERTY_NAMES, type PortableMessage } from '../../connectors/kit/portable/message.js';
 
-/** Begins the names of the attributes that show what a target has no field for. The next route takes them off again. */
-export const ADDED_PREFIX = 'polymq-';
-export const ADDED = {
-  key: 'polymq-key',
-  binaryKey: 'polymq-key-base64',
-  hops: 'polymq-hops',
-  reason: 'polymq-reason',
-  encoded: 'polymq-encoded',
-} as const;
-
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 export const attributeList = v.array(

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { ADDED } from '../../connectors/kit/portable/additions.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../connectors/kit/portable/message.js';
 import type { Prepared } from '../../connectors/kit/portable/writer.js';
 import { cannotPublish } from '../../connectors/kit/resources/resource-manager.js';
@@ -10,7 +11,7 @@ import { compileFilter } from './filter.js';
 import { fit } from './fit.js';
 import type { OpenTarget } from './local-target.js';
 import { placeName, tracedAs } from './message.js';
-import { ADDED, writeNote } from './note.js';
+import { writeNote } from './note.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
 

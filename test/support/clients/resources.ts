@@ -4,7 +4,7 @@ import { ResourceManager } from '../../../src/connectors/kit/resources/resource-
 import type {
   PublishResult,
   Resource,
-  TopicMessage,
+  AdminMessage,
 } from '../../../src/connectors/kit/resources/resources.js';
 import type { Client } from '../../../src/core/access/gatekeeper.js';
 import { urlOf } from '../broker/server.js';
@@ -70,8 +70,16 @@ export class ResourceClient {
   }
 
   /** Publishes the body `hello` with the tag `colour=red`, unless `message` says otherwise. */
-  async publish(kind: string, id: string, message: Partial<TopicMessage> = {}): Promise<PublishResult> {
-    const messages = [{ body: Buffer.from('hello'), tags: new Map([['colour', 'red']]), ...message }];
+  async publish(kind: string, id: string, message: Partial<AdminMessage> = {}): Promise<PublishResult> {
+    const messages = [
+      {
+        body: Buffer.from('hello'),
+        key: undefined,
+        attributes: [{ name: 'colour', value: 'red' }],
+        properties: {},
+        ...message,
+      },
+    ];
     return this.#manager.publish({ ...this.#actor, resource: this.get(kind, id), messages });
   }
 }

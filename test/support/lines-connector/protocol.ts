@@ -1,4 +1,5 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
+import { attributeTags } from '../../../src/connectors/kit/portable/message.js';
 import { applyDeclarations, declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
 import {
@@ -63,14 +64,14 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
 const publishToBox: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
   publishEach(messages, async (message) => {
     rejectGroups('Lines boxes', message);
-    const { body, tags, delayMs = 0, properties } = message;
+    const { body, attributes, delayMs = 0, fields } = message;
     const [outcome] = await client.broker.send([
       {
         channel: resource.channel,
         clientId: senderId,
         body,
-        tags,
-        metadata: properties?.['metadata'],
+        tags: attributeTags(attributes),
+        metadata: fields?.['metadata'],
         policy: { delayMs },
       },
     ]);
@@ -81,9 +82,9 @@ const publishToBox: ResourceCollection['publish'] = ({ client, senderId, resourc
 const publishToScroll: ResourceCollection['publish'] = ({ client, senderId, resource, messages }) =>
   publishEach(messages, async (message) => {
     rejectGroups('Lines scrolls', message);
-    const { body, tags } = message;
+    const { body, attributes } = message;
     const [result] = await client.broker.append([
-      { channel: resource.channel, clientId: senderId, body, tags },
+      { channel: resource.channel, clientId: senderId, body, tags: attributeTags(attributes) },
     ]);
     if (result === undefined) throw new Error('The append had no result');
     return result.id;

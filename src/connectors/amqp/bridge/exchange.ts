@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { Room } from '../../kit/delivery/room.js';
+import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
 import type {
   BridgedCopies,
   BridgedExchange,
-  BridgedMessage,
   BridgedSend,
   BridgePlan,
   TopicBridge,
@@ -79,33 +79,34 @@ export class ExchangeEnd implements BridgedExchange, Outlet {
     return typeof found === 'string' ? found : undefined;
   }
 
-  route(message: BridgedMessage, send: BridgedSend): BridgedCopies {
+  route(message: PortableMessage, send: BridgedSend): BridgedCopies {
     const found = this.#find();
     if (typeof found === 'string') throw new BrokerError('precondition', `Cannot publish, because ${found}`);
     const { vhost, exchange } = found;
-    const key = routingKeyOf(message.topic);
+    const key = routingKeyOf(formatBytes(message.key ?? NO_BODY));
+    const body = message.body ?? NO_BODY;
     const expirationMs = send.expirationMs && Math.min(send.expirationMs, DURATION_MS_MAX);
     const properties = propertiesOf(message, expirationMs, this.#context.clock.now());
     const queues = vhost.route(exchange, [key], () => properties).filter((one) => one !== this.queue);
     if (queues.length === 0) return NO_COPIES;
     const bytes = encodeProperties(properties);
-    this.#requireFitting(key, bytes, message.body);
+    this.#requireFitting(key, bytes, body);
     const content = {
-      body: message.body,
+      body,
       id: send.id,
       clientId: send.clientId,
       note: send.note,
       provenance: send.provenance,
       origin: encodeOrigin(encodeRoute(this.#name, key), bytes),
       policy: expirationMs === undefined ? undefined : { expirationMs },
-      transient: !message.isDurable,
+      transient: message.isTransient === true,
     };
     const [messages, appends]: [OutgoingMessage[], OutgoingMessage[]] = [[], []];
     for (const { channel, type } of queues) {
       if (type === 'stream') appends.push({ ...content, channel });
       else messages.push({ ...content, channel, copyOf: messages[0] });
     }
-    return { messages, appends, isBlocked: queues.some((queue) => this.#refuses(queue, message.body)) };
+    return { messages, appends, isBlocked: queues.some((queue) => this.#refuses(queue, body)) };
   }
 
   #refuses({ channel, effective }: Queue, body: Uint8Array): boolean {

@@ -1,7 +1,7 @@
-/** Converts between bridged messages and those of AMQP 0-9-1, by the rules of RabbitMQ's MQTT plug-in. */
+/** Converts between portable messages and those of AMQP 0-9-1, by the rules of RabbitMQ's MQTT plug-in. */
 import { isUtf8 } from 'node:buffer';
 import type { StoredMessage } from '../../../core/message.js';
-import type { BridgedMessage } from '../../kit/topic-bridge.js';
+import { encodeKey, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
 import { unquoted } from '../amqp10/addresses.js';
 import { readable } from '../mapping/edited-properties.js';
 import { decodeRoute, partsOf } from '../mapping/message-origin.js';
@@ -35,20 +35,23 @@ function isText(bytes: Uint8Array): boolean {
 }
 
 export function propertiesOf(
-  message: BridgedMessage,
+  message: PortableMessage,
   expirationMs: number | undefined,
   now: number,
 ): Properties {
-  const { contentType, correlationData, responseTopic } = message;
+  const { attributes, properties, correlationData } = message;
+  const { 'content-type': contentType, 'reply-to': responseTopic } = properties;
   const headers = new Map<string, FieldValue>();
-  for (const [name, value] of message.attributes) if (isShort(name)) headers.set(name, stringField(value));
+  // Of two attributes with one name, the first counts.
+  for (const { name, value } of attributes)
+    if (isShort(name) && !headers.has(name)) headers.set(name, stringField(value));
   if (responseTopic !== undefined) headers.set(RESPONSE_TOPIC, stringField(routingKeyOf(responseTopic)));
   const isId = correlationData !== undefined && isShort(correlationData) && isText(correlationData);
   if (correlationData !== undefined && !isId) headers.set(CORRELATION, { tag: 'S', value: correlationData });
   return {
     contentType: contentType !== undefined && isShort(contentType) ? contentType : undefined,
     headers: headers.size === 0 ? undefined : headers,
-    deliveryMode: message.isDurable ? 2 : 1,
+    deliveryMode: message.isTransient === true ? 1 : 2,
     correlationId: isId ? correlationData.toString() : undefined,
     expiration: expirationMs?.toString(),
     timestamp: expirationMs === undefined ? undefined : BigInt(Math.floor(now / 1000)),
@@ -56,7 +59,10 @@ export function propertiesOf(
 }
 
 /** A reply address of AMQP 1.0 becomes the response topic if it names `exchange`. */
-export function readMessage(stored: StoredMessage, exchange: string | undefined): BridgedMessage | undefined {
+export function readMessage(
+  stored: StoredMessage,
+  exchange: string | undefined,
+): PortableMessage | undefined {
   const parts = partsOf(stored);
   if (parts === undefined) return undefined;
   const properties = readable(parts.properties);
@@ -70,19 +76,21 @@ export function readMessage(stored: StoredMessage, exchange: string | undefined)
   const { correlationId, replyTo } = properties;
   const replyKey = take(RESPONSE_TOPIC)?.toString() ?? keyInAddress(replyTo, exchange);
   const correlationData = correlationId === undefined ? take(CORRELATION) : Buffer.from(correlationId);
-  const attributes = new Map<string, string>();
+  const attributes: Attribute[] = [];
   for (const [name, field] of headers) {
     const text = textOf(field);
-    if (text !== undefined) attributes.set(name, text);
+    if (text !== undefined) attributes.push({ name, value: text });
   }
   return {
-    topic: topicOf(decodeRoute(parts.route).routingKey),
     body: stored.body,
-    isDurable: properties.deliveryMode === 2,
-    contentType: properties.type === ENCODED_BODY ? ENCODED_CONTENT_TYPE : properties.contentType,
-    correlationData,
-    responseTopic: replyKey === undefined ? undefined : topicOf(replyKey),
+    key: encodeKey(topicOf(decodeRoute(parts.route).routingKey)),
     attributes,
+    properties: {
+      'content-type': properties.type === ENCODED_BODY ? ENCODED_CONTENT_TYPE : properties.contentType,
+      'reply-to': replyKey === undefined ? undefined : topicOf(replyKey),
+    },
+    correlationData,
+    isTransient: properties.deliveryMode !== 2,
   };
 }
 

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS, type OutgoingMessage } from '../../../core/message.js';
-import type { PublishRequest, SavedFields, TopicMessage } from '../../kit/resources/resources.js';
+import { NO_TAGS, type OutgoingMessage, type Tags } from '../../../core/message.js';
+import { attributeTags } from '../../kit/portable/message.js';
+import type { AdminMessage, PublishRequest, SavedFields } from '../../kit/resources/resources.js';
 import { editedProperties, propertyTexts, readable, withHeaderTypes } from '../mapping/edited-properties.js';
 import { headersOf } from '../mapping/event-view.js';
 import { foreignParts } from '../mapping/foreign-message.js';
@@ -8,23 +9,24 @@ import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
 import { readPublishProperties } from '../mapping/publish-properties.js';
 import { NO_PROPERTIES } from '../wire/properties.js';
 
-const FRAME_BYTES = 131_072;
 const SHORT_STRING_BYTES_MAX = 255;
 
 /** Whether a message has more than a body and headers that are text. */
-export function hasOwnProperties({ saved, properties, attributeTypes }: TopicMessage): boolean {
-  return (saved ?? properties) !== undefined || (attributeTypes?.size ?? 0) > 0;
+export function hasOwnProperties({ saved, fields, attributeTypes }: AdminMessage): boolean {
+  return (saved ?? fields) !== undefined || (attributeTypes?.size ?? 0) > 0;
 }
 
 /** The property list of a message of the admin API. `newId` is for one that is neither saved nor has an id. Throws `invalid-argument`. */
-export function propertyListOf(message: TopicMessage, newId?: string): Buffer {
-  const { tags, attributeTypes = NO_TAGS } = message;
-  return Buffer.from(withHeaderTypes(untypedProperties(message, newId), tags, attributeTypes));
+export function propertyListOf(message: AdminMessage, newId?: string): Buffer {
+  const { attributes, attributeTypes = NO_TAGS } = message;
+  const tags = attributeTags(attributes);
+  return Buffer.from(withHeaderTypes(untypedProperties(message, tags, newId), tags, attributeTypes));
 }
 
 /** A message that was saved from another protocol is mapped as for an AMQP consumer. */
 function untypedProperties(
-  { tags, metadata, saved, properties: given }: TopicMessage,
+  { properties: { metadata }, saved, fields: given }: AdminMessage,
+  tags: Tags,
   newId?: string,
 ): Uint8Array {
   if (saved?.protocol !== undefined && saved.protocol !== 'amqp') {
@@ -33,7 +35,7 @@ function untypedProperties(
       tags,
       metadata: metadata ?? saved.properties['metadata'] ?? '',
     };
-    const bytes = foreignParts(message, '', FRAME_BYTES).properties;
+    const bytes = foreignParts(message, '').properties;
     const mapped = Object.entries(propertyTexts(readable(bytes))).filter(
       (one): one is [string, string] => one[1] !== undefined,
     );
@@ -52,7 +54,7 @@ function untypedProperties(
  */
 export async function restoreToQueue(
   { resource, client: { broker }, senderId }: PublishRequest,
-  message: TopicMessage,
+  message: AdminMessage,
   saved: SavedFields,
 ): Promise<string> {
   const route = [saved.properties['exchange'] ?? '', saved.routingKey ?? resource.name];

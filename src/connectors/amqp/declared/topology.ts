@@ -1,16 +1,17 @@
 import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
+import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.js';
 import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
 import {
   publishEach,
   rejectGroups,
   withOperations,
   type Actor,
+  type AdminMessage,
   type ConnectorResources,
   type Definition,
   type Preview,
   type Publish,
-  type TopicMessage,
   type Resource,
   type ResourceOperations,
 } from '../../kit/resources/resources.js';
@@ -197,16 +198,18 @@ function previewerOf(context: ConnectionContext): Preview {
 function checked(
   { config }: ConnectionContext,
   resource: Resource,
-  message: TopicMessage,
+  message: AdminMessage,
 ): { exchange: string; key: string; headers: FieldTable } {
   rejectGroups('AMQP messages', message);
-  const { body, tags, metadata = '', routingKey = '' } = message;
+  const { body, attributes } = message;
+  const { metadata = '' } = message.properties;
+  const routingKey = formatBytes(message.key ?? NO_BODY);
   if (Buffer.byteLength(routingKey) > SHORT_STRING_BYTES_MAX || body.length > config.maxMessageSize) {
     const limits = `${SHORT_STRING_BYTES_MAX} bytes, and a body ${config.maxMessageSize} (CONNECTORS_AMQP_MAX_MESSAGE_SIZE)`;
     throw new BrokerError('invalid-argument', `A routing key may have ${limits}.`);
   }
   const headers = tableOf({
-    ...Object.fromEntries(tags),
+    ...Object.fromEntries(attributeTags(attributes)),
     ...(metadata !== '' && { [METADATA_HEADER]: metadata }),
   });
   const [exchange, key] = resource.role === 'route' ? [resource.name, routingKey] : ['', resource.name];

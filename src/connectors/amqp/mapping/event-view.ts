@@ -9,15 +9,12 @@ import {
 } from '../../../core/ports/observer.js';
 import { decodeProperties } from '../wire/properties.js';
 import { foreignParts } from './foreign-message.js';
-import { fieldToJson } from './json-headers.js';
+import { formatField } from './json-headers.js';
 import { decodeRoute, partsOf } from './message-origin.js';
 import { propertiesByName } from './neutral-view.js';
 
 /** Ends the name of the queue that belongs to a stream. No queue of a client has it: a colon is refused or encoded. */
 export const DELAY_QUEUE_SUFFIX = ':delayed';
-
-/** The frame size for which the headers of another protocol's message are shown. */
-const FRAME_BYTES = 131_072;
 
 interface Route {
   readonly exchange?: string;
@@ -37,7 +34,7 @@ export const AMQP_VIEW: ProtocolView = {
   },
   contentOf(stored) {
     const parts = partsOf(stored);
-    const { properties } = parts ?? foreignParts(stored, '', FRAME_BYTES);
+    const { properties } = parts ?? foreignParts(stored, '');
     const routeOf = (): Route => (parts === undefined ? {} : decodeRoute(parts.route));
     return { ...publishedContent(stored.body, properties, routeOf), stored };
   },
@@ -62,10 +59,8 @@ export function publishedContent(
 export function headersOf(properties: Uint8Array): Tags {
   const headers = new Map<string, string>();
   try {
-    for (const [name, field] of decodeProperties(properties).headers ?? []) {
-      const value = fieldToJson(field);
-      headers.set(name, typeof value === 'string' ? value : JSON.stringify(value));
-    }
+    for (const [name, field] of decodeProperties(properties).headers ?? [])
+      headers.set(name, formatField(field));
   } catch {
     // A publish does not parse nested header values, so a malformed one can be stored.
   }

@@ -15,6 +15,8 @@ export const METADATA_HEADER = 'x-kubemq-metadata';
 const OTHER_PROPERTIES_BYTES_MAX = 12 * 256 + 64;
 
 const SHORT_STRING_BYTES_MAX = 255;
+/** The frame size that clients use by default. */
+const DEFAULT_FRAME_BYTES = 131_072;
 
 /**
  * Maps another protocol's message to AMQP. `amqp.*` tags become properties, other tags become
@@ -25,7 +27,7 @@ const SHORT_STRING_BYTES_MAX = 255;
 export function foreignParts(
   message: Pick<StoredMessage, 'id' | 'tags' | 'metadata'>,
   queue: string,
-  frameMax: number,
+  frameMax = DEFAULT_FRAME_BYTES,
 ): MessageParts {
   const properties: Partial<Record<keyof Properties, unknown>> = { messageId: shortString(message.id) };
   const enveloped = headersFromMetadata(message.metadata);

@@ -109,3 +109,9 @@ function numberField(value: number): FieldValue {
   if (value >= -0x8000_0000 && value <= 0x7fff_ffff) return { tag: 'I', value };
   return { tag: 'l', value: BigInt(value) };
 }
+
+/** A header's value, as JSON unless it is text. */
+export function formatField(field: FieldValue): string {
+  const value = fieldToJson(field);
+  return typeof value === 'string' ? value : JSON.stringify(value);
+}

@@ -29,8 +29,6 @@ import {
 } from './message-origin.js';
 import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.js';
 
-/** The frame size for which the headers of another protocol's message are shown. */
-const FRAME_BYTES = 131_072;
 const TAG_PREFIX = 'amqp.';
 
 /**
@@ -41,7 +39,7 @@ export const AMQP_FORMAT: MessageFormat = {
   protocol: ORIGIN_PROTOCOL,
   show(browsed, queue) {
     const { message } = browsed;
-    const bytes = (partsOf(message) ?? foreignParts(message, '', FRAME_BYTES)).properties;
+    const bytes = (partsOf(message) ?? foreignParts(message, '')).properties;
     const properties = readable(bytes);
     const [exchange, routingKey] = [EXCHANGE_TAG, ROUTING_KEY_TAG].map((tag) => message.tags.get(tag));
     const { expiration: _expiration, ...others } = properties;
@@ -95,7 +93,7 @@ function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | u
     [...changes.keys()].every((name) => message.tags.has(name) || !shown.attributes.has(name))
   )
     return editTags(browsed, redrive);
-  const { route, properties } = foreignParts(message, redrive.target.resource?.name ?? '', FRAME_BYTES);
+  const { route, properties } = foreignParts(message, redrive.target.resource?.name ?? '');
   return {
     ...keptFields(browsed),
     ...foreignFields(message, changes),

@@ -1,5 +1,6 @@
-import type { NeutralView } from '../../../core/message.js';
+import type { NeutralView, Tags } from '../../../core/message.js';
 import { NO_TAGS } from '../../../core/message.js';
+import { attributeTags, type PortableMessage } from '../../kit/portable/message.js';
 import type { Properties } from '../wire/properties.js';
 import { decodeProperties } from '../wire/properties.js';
 import { headersToMetadata } from './json-headers.js';
@@ -49,6 +50,17 @@ export function neutralView(origin: Uint8Array): NeutralView {
   // Without the property, the tag carries the UUID that the broker minted. AMQP consumers still get no message-id.
   const idTag = id === undefined ? MESSAGE_ID_TAG : undefined;
   return { id, idTag, metadata: headersToMetadata(properties.headers), tags };
+}
+
+/** A message's attributes, and the tags from which an AMQP consumer gets its properties. */
+export function tagsOfPortable({ attributes, properties }: PortableMessage): Tags {
+  const tags = new Map(attributeTags(attributes));
+  for (const [name, value] of Object.entries(properties)) {
+    const tag = `amqp.${name === 'subject' ? 'type' : name}`;
+    if (value !== undefined && !tags.has(tag) && PROPERTY_TAGS.some(([known]) => known === tag))
+      tags.set(tag, value);
+  }
+  return tags;
 }
 
 /** The properties other than the headers as text, by their names in the specification. */

@@ -1,11 +1,11 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Attribute, PortableMessage, PropertyName } from '../../kit/portable/message.js';
 import { readable } from '../mapping/edited-properties.js';
+import { formatField } from '../mapping/json-headers.js';
 import type { MessageParts } from '../mapping/message-origin.js';
 import type { PropertyList } from '../mapping/publish-properties.js';
 import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
 import { encodeProperties, type Properties } from '../wire/properties.js';
-import { formatField } from './read.js';
 
 const SHORT_STRING_BYTES_MAX = 255;
 /** The properties must fit in one frame of the size that clients use by default. */

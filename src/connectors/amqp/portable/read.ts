@@ -2,15 +2,13 @@ import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../
 import type { PortableReader } from '../../kit/resources/route-ends.js';
 import { readable } from '../mapping/edited-properties.js';
 import { foreignParts } from '../mapping/foreign-message.js';
-import { fieldToJson } from '../mapping/json-headers.js';
+import { formatField } from '../mapping/json-headers.js';
 import { decodeRoute, encodeOrigin, partsOf } from '../mapping/message-origin.js';
 import type { FieldValue } from '../wire/field-table.js';
 
-const FRAME_BYTES = 131_072;
-
 export const readPortable: PortableReader = (message, { resource }) => {
   const own = partsOf(message);
-  const parts = own ?? foreignParts(message, resource.name, FRAME_BYTES);
+  const parts = own ?? foreignParts(message, resource.name);
   const properties = readable(parts.properties);
   const { routingKey } = decodeRoute(parts.route);
   const attributes: Attribute[] = [];
@@ -37,12 +35,6 @@ export const readPortable: PortableReader = (message, { resource }) => {
     own: own === undefined ? encodeOrigin(parts.route, parts.properties) : message.origin,
   };
 };
-
-/** A header's value, as JSON unless it is text. */
-export function formatField(field: FieldValue): string {
-  const value = fieldToJson(field);
-  return typeof value === 'string' ? value : JSON.stringify(value);
-}
 
 function typeOf({ tag }: FieldValue, text: string): AttributeType | undefined {
   if (tag === 't') return 'boolean';

@@ -1,12 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../../core/errors.js';
+import { attributeTags } from '../../kit/portable/message.js';
 import {
   publishEach,
+  type AdminMessage,
   type ResourceCollection,
   type ResourceOperations,
-  type TopicMessage,
 } from '../../kit/resources/resources.js';
 import { queueDoesNotExist } from '../errors.js';
+import { attributesInput, decodeBody } from '../portable/input.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { checkMessage } from '../sqs/messages/outgoing-message.js';
 import {
@@ -21,7 +23,6 @@ import { FIFO_SUFFIX, queueArn } from '../names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
 import { keyOf } from '../namespaces/namespaces.js';
 import type { AwsServices } from '../operation.js';
-import { attributesOf as messageAttributesOf } from '../sns/publishing/publish-input.js';
 import { createQueue } from '../sqs/operations/create-queue.js';
 import { deleteQueue } from '../sqs/operations/delete-queue.js';
 import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
@@ -117,7 +118,7 @@ function attributesOf(
 function inputFor(
   services: AwsServices,
   { id, senderId }: { readonly id: string; readonly senderId: string },
-  message: TopicMessage,
+  message: AdminMessage,
 ): Input {
   const input = sendInput(message);
   const queue = services.queues.find(id);
@@ -132,16 +133,18 @@ function inputFor(
   return services.broker.remembers(queue.channel, dedupId) ? fresh : kept;
 }
 
-function sendInput(message: TopicMessage): Input {
-  const { body, tags, metadata = '', groupId, deduplicationId, delayMs, saved } = message;
+function sendInput(message: AdminMessage): Input {
+  const { body, groupId, deduplicationId, delayMs, saved } = message;
+  const { metadata = '' } = message.properties;
+  const tags = attributeTags(message.attributes);
   const traceHeader =
-    message.properties?.['AWSTraceHeader'] ??
+    message.fields?.['AWSTraceHeader'] ??
     (saved && (saved.properties['AWSTraceHeader'] ?? tags.get(SYSTEM_TAGS.traceHeader)));
   if (!isUtf8(body) || metadata !== '')
     throw new BrokerError('invalid-argument', 'An SQS message has a body of UTF-8 text, and no metadata.');
   return {
-    MessageBody: Buffer.from(body).toString('utf8'),
-    MessageAttributes: messageAttributesOf(message),
+    MessageBody: decodeBody(message),
+    MessageAttributes: attributesInput(message),
     MessageSystemAttributes:
       traceHeader === undefined
         ? undefined

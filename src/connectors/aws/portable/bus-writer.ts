@@ -1,9 +1,21 @@
 import { BrokerError } from '../../../core/errors.js';
-import { attributeTags, NO_BODY } from '../../kit/portable/message.js';
+import { attributeTags, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
 import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
 import { EVENT_BYTES_MAX, newEvent, partsOfMessage } from '../events/routing/event.js';
 import type { AwsServices } from '../operation.js';
 import { servicesOfKey } from '../requests/in-process-call.js';
+
+/** `fields` may name the event's source and type. Throws `invalid-argument`. */
+export function eventOf(
+  services: AwsServices,
+  { body, attributes, properties }: PortableMessage,
+  fields?: Readonly<Record<string, string>>,
+): ReturnType<typeof newEvent> {
+  if (body !== null && body.length > EVENT_BYTES_MAX)
+    throw new BrokerError('invalid-argument', `An event may have at most ${EVENT_BYTES_MAX} bytes.`);
+  const parts = partsOfMessage({ body: body ?? NO_BODY, tags: attributeTags(attributes) }, fields);
+  return newEvent(services, { ...parts, traceHeader: properties['trace-context'] });
+}
 
 /** Wraps each message in an event. */
 export async function busWriter(
@@ -15,11 +27,8 @@ export async function busWriter(
   return {
     toleratesRefusals: true,
     holds: (name) => name === 'trace-context',
-    prepare({ body, attributes, properties }, { note }) {
-      if (body !== null && body.length > EVENT_BYTES_MAX)
-        throw new BrokerError('invalid-argument', `An event may have at most ${EVENT_BYTES_MAX} bytes.`);
-      const parts = partsOfMessage({ body: body ?? NO_BODY, tags: attributeTags(attributes) });
-      const event = newEvent(own, { ...parts, traceHeader: properties['trace-context'] });
+    prepare(message, { note }) {
+      const event = eventOf(own, message);
       const routes = router.plan([{ bus: resource.id, event, senderId, note }]);
       return { id: event.id, publish: () => router.copiesOf(routes) };
     },

@@ -12,9 +12,7 @@ import { groupOfChannel } from '../names.js';
 import { sqsViewOf } from '../sqs/messages/sqs-view.js';
 import { decodeAttributes, type MessageAttribute } from '../wire/message-attributes.js';
 import { decodeOrigin } from '../wire/origin.js';
-
-/** SQS has no such type, but keeps a label behind any of its own. */
-export const BOOLEAN_TYPE = 'String.boolean';
+import { BOOLEAN_TYPE } from './input.js';
 
 /** Reads the message of a queue, or the raw copy of a topic's. */
 export const readPortable: PortableReader = (message, { resource, channel }) => {

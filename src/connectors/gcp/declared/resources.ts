@@ -22,6 +22,7 @@ import { requireAccess } from '../requests/access.js';
 import type { GcpConfig } from '../config.js';
 import { projectDeclarations } from '../emulator/projects.js';
 import { brokerErrorOf, invalidArgument } from '../errors.js';
+import { portableWriter, readPortable } from '../messages/portable.js';
 import { publishForAdmin } from '../publisher/admin-publish.js';
 import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.js';
 import { previewPublish } from '../publisher/preview.js';
@@ -86,13 +87,12 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
     'pubsub-subscription': { operations: operationsOf(servicesOf, SUBSCRIPTIONS) },
   });
   const { defaultProject } = servicesOf(undefined).config;
-  const portable = () => import('../messages/portable.js');
-  const reader = async () => (await portable()).readPortable;
+  const reader = async () => readPortable;
   return withRouteEnds(running, {
     'pubsub-subscription': { reader },
     'pubsub-topic': {
       reader,
-      writer: async (request) => (await portable()).portableWriter(servicesOf(request.client), request),
+      writer: async (request) => portableWriter(servicesOf(request.client), request),
       tap: {
         registryKinds: [TOPIC_KIND],
         partsOf({ source, name }) {

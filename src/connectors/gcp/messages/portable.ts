@@ -1,16 +1,24 @@
-import { encodeKey, formatBytes, NO_BODY, textAttributes } from '../../kit/portable/message.js';
+import {
+  encodeKey,
+  formatBytes,
+  NO_BODY,
+  textAttributes,
+  type PortableMessage,
+} from '../../kit/portable/message.js';
 import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
 import type { PortableReader } from '../../kit/resources/route-ends.js';
 import { GCP_LIMITS } from '../config.js';
 import { topicChannel } from '../names/resource-names.js';
-import { SCHEMA_ATTRIBUTE_PREFIX } from '../publisher/admin-publish.js';
 import { checkRequest, hasPublishSteps, isValidAttribute } from '../publisher/publish-checks.js';
 import type { GcpServices } from '../services.js';
 import { attributeView } from '../wire/attribute-view.js';
 import { decodeMessageFields } from '../wire/message-fields.js';
-import type { PublishedMessage } from '../wire/publish.js';
+import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
 import { reportDroppedByTopic } from './message-events.js';
 import { deliveredFields, outgoingMessages } from './message-mapping.js';
+
+/** Attributes that the server adds on a topic with a schema. Those of a message that is not new describe its old topic. */
+const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';
 
 export const readPortable: PortableReader = (message, { resource, channel, storedAt }) => {
   const fields = deliveredFields(resource.id, { message, channel, enqueuedAt: storedAt });
@@ -25,6 +33,24 @@ export const readPortable: PortableReader = (message, { resource, channel, store
 
 const isOrderingKey = (key: string): boolean => Buffer.byteLength(key) <= GCP_LIMITS.orderingKeyBytesMax;
 
+export function orderingKeyOf({ key }: PortableMessage): string {
+  return groupOfKey(key && formatBytes(key), isOrderingKey) ?? '';
+}
+
+export function fromPortable(message: PortableMessage, orderingKey: string, isNew = false): PublishedMessage {
+  const attributes = message.attributes
+    .filter(({ name }) => isNew || !name.startsWith(SCHEMA_ATTRIBUTE_PREFIX))
+    .map(({ name, value }) => attributeView(name, value));
+  return { data: message.body ?? NO_BODY, attributes, orderingKey: Buffer.from(orderingKey) };
+}
+
+export function publishRequestOf(topic: string, messages: readonly PublishedMessage[]): PublishRequestView {
+  let bytes = 0;
+  for (const { data, attributes, orderingKey } of messages)
+    bytes += attributes.reduce((sum, { field }) => sum + field.length, data.length + orderingKey.length);
+  return { topic, messages, bytes };
+}
+
 /** Makes the checks of Publish, and applies the topic's schema and transforms. */
 export function portableWriter(services: GcpServices, { resource, senderId }: WriterRequest): PortableWriter {
   const { catalog, config, clock, counters, extensions, messageIds } = services;
@@ -35,17 +61,9 @@ export function portableWriter(services: GcpServices, { resource, senderId }: Wr
     attributesMax: GCP_LIMITS.attributesMax,
     holdsKey: isOrderingKey,
     takesAttribute: (one) => isValidAttribute(one.name, one.value),
-    async prepare({ body, key, attributes: all }, { note }) {
-      const attributes = all
-        .filter((one) => !one.name.startsWith(SCHEMA_ATTRIBUTE_PREFIX))
-        .map((one) => attributeView(one.name, one.value));
-      const orderingKey = Buffer.from(groupOfKey(key && formatBytes(key), isOrderingKey) ?? '');
-      const given = { data: body ?? NO_BODY, attributes, orderingKey };
-      const bytes = attributes.reduce(
-        (sum, { field }) => sum + field.length,
-        given.data.length + orderingKey.length,
-      );
-      checkRequest({ topic: name, messages: [given], bytes }, config.maxMessageBytes);
+    async prepare(portable, { note }) {
+      const given = fromPortable(portable, orderingKeyOf(portable));
+      checkRequest(publishRequestOf(name, [given]), config.maxMessageBytes);
       let message: PublishedMessage | undefined = given;
       if (hasPublishSteps(topic))
         for (const step of extensions.publishSteps) [message] = await step(topic, [message]);

@@ -1,6 +1,6 @@
 import { ByteWriter } from '../../../base/bytes.js';
 import { encodeMessage, MessageView } from '../../../core/message-codec.js';
-import type { Destination, PublishRequest, TopicMessage } from '../../kit/resources/resources.js';
+import type { AdminMessage, Destination, PublishRequest } from '../../kit/resources/resources.js';
 import { requireAccess } from '../requests/access.js';
 import { filterExplainer } from '../messages/filter.js';
 import {
@@ -23,7 +23,7 @@ const TRANSLATORS = new Map([[GCP_PROTOCOL, translateOrigin]]);
 export async function previewPublish(
   services: GcpServices,
   { resource, client }: PublishRequest,
-  message: TopicMessage,
+  message: AdminMessage,
 ): Promise<readonly Destination[]> {
   const { catalog, config, extensions, clock } = services;
   try {

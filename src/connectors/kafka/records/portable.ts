@@ -11,7 +11,7 @@ import type { RecordHeader } from '../wire/batch/record-cursor.js';
 import { admittedBytes } from './admission.js';
 import { partitionOfKey } from './partitioner.js';
 import { HEADERS_TAG, partsOfTags, tagsOfHeaders, TOMBSTONE_TAG } from './tags.js';
-import { FORMAT, messageOfRecord, recordOfMessage } from './translator.js';
+import { FORMAT, messageOfRecord, recordOfMessage, type RecordContent } from './translator.js';
 
 export const readPortable: PortableReader = (message, { storedAt }) => {
   const { origin, body } = message;
@@ -35,6 +35,15 @@ export const readPortable: PortableReader = (message, { storedAt }) => {
   return { body: value, key: key ?? undefined, attributes, properties: {}, time: timestamp };
 };
 
+export function fromPortable(
+  { body, key, attributes, properties }: PortableMessage,
+  timestamp: number,
+): RecordContent {
+  const parts = partsOfTags(attributeTags(attributes), properties.metadata ?? '', body ?? NO_BODY);
+  const headers = withBinaryValues(parts.headers, attributes);
+  return { key: key ?? parts.key, value: parts.isTombstone ? null : body, headers, timestamp };
+}
+
 /** Appends each message as a single record. Those without a key or a partition go to the partition that `turn` chooses. */
 export function portableWriter(
   { config, counters }: Shared,
@@ -53,17 +62,14 @@ export function portableWriter(
   return {
     holdsKey: () => true,
     prepare(message, { note }) {
-      const { attributes, partition, time = NaN } = message;
-      const parts = partsOfTags(attributeTags(attributes), '', message.body ?? NO_BODY);
-      const key = message.key ?? parts.key;
+      const { partition, time = NaN } = message;
       // Only a record keeps its time. Other protocols' senders do not agree on the unit.
       const keepsTime =
         partition !== undefined && !isLogAppendTime && time >= timestampMin && time <= timestampMax;
       const timestamp = keepsTime ? time : clock.now();
-      const headers = withBinaryValues(parts.headers, attributes);
-      const record = { key, value: parts.isTombstone ? null : message.body, headers, timestamp };
+      const record = fromPortable(message, timestamp);
       const bytes = admittedBytes(topic.name, rules, record);
-      const channel = partitionLog(topic, resource.partition ?? partitionOf(key, partition));
+      const channel = partitionLog(topic, resource.partition ?? partitionOf(record.key, partition));
       const { body, origin } = messageOfRecord(record, { isLogAppendTime, maxTimestamp: timestamp });
       const id = ids.uuid();
       return {

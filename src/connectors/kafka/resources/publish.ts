@@ -4,14 +4,15 @@ import { NO_PRODUCER, type NewBatch } from '../../../core/batch-types.js';
 import { BrokerError } from '../../../core/errors.js';
 import {
   rejectGroups,
+  type AdminMessage,
   type Preview,
   type Publish,
   type PublishRequest,
-  type TopicMessage,
 } from '../../kit/resources/resources.js';
 import { admittedBytes } from '../records/admission.js';
 import { partitionOfKey } from '../records/partitioner.js';
-import { fromBase64, partsOfTags } from '../records/tags.js';
+import { fromPortable } from '../records/portable.js';
+import { fromBase64 } from '../records/tags.js';
 import { FORMAT, type RecordContent } from '../records/translator.js';
 import { requireTopic } from '../session/rights.js';
 import type { Shared } from '../shared.js';
@@ -91,7 +92,7 @@ export function publishing(
 /** The batches of the messages before the first one that is refused. */
 function runsOf(
   target: Target,
-  messages: readonly TopicMessage[],
+  messages: readonly AdminMessage[],
   anyPartition: number,
 ): { readonly runs: readonly Run[]; readonly error?: BrokerError } {
   const bytesMax = Math.min(BATCH_BYTES_MAX, target.rules.batchBytesMax);
@@ -138,21 +139,30 @@ async function append(
   return { offset: result.offset, bytes: body.length };
 }
 
-function placed(target: Target, message: TopicMessage): Placed {
+function placed(target: Target, message: AdminMessage): Placed {
   rejectGroups('Kafka topics', message);
   const { topic, rules } = target;
-  const { body, tags, saved, metadata = saved?.properties['metadata'] ?? '' } = message;
-  const own = message.properties ?? {};
+  const { body, saved, fields: own = {} } = message;
+  const { metadata = saved?.properties['metadata'] } = message.properties;
   const {
     key: savedKey,
     'key-base64': savedBinaryKey,
     ...restored
   } = saved?.protocol === FORMAT ? saved.properties : {};
   const { partition: chosen, timestamp, tombstone } = { ...restored, ...own };
-  const parts = partsOfTags(tags, metadata, body);
-  const key = keyOf(own['key'], own['key-base64']) ?? keyOf(savedKey, savedBinaryKey) ?? parts.key;
-  const value = (tombstone === undefined ? parts.isTombstone : isTombstone(tombstone, body)) ? null : body;
-  const record = { key, value, headers: parts.headers, timestamp: timestampOf(timestamp, target) };
+  // A key among the attributes comes before the one that the message had in its queue.
+  const plain = fromPortable(
+    { ...message, key: undefined, properties: { metadata } },
+    timestampOf(timestamp, target),
+  );
+  const key =
+    keyOf(own['key'], own['key-base64']) ??
+    keyOf(savedKey, savedBinaryKey) ??
+    plain.key ??
+    message.key ??
+    null;
+  const value = tombstone === undefined ? plain.value : isTombstone(tombstone, body) ? null : body;
+  const record = { ...plain, key, value };
   const bytes = admittedBytes(topic.name, rules, record);
   if (chosen !== undefined && !/^\d{1,9}$/.test(chosen))
     throw invalid('The partition must be a whole number.');

@@ -43,6 +43,10 @@ export interface PortableMessage {
   /** In order. Names may repeat. */
   readonly attributes: readonly Attribute[];
   readonly properties: PortableProperties;
+  /** The exact bytes of the correlation id, from a protocol in which it is binary. They take precedence over the property. */
+  readonly correlationData?: Buffer | undefined;
+  /** The sender did not ask for it to be stored. Only the MQTT bridge passes that on. */
+  readonly isTransient?: boolean | undefined;
   /** The sender's timestamp, in Unix ms. */
   readonly time?: number | undefined;
   /** Of a message from a topic with partitions: its partition, and how many the topic has. */

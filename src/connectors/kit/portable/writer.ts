@@ -38,6 +38,9 @@ export interface PortableWriter {
   prepare(message: PortableMessage, sending: Sending): Prepared | Promise<Prepared>;
 }
 
+/** What a target has fields and room for. */
+export type TargetRules = Omit<PortableWriter, 'prepare'>;
+
 export interface Sending {
   /** The writer's resource. If that `isImplicit`, it may be another of its kind. */
   readonly resource: Resource;

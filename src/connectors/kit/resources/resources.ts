@@ -4,6 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
+import type { PortableMessage } from '../portable/message.js';
 import type { MessageFormat } from './message-format.js';
 import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.js';
 import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
@@ -193,28 +194,23 @@ export interface ResourceOperations<D extends Definition = Definition> {
   purge?(actor: Actor, resource: Resource): Promise<number>;
 }
 
-/** A message for a resource, in no particular protocol's form. */
-export interface TopicMessage {
+/** A portable message with an operator's instructions. These take precedence over its content, and are refused where they do not apply. */
+export interface AdminMessage extends PortableMessage {
   readonly body: Uint8Array;
-  /** Become the message's attributes or headers. */
-  readonly tags: Tags;
-  /** The types of some of `tags`. Only a kind that declares `attributeTypes` gets any. */
+  /** The protocol's own types for some attributes. Only a kind that declares `attributeTypes` gets any. */
   readonly attributeTypes?: Tags | undefined;
   /** Values of the kind's `sendProperties`, by name. They take precedence over those of `saved`. */
-  readonly properties?: Readonly<Record<string, string>> | undefined;
-  readonly metadata?: string | undefined;
-  /** The message group or ordering key. */
+  readonly fields?: Readonly<Record<string, string>> | undefined;
+  /** The message group or ordering key. Unlike a key, it is never adapted to the protocol's rules. */
   readonly groupId?: string | undefined;
   readonly deduplicationId?: string | undefined;
-  /** Read only by resources that route by key, such as exchanges. */
-  readonly routingKey?: string | undefined;
   readonly delayMs?: number | undefined;
   /**
    * Set for a message that is moved out of a queue, and unique to its place there. A topic that deduplicates uses it in place of
    * the message's original id, which would get the message dropped as a duplicate of itself.
    */
   readonly moveId?: string | undefined;
-  /** Set for a message that was saved from a queue and is being restored. Its attributes are in `tags`. */
+  /** Set for a message that was saved from a queue and is being restored. */
   readonly saved?: SavedFields | undefined;
 }
 
@@ -232,7 +228,7 @@ export interface SavedFields {
 export interface PublishRequest extends Actor {
   readonly client: Client;
   readonly resource: Resource;
-  readonly messages: readonly TopicMessage[];
+  readonly messages: readonly AdminMessage[];
 }
 
 /** Messages are published in order, up to the first one that fails. */
@@ -259,12 +255,12 @@ export interface Destination {
 }
 
 /** Says where `Publish` would put a message, with the same checks, and stores nothing. Rejects with BrokerError. */
-export type Preview = (request: PublishRequest, message: TopicMessage) => Promise<readonly Destination[]>;
+export type Preview = (request: PublishRequest, message: AdminMessage) => Promise<readonly Destination[]>;
 
 /** Publishes one message at a time. `publishOne` returns the message's id. */
 export async function publishEach(
-  messages: readonly TopicMessage[],
-  publishOne: (message: TopicMessage) => Promise<string>,
+  messages: readonly AdminMessage[],
+  publishOne: (message: AdminMessage) => Promise<string>,
   brokerErrorOf = (caught: unknown): BrokerError => BrokerError.from(caught),
 ): Promise<PublishResult> {
   const ids: string[] = [];
@@ -277,7 +273,7 @@ export async function publishEach(
 }
 
 /** Throws `invalid-argument` for a message that has a group or a deduplication id. `what` names resources that have neither. */
-export function rejectGroups(what: string, { groupId, deduplicationId }: TopicMessage): void {
+export function rejectGroups(what: string, { groupId, deduplicationId }: AdminMessage): void {
   if ((groupId ?? deduplicationId) === undefined) return;
   const reason = `${what} have no message groups (--group) and no deduplication (--dedup-id).`;
   throw new BrokerError('invalid-argument', reason);

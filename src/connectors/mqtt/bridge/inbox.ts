@@ -4,13 +4,14 @@ import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.js';
 import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.js';
+import { formatBytes, NO_BODY } from '../../kit/portable/message.js';
 import type { InboxReader } from '../../kit/topic-bridge.js';
 import { expiryOf } from '../messages/message.js';
+import { fromPortable, isTopic } from '../messages/portable.js';
 import type { Parts } from '../parts.js';
 import type { Publisher } from '../publishing/publisher.js';
 import type { Limits } from '../store/queues.js';
 import { INBOX_CHANNEL } from '../topics/names.js';
-import { isTopic, messageFrom } from './messages.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 const MIB = 1024 * 1024;
@@ -151,13 +152,14 @@ export class Inbox {
     const { config, context } = this.#parts;
     const { message: stored, expiresAt: deadline } = delivery;
     const bridged = read(stored);
-    if (bridged === undefined || !isTopic(bridged.topic)) return NO_TOPIC;
+    const topic = formatBytes(bridged?.key ?? NO_BODY);
+    if (bridged === undefined || !isTopic(topic)) return NO_TOPIC;
     const now = context.clock.now();
     const seconds = deadline === 0 ? undefined : (deadline - now) / 1000;
     const expiresAt = Math.round(expiryOf(seconds, config.capabilities.maxMessageExpirySeconds, now));
     const error = await new Promise<BrokerError | undefined>((done) => {
       this.#publisher.publish({
-        message: messageFrom(bridged, expiresAt),
+        message: { ...fromPortable(topic, bridged), expiresAt },
         clientId: stored.clientId,
         note: stored.note,
         id: stored.hasOwnId ? stored.id : undefined,

@@ -6,19 +6,13 @@ import {
   type PropertyTexts,
   type ProtocolView,
 } from '../../../core/ports/observer.js';
+import { textAttributes } from '../../kit/portable/message.js';
 import { editTags, keptFields, type MessageFormat } from '../../kit/resources/message-format.js';
 import { STATE_CHANNEL } from '../topics/names.js';
 import { NO_BYTES } from '../wire/packets.js';
-import { encodeProperties, readForwarded } from '../wire/properties.js';
-import {
-  ORIGIN_PROTOCOL,
-  originOf,
-  readOrigin,
-  TOPIC_TAG,
-  userPropertiesOf,
-  type Copy,
-  type Message,
-} from './message.js';
+import { readForwarded } from '../wire/properties.js';
+import { ORIGIN_PROTOCOL, originOf, readOrigin, TOPIC_TAG, type Copy, type Message } from './message.js';
+import { fromPortable, toPortable } from './portable.js';
 
 /** Of two user properties with one name, the last counts. */
 export function attributesOf({ forwarded }: Message): Tags {
@@ -90,12 +84,11 @@ export const FORMAT: MessageFormat = {
     const copy = ownCopyOf(browsed.message);
     if (copy === undefined) return editTags(browsed, redrive);
     const { body = copy.payload, attributes } = redrive.edit ?? {};
-    const { payloadFormat, contentType, responseTopic, correlationData } = readForwarded(copy.forwarded);
-    const kept = { payloadFormat, contentType, responseTopic, correlationData };
-    const forwarded =
+    const portable = toPortable(copy, browsed.message.origin);
+    const { forwarded } =
       attributes === undefined
-        ? copy.forwarded
-        : encodeProperties({ ...kept, user: userPropertiesOf(attributes) });
+        ? copy
+        : fromPortable(copy.topic, { ...portable, attributes: textAttributes(attributes) });
     // The subscription identifiers and the expiry time belong to the queue that the message leaves.
     const origin = originOf({ ...copy, forwarded, expiresAt: 0 }, { ...copy, subscriptionIds: [] });
     return { ...keptFields(browsed), policy: {}, body, origin };

@@ -10,6 +10,7 @@ import type {
 } from '../../kit/resources/resources.js';
 import { NEVER } from '../config.js';
 import { bufferOf } from '../messages/message.js';
+import { readPortable } from '../messages/portable.js';
 import { attributesOf, FORMAT } from '../messages/view.js';
 import type { Services } from '../services.js';
 import type { SessionRecord } from '../sessions/session.js';
@@ -41,7 +42,7 @@ function basicsOf(kind: Kind, id: string, channel: ChannelName) {
   return { kind, id, name: id, channel, type, role, usesLog: false };
 }
 
-const reader = async () => (await import('./portable.js')).readPortable;
+const reader = async () => readPortable;
 
 /** A topic or a filter. In the topology, a topic leads to the filters with wildcards that match it. */
 function topicResource(name: string, services: Services | undefined): Resource {

@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
+import { textAttributes } from '../../kit/portable/message.js';
 import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
 import {
   withOperations,
@@ -18,6 +19,7 @@ import {
 import { refuseProblem } from '../errors.js';
 import { NO_IDS, type Message } from '../messages/message.js';
 import { pack } from '../messages/packed.js';
+import { readPortable } from '../messages/portable.js';
 import type { Services } from '../services.js';
 import { requireUsableFilter } from '../sessions/subscriptions.js';
 import { parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
@@ -27,7 +29,7 @@ import { readResources } from './collections.js';
 import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
 import { messageOf, previewOf, publishAs, publisherOf } from './publish.js';
 import { nameProblem } from './route-names.js';
-import { portableWriter, readPortable } from './portable.js';
+import { portableWriter } from './portable.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
 export function runningResources(services: Services): ConnectorResources {
@@ -84,8 +86,10 @@ function retainedMessageOf(services: Services, definition: RetainedDefinition): 
     throw new BrokerError('invalid-argument', 'A retained message needs either payload or payloadBase64.');
   return messageOf(services, name, {
     body: payload === undefined ? Buffer.from(payloadBase64 ?? '', 'base64') : Buffer.from(payload),
-    tags: new Map(Object.entries(userProperties)),
-    properties: {
+    key: undefined,
+    attributes: textAttributes(Object.entries(userProperties)),
+    properties: {},
+    fields: {
       qos: String(qos),
       retain: 'true',
       ...(contentType !== undefined && contentType !== '' && { contentType }),

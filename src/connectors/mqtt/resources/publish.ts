@@ -1,55 +1,67 @@
 import { BrokerError } from '../../../core/errors.js';
+import type { PortableMessage } from '../../kit/portable/message.js';
 import {
   rejectGroups,
   type Actor,
+  type AdminMessage,
   type Preview,
   type Publish,
   type PublishRequest,
-  type TopicMessage,
 } from '../../kit/resources/resources.js';
 import { refuseProblem } from '../errors.js';
-import { expiryOf, TOPIC_TAG, userPropertiesOf, type Message } from '../messages/message.js';
+import { expiryOf, TOPIC_TAG, type Message } from '../messages/message.js';
+import { fromPortable } from '../messages/portable.js';
 import type { Services } from '../services.js';
 import { textProblem, topicProblem } from '../topics/filters.js';
 import { topicChannel } from '../topics/names.js';
 import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.js';
 import type { Qos } from '../wire/packets.js';
-import { encodeProperties } from '../wire/properties.js';
 
 function invalid(text: string): BrokerError {
   return new BrokerError('invalid-argument', text);
 }
 
-export function checkUserProperties(pairs: readonly (readonly [string, string])[]): void {
-  if (pairs.flat().some((text) => Buffer.byteLength(text) > FIELD_BYTES_MAX))
+/** Converts a message, with the checks of a client's publish. `seconds` is its expiry interval. Throws `invalid-argument`. */
+export function checkedMessage(
+  { parts }: Services,
+  topic: string,
+  given: PortableMessage,
+  seconds?: number,
+): Message {
+  const { maxPacketSizeBytes, maxMessageExpirySeconds } = parts.config.capabilities;
+  refuseProblem('topic', topic, textProblem(topic, topicProblem));
+  const attributes = given.attributes.filter(({ name }) => name !== TOPIC_TAG);
+  const isTooLong = (text: string): boolean => Buffer.byteLength(text) > FIELD_BYTES_MAX;
+  if (attributes.some(({ name, value }) => isTooLong(name) || isTooLong(value)))
     throw invalid(
       `The name and the value of a user property can each have at most ${FIELD_BYTES_MAX} bytes.`,
     );
-}
-
-export function checkPacketSize(bytes: number, bytesMax: number): void {
-  if (bytes > bytesMax)
+  const message = fromPortable(topic, { ...given, attributes });
+  if (message.payload.length + message.forwarded.length + Buffer.byteLength(topic) > maxPacketSizeBytes)
     throw invalid(
-      `The message exceeds ${bytesMax} bytes (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES).`,
+      `The message exceeds ${maxPacketSizeBytes} bytes (CONNECTORS_MQTT_CAPABILITIES_MAX_PACKET_SIZE_BYTES).`,
     );
+  const now = parts.context.clock.now();
+  // The time that a message has waited in its source must not cost it.
+  return message.expiresAt > now
+    ? message
+    : { ...message, expiresAt: expiryOf(seconds, maxMessageExpirySeconds, now) };
 }
 
-/** Checks a message of the admin API as a client's would be checked. Throws `invalid-argument`. */
-export function messageOf({ parts }: Services, topic: string, given: TopicMessage): Message {
-  const { capabilities } = parts.config;
+/** Applies the fields of a message of the admin API. Throws `invalid-argument`. */
+export function messageOf(services: Services, topic: string, given: AdminMessage): Message {
   const {
     qos = '1',
     retain = 'false',
-    contentType,
-    responseTopic,
+    contentType = given.properties['content-type'],
+    responseTopic = given.properties['reply-to'],
     correlationData,
     messageExpiryInterval: expiry,
   } = {
     ...given.saved?.properties,
-    ...given.properties,
+    ...given.fields,
   };
   rejectGroups('MQTT topics', given);
-  refuseProblem('topic', topic, textProblem(topic, topicProblem));
   if (responseTopic !== undefined)
     refuseProblem('response topic', responseTopic, textProblem(responseTopic, topicProblem));
   if (!/^[012]$/.test(qos)) throw invalid('qos must be 0, 1 or 2.');
@@ -63,28 +75,15 @@ export function messageOf({ parts }: Services, topic: string, given: TopicMessag
     (correlation.toString('base64') !== correlationData || correlation.length > FIELD_BYTES_MAX)
   )
     throw invalid(`correlationData must be at most ${FIELD_BYTES_MAX} bytes in Base64.`);
-  checkUserProperties([...given.tags]);
-  const tags = new Map([...given.tags].filter(([name]) => name !== TOPIC_TAG));
-  const forwarded = encodeProperties({
-    contentType,
-    responseTopic,
-    correlationData: correlation,
-    user: userPropertiesOf(tags),
-  });
-  checkPacketSize(
-    given.body.length + forwarded.length + Buffer.byteLength(topic),
-    capabilities.maxPacketSizeBytes,
-  );
-  const seconds = expiry === undefined ? undefined : Number(expiry);
-  const expiresAt = expiryOf(seconds, capabilities.maxMessageExpirySeconds, parts.context.clock.now());
-  return {
+  const properties = { ...given.properties, 'content-type': contentType, 'reply-to': responseTopic };
+  const portable = { ...given, properties, correlationData: correlation };
+  const message = checkedMessage(
+    services,
     topic,
-    payload: given.body,
-    qos: Number(qos) as Qos,
-    retain: retain === 'true',
-    forwarded,
-    expiresAt,
-  };
+    portable,
+    expiry === undefined ? undefined : Number(expiry),
+  );
+  return { ...message, qos: Number(qos) as Qos, retain: retain === 'true' };
 }
 
 /** Resolves with the message's id when it is stored. Messages keep the order of the calls. */

@@ -36,7 +36,7 @@ interface Parts {
 }
 
 /** Azure's ids are UUIDs without hyphens. */
-function mintId(ids: IdSource): string {
+export function mintId(ids: IdSource): string {
   const id = ids.uuid();
   return id.slice(0, 8) + id.slice(9, 13) + id.slice(14, 18) + id.slice(19, 23) + id.slice(24);
 }

@@ -1,4 +1,5 @@
 import type { IdSource } from '../../../base/ids.js';
+import { BrokerError } from '../../../core/errors.js';
 import { NO_TAGS } from '../../../core/message.js';
 import type { Value } from '../../../transport/amqp10/types/value.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
@@ -14,16 +15,17 @@ import {
 } from '../../kit/portable/message.js';
 import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
 import { changesOf } from '../../kit/resources/message-format.js';
+import type { AdminMessage } from '../../kit/resources/resources.js';
 import type { PortableReader } from '../../kit/resources/route-ends.js';
 import { requireEntity, subscriptionsOf } from '../entities/entity.js';
-import { ServiceBusMessage } from '../messages/message.js';
+import { ServiceBusError } from '../errors.js';
+import { mintId, ServiceBusMessage } from '../messages/message.js';
 import { ORIGIN_PROTOCOL } from '../messages/origin.js';
 import type { SystemProperties } from '../messages/system-properties.js';
 import { textOf } from '../messages/text.js';
 import type { Shared } from '../shared.js';
 import { attributesOf } from '../tracing/view.js';
 import { FORGOTTEN_FACTS } from './message-format.js';
-import { brokerErrorOf } from './publish.js';
 import { propertyTypeOf, propertyValueOf } from './typed-properties.js';
 
 const ID_CHARS_MAX = 128;
@@ -73,7 +75,11 @@ export function portableWriter(
     holds,
     prepare(given, { note, moveId }) {
       try {
-        const message = convert(given, given.properties.id ?? moveId(), ids);
+        const message = fromPortable(
+          given,
+          ids,
+          given.properties.id === undefined ? { messageId: moveId() } : {},
+        );
         const prepared = publisher.prepare(client, entity, [message]);
         return {
           id: message.messageId,
@@ -95,39 +101,57 @@ function holds(name: PropertyName, value: string, { own }: PortableMessage): boo
   return name === 'correlation-id' || name === 'reply-to' || name === 'subject';
 }
 
-/** Only what differs from the own form is set, so the rest keeps its exact type. */
-function convert(
-  { body: given, key, attributes, properties, own }: PortableMessage,
-  id: string,
+/** A message that is too large is invalid, which tells it from a full queue. */
+export function brokerErrorOf(caught: unknown): BrokerError {
+  const isTooLarge =
+    caught instanceof ServiceBusError && caught.condition === 'amqp:link:message-size-exceeded';
+  return isTooLarge
+    ? new BrokerError('invalid-argument', caught.message, { cause: caught })
+    : BrokerError.from(caught);
+}
+
+/** Only what differs from the own form is set, so the rest keeps its exact type. What `chosen` has is always set. */
+export function fromPortable(
+  message: PortableMessage & Pick<AdminMessage, 'attributeTypes' | 'saved'>,
   ids: IdSource,
+  chosen: SystemProperties,
 ): ServiceBusMessage {
-  const body = given ?? NO_BODY;
+  const { key, attributes, properties, own, saved, attributeTypes = NO_TAGS } = message;
+  const body = message.body ?? NO_BODY;
   const wanted = {
-    messageId: id,
+    messageId: properties.id,
     sessionId: groupOfKey(key && formatBytes(key), isId),
     contentType: properties['content-type'],
     contentEncoding: properties['content-encoding'],
     correlationId: properties['correlation-id'],
     replyTo: properties['reply-to'],
     label: properties.subject,
-    scheduledAt: undefined,
+    ...chosen,
   };
   const before =
     own === undefined
       ? ServiceBusMessage.fromFields({ body, system: wanted }, ids)
-      : ServiceBusMessage.fromStored({ id, body, origin: own, tags: NO_TAGS }, '');
+      : ServiceBusMessage.fromStored(
+          { id: wanted.messageId || mintId(ids), body, origin: own, tags: NO_TAGS },
+          '',
+        );
   const changed = Object.entries(wanted).filter(
-    ([name, value]) =>
-      before.system[name as keyof SystemProperties] !== value ||
-      (name === 'messageId' && properties.id === undefined),
+    ([name, value]) => value !== undefined && before.system[name as keyof SystemProperties] !== value,
   );
-  const types = new Map(attributes.map(({ name, type }) => [name, type && TYPES[type]]));
+  const types = new Map<string, string | undefined>([
+    ...attributes.map(({ name, type }) => [name, type && TYPES[type]] as const),
+    ...(saved?.protocol === ORIGIN_PROTOCOL ? saved.attributeTypes : []),
+    ...attributeTypes,
+  ]);
+  const tags = attributeTags(attributes);
+  const changes = new Map(changesOf(attributesOf(before), tags));
+  for (const name of attributeTypes.keys()) changes.set(name, tags.get(name));
   return before.with({
-    system: own && Object.fromEntries(changed),
+    system: own && { ...Object.fromEntries(changed), scheduledAt: undefined, ...chosen },
     facts: FORGOTTEN_FACTS,
-    applicationProperties: Array.from(
-      changesOf(attributesOf(before), attributeTags(attributes)),
-      ([name, text]) => [name, text === undefined ? undefined : propertyValueOf(name, text, types.get(name))],
-    ),
+    applicationProperties: Array.from(changes, ([name, text]) => [
+      name,
+      text === undefined ? undefined : propertyValueOf(name, text, types.get(name)),
+    ]),
   });
 }

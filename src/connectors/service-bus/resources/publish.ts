@@ -1,8 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS } from '../../../core/message.js';
+import { NO_TAGS, type Origin } from '../../../core/message.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { changesOf } from '../../kit/resources/message-format.js';
-import { publishEach, type ResourceCollection, type TopicMessage } from '../../kit/resources/resources.js';
+import { publishEach, type AdminMessage, type ResourceCollection } from '../../kit/resources/resources.js';
 import { millisecondsOf, requireEntity } from '../entities/entity.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import { ORIGIN_PROTOCOL } from '../messages/origin.js';
@@ -10,10 +9,7 @@ import type { SystemProperties } from '../messages/system-properties.js';
 import { TEXT_PROPERTIES } from '../presentation.js';
 import type { Router } from '../publishing/router.js';
 import type { Shared } from '../shared.js';
-import { attributesOf } from '../tracing/view.js';
-import { FORGOTTEN_FACTS } from './message-format.js';
-import { propertyValueOf } from './typed-properties.js';
-import { ServiceBusError } from '../errors.js';
+import { brokerErrorOf, fromPortable } from './portable.js';
 
 type Publishing = Pick<ResourceCollection, 'publish' | 'preview' | 'takesDelay'>;
 
@@ -34,15 +30,6 @@ export function publishing(context: ServerContext, { publisher }: Shared): Publi
   };
 }
 
-/** A message that is too large is invalid, which tells it from a full queue. */
-export function brokerErrorOf(caught: unknown): BrokerError {
-  const isTooLarge =
-    caught instanceof ServiceBusError && caught.condition === 'amqp:link:message-size-exceeded';
-  return isTooLarge
-    ? new BrokerError('invalid-argument', caught.message, { cause: caught })
-    : BrokerError.from(caught);
-}
-
 /** Says which subscriptions would get a message. */
 export function previewing(context: ServerContext, { publisher }: Shared, router: Router): Publishing {
   return {
@@ -59,33 +46,25 @@ export function previewing(context: ServerContext, { publisher }: Shared, router
   };
 }
 
-function messageOf({ ids, clock }: ServerContext, given: TopicMessage): ServiceBusMessage {
-  const { body, tags, attributeTypes, groupId: sessionId, delayMs = 0, saved } = given;
-  const system = {
+function messageOf({ ids, clock }: ServerContext, given: AdminMessage): ServiceBusMessage {
+  const { body, groupId: sessionId, delayMs = 0, saved } = given;
+  const encoded = saved?.protocol === ORIGIN_PROTOCOL ? saved.encodedProperties : undefined;
+  return fromPortable(encoded === undefined ? given : { ...given, own: savedOrigin(body, encoded) }, ids, {
     ...systemPropertiesOf(given),
     ...(sessionId !== undefined && { sessionId }),
     scheduledAt: delayMs > 0 ? clock.now() + delayMs : undefined,
-  };
-  const isOwn = saved?.protocol === ORIGIN_PROTOCOL;
-  const typeOf = (name: string): string | undefined =>
-    attributeTypes?.get(name) ?? (isOwn ? saved.attributeTypes.get(name) : undefined);
-  const plain = ServiceBusMessage.fromFields({ body, system }, ids);
-  const encoded = isOwn ? saved.encodedProperties : undefined;
-  const before =
-    encoded === undefined ? plain : restored(plain, encoded).with({ system, facts: FORGOTTEN_FACTS });
-  const changes = new Map(changesOf(attributesOf(before), tags));
-  for (const name of attributeTypes?.keys() ?? []) changes.set(name, tags.get(name));
-  return before.with({
-    applicationProperties: Array.from(changes, ([name, text]) => [
-      name,
-      text === undefined ? undefined : propertyValueOf(name, text, typeOf(name)),
-    ]),
   });
 }
 
-function systemPropertiesOf({ properties, saved, deduplicationId, moveId }: TopicMessage): SystemProperties {
+function systemPropertiesOf({
+  properties,
+  fields,
+  saved,
+  deduplicationId,
+  moveId,
+}: AdminMessage): SystemProperties {
   const isOwn = saved?.protocol === ORIGIN_PROTOCOL;
-  const all = { ...(isOwn && { ...saved.properties, messageId: saved.messageId }), ...properties } as Record<
+  const all = { ...(isOwn && { ...saved.properties, messageId: saved.messageId }), ...fields } as Record<
     string,
     string | undefined
   >;
@@ -97,20 +76,21 @@ function systemPropertiesOf({ properties, saved, deduplicationId, moveId }: Topi
     ...texts,
     // Service Bus detects duplicates by their message ids.
     messageId: moveId ?? deduplicationId ?? texts['messageId'],
-    label: subject,
+    label: subject ?? properties.subject,
     timeToLiveMs: timeToLive === '' ? undefined : millisecondsOf(timeToLive) || undefined,
   };
 }
 
 /** Gives a saved message back what its texts cannot say: the kind of its body, its annotations, and the exact types of its properties. */
-function restored({ content: { id, body } }: ServiceBusMessage, encoded: string): ServiceBusMessage {
+function savedOrigin(body: Uint8Array, encoded: string): Origin {
   try {
     const origin = { protocol: ORIGIN_PROTOCOL, bytes: Buffer.from(encoded, 'base64') };
     // Changing a section decodes it, so a damaged one is refused here and not at a delivery.
-    return ServiceBusMessage.fromStored({ id, body, origin, tags: NO_TAGS }, '').with({
+    ServiceBusMessage.fromStored({ id: '', body, origin, tags: NO_TAGS }, '').with({
       system: {},
       applicationProperties: [],
     });
+    return origin;
   } catch (cause) {
     throw new BrokerError('invalid-argument', 'The encodedProperties of the saved message are damaged.', {
       cause,

@@ -2,15 +2,15 @@ import { BrokerError } from '../../../../core/errors.js';
 import {
   publishEach,
   rejectGroups,
+  type AdminMessage,
   type Destination,
   type PublishRequest,
   type PublishResult,
-  type TopicMessage,
 } from '../../../kit/resources/resources.js';
 import type { AwsServices } from '../../operation.js';
+import { eventOf } from '../../portable/bus-writer.js';
 import { servicesOfKey } from '../../requests/in-process-call.js';
 import { archiveChannel } from '../names.js';
-import { EVENT_BYTES_MAX, newEvent, partsOfMessage } from '../routing/event.js';
 import type { Arrival } from '../routing/router.js';
 import { channelOf } from '../targets/access.js';
 import { destinationOf } from '../targets/target.js';
@@ -18,20 +18,18 @@ import { destinationOf } from '../targets/target.js';
 function arrivalOf(
   services: AwsServices,
   { resource, client, senderId }: PublishRequest,
-  message: TopicMessage,
+  message: AdminMessage,
 ): Arrival {
   client.require('queue', 'write', resource.channel);
   if (message.moveId === undefined) {
     rejectGroups('Event buses', message);
-    if (message.metadata)
+    if (message.properties.metadata)
       throw new BrokerError(
         'invalid-argument',
         'Events have no metadata (--metadata). Put it into the body.',
       );
   }
-  if (message.body.length > EVENT_BYTES_MAX)
-    throw new BrokerError('invalid-argument', `An event may have at most ${EVENT_BYTES_MAX} bytes.`);
-  const event = newEvent(servicesOfKey(services, resource.id), partsOfMessage(message, message.properties));
+  const event = eventOf(servicesOfKey(services, resource.id), message, message.fields);
   return { bus: resource.id, event, senderId };
 }
 
@@ -49,7 +47,7 @@ export async function publish(services: AwsServices, request: PublishRequest): P
 export async function preview(
   services: AwsServices,
   request: PublishRequest,
-  message: TopicMessage,
+  message: AdminMessage,
 ): Promise<readonly Destination[]> {
   const { router } = await services.lazy.get('events');
   return router
