@@ -1,3 +1,4 @@
+import { connectAsync } from 'mqtt';
 import { startHostedBroker } from '../../src/app/testing/hosted-broker.js';
 
 export interface Result {
@@ -23,6 +24,8 @@ export async function withBroker<T>(config: object, work: (port: number) => Prom
   try {
     const port = ports['mqtt'];
     if (port === undefined) throw new Error('The broker has no MQTT port');
+    // Paho waits only a fraction of a second for its first CONNACK, so another client waits for the connector's code to load.
+    await (await connectAsync({ host: '127.0.0.1', port, reconnectPeriod: 0 })).endAsync();
     return await work(port);
   } finally {
     await methods.stop();

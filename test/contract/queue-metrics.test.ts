@@ -159,7 +159,10 @@ describe('a scrape of many queues', { timeout: 120_000 }, () => {
 
 describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () => {
   it('use only metrics, labels and label values that a broker exports', async () => {
-    const running = await start({ connectors: ['amqp', 'kafka'] });
+    const running = await start({
+      connectors: ['amqp', 'kafka'],
+      config: { routes: [{ from: 'a', to: 'b' }] },
+    });
     await send(running.broker, 'orders');
     const wire = await wireOf(running);
     await autoCreate(wire, 'clicks');

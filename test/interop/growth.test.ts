@@ -39,6 +39,8 @@ async function withResources(
     amqp: port('amqp-management'),
   });
   try {
+    // A scrape loads the connectors, which read the whole registry once.
+    await (await fetch(`http://127.0.0.1:${port('api')}/metrics`)).text();
     await kind.prepare?.(client, size);
     await test(kind, client);
   } finally {
