@@ -2,6 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect, type ConfirmChannel } from 'amqplib';
+import { withSpareCoreForCompiler } from '../harness/process.js';
 import { polymq } from '../server/polymq.js';
 import { rabbitmqShovel } from '../server/rabbitmq.js';
 import type { Contender, Ports } from '../server/server.js';
@@ -63,7 +64,8 @@ async function timed(begin: () => Promise<unknown>, arrived: () => Promise<numbe
     if (count === messages) return (1_000 * messages) / ms;
     if (count > messages || ms > MOVE_MS_MAX)
       throw new Error(`${count} of ${messages} messages have arrived`);
-    await pause(POLL_MS);
+    // Asking costs the server time, so the next question comes when half of the rest should have arrived.
+    await pause(Math.max(POLL_MS, Math.min(ms, (ms * (messages - count)) / count / 2)));
   }
 }
 
@@ -146,8 +148,9 @@ async function measure(
     const rig = { ports: server.ports, channel: await connection.createConfirmChannel() };
     for (let round = 0; round <= rounds; round++)
       for (const [i, [title, row]] of [...rows].entries()) {
-        const rate = await row(rig, `round${round}-row${i}`);
-        if (round > 0) rates.set(title, [...(rates.get(title) ?? []), rate]);
+        const run = (): Promise<number> => row(rig, `round${round}-row${i}`);
+        if (round === 0) await withSpareCoreForCompiler(server.pid, run);
+        else rates.set(title, [...(rates.get(title) ?? []), await run()]);
       }
     await connection.close();
   } finally {
