@@ -189,6 +189,21 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     expect(stats('sqs.returns')).toBeUndefined();
   });
 
+  it('shows that a route is blocked, and pauses and resumes it', async () => {
+    await shop.admin('resources/route', { name: 'astray', from: 'nowhere', to: 'elsewhere' });
+    for (const [state, button] of [
+      ['blocked', 'Pause'],
+      ['paused', 'Resume'],
+    ] as const) {
+      await go('#/routing?kind=route');
+      await see(state, page.getByRole('row', { name: 'astray' }));
+      await follow('astray');
+      await press(button);
+      await confirm(button);
+    }
+    await page.getByRole('button', { name: 'Pause' }).waitFor();
+  });
+
   it('creates a binding and an alias', async () => {
     await go('#/topics');
     await follow('warehouse');

@@ -40,6 +40,21 @@ export function PurgeDialog({ resource, close }: Props) {
   );
 }
 
+/** Pauses a route, or resumes a paused one. */
+export function PauseDialog({ resource, close }: Props) {
+  const [paused] = useState(resource.definition['paused'] !== true);
+  const verb = paused ? 'Pause' : 'Resume';
+  const change = async (): Promise<void> => {
+    await api(resourcePath(resource), { method: 'PATCH', body: { paused } });
+    notify(`${verb}d ${nameOf(resource)}.`);
+  };
+  return (
+    <FormDialog title={`${verb} ${nameOf(resource)}?`} button={verb} submit={change} close={close}>
+      <p>Messages wait while a route is paused. It has {plural(resource.stats.backlog ?? 0)} to deliver.</p>
+    </FormDialog>
+  );
+}
+
 export function DeleteDialog({ resource, close }: Props) {
   const remove = async (): Promise<void> => {
     await api(resourcePath(resource), { method: 'DELETE' });

@@ -15,18 +15,25 @@ import { RecentEvents } from '../trace/trace-page.js';
 import { Icon } from '../ui/icon.js';
 import { Card, PageHeader, Tabs, TypeMark } from '../ui/layout.js';
 import { Alert, Await } from '../ui/states.js';
-import { DeleteDialog, MoveDialog, PurgeDialog } from './action-dialogs.js';
+import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog } from './action-dialogs.js';
 import { Details } from './details.js';
 import { CreateDialog, EditDialog } from './form-dialogs.js';
 import { listOf } from './lists.js';
 
 const ACTIONS = [
+  { action: 'pause', title: 'Pause', Dialog: PauseDialog },
+  { action: 'resume', title: 'Resume', Dialog: PauseDialog },
   { action: 'update', title: 'Edit', Dialog: EditDialog },
   { action: 'move', title: 'Move', Dialog: MoveDialog },
   { action: 'reset-offsets', title: 'Reset offsets', Dialog: ResetDialog },
   { action: 'purge', title: 'Purge', Dialog: PurgeDialog },
   { action: 'delete', title: 'Delete', Dialog: DeleteDialog },
 ];
+
+function actionsOf({ kind, actions, stats, definition }: ResourceDetail): readonly string[] {
+  if (kind === 'route') return [...actions, definition['paused'] === true ? 'resume' : 'pause'];
+  return stats.ready === undefined ? actions : [...actions, 'move'];
+}
 
 export function ResourcePage(props: {
   readonly kind: Kind;
@@ -62,7 +69,7 @@ export function ResourcePage(props: {
   return (
     <Await of={loaded}>
       {(resource) => {
-        const actions = [...resource.actions, ...(resource.stats.ready === undefined ? [] : ['move'])];
+        const actions = actionsOf(resource);
         return (
           <>
             <PageHeader above={above} title={nameOf(resource)}>
