@@ -224,6 +224,10 @@ function checkEnds(
     tapOf(parts, source.kind) === undefined
   )
     throw invalid(`Cannot route from ${labelOf(source)}: its messages cannot be read or copied.`);
+  const { start = 'new' } = definition;
+  const canStart = isReadDirectly(parts, source) && (source.usesLog || start === 'first');
+  if (start !== 'new' && !canStart)
+    throw invalid(`Cannot start at '${start}': ${labelOf(source)} is not a log. Remove \`start\`.`);
   if (source.role !== 'queue') return;
   for (const { key, value } of broker.registry.list<RouteRecord>(ROUTE_KIND)) {
     const other = replaced.includes(key) ? undefined : findEnd(parts, sourceName(value.definition));

@@ -2,12 +2,19 @@
 import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.js';
 import { ADDED } from '../../connectors/kit/portable/additions.js';
-import { NO_BODY, type Attribute, type PortableMessage } from '../../connectors/kit/portable/message.js';
+import {
+  attributeTags,
+  NO_BODY,
+  type Attribute,
+  type PortableMessage,
+} from '../../connectors/kit/portable/message.js';
 import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
 import { attributeList } from './note.js';
 
 /** Stands for an empty body. */
 const EMPTY = '=';
+/** A text that is too long for one attribute is cut into parts of the size that Pub/Sub allows. */
+const PART_CHARS = 1_024;
 
 const encodedShape = v.object({
   body: v.optional(v.literal('base64')),
@@ -36,17 +43,33 @@ export function encodeRefused(content: Content, writer: PortableWriter): Content
   const value = json.replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
   return {
     body: isBodyRefused ? Buffer.from(Buffer.from(body).toString('base64') || EMPTY) : content.body,
-    attributes: [...kept, { name: ADDED.encoded, value }],
+    attributes: [...kept, ...partsOf(value, writer)],
   };
+}
+
+function partsOf(value: string, writer: PortableWriter): readonly Attribute[] {
+  const whole = { name: ADDED.encoded, value };
+  if (writer.takesAttribute?.(whole) !== false) return [whole];
+  return Array.from({ length: Math.ceil(value.length / PART_CHARS) }, (_, i) => ({
+    name: partName(i),
+    value: value.slice(i * PART_CHARS, (i + 1) * PART_CHARS),
+  }));
+}
+
+function partName(index: number): string {
+  return index === 0 ? ADDED.encoded : `${ADDED.encoded}-${index + 1}`;
 }
 
 /** The reverse of `encodeRefused`. Content that it did not make stays as it is. */
 export function decodeRefused(content: Content): Content {
-  const marker = content.attributes.find(({ name }) => name === ADDED.encoded);
-  const read = marker && v.safeParse(encodedShape, tryParseJson(marker.value));
-  if (read?.success !== true) return content;
+  const tags = attributeTags(content.attributes);
+  if (!tags.has(ADDED.encoded)) return content;
+  const parts = new Set<string>();
+  while (tags.has(partName(parts.size))) parts.add(partName(parts.size));
+  const read = v.safeParse(encodedShape, tryParseJson(Array.from(parts, (name) => tags.get(name)).join('')));
+  if (!read.success) return content;
   const attributes = [
-    ...content.attributes.filter((one) => one !== marker),
+    ...content.attributes.filter(({ name }) => !parts.has(name)),
     ...(read.output.attributes ?? []),
   ];
   if (read.output.body === undefined) return { body: content.body, attributes };

@@ -32,29 +32,28 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
   const hops = taken.hops + 1;
   const own = given.own?.protocol === writer.protocol ? given.own : undefined;
   const required = given.attributes.filter(({ isOptional }) => isOptional !== true);
-  const plain = {
-    body: given.body,
-    attributes: own ? required : crossing(required, definition.keepTypes === true),
-  };
-  const { body, attributes } = definition.encode === true ? encodeRefused(plain, writer) : plain;
+  const attributes = own ? required : crossing(required, definition.keepTypes === true);
+  const encodes = definition.encode === true;
   const { attributesMax = Infinity } = writer;
   // Once the sender's attributes exceed the limit, further ones cost no receiver.
-  const max = attributes.length > attributesMax ? Infinity : attributesMax;
-  const additions = new Additions(writer, attributes, isBare ? 0 : max);
+  const max = encodes || attributes.length > attributesMax ? Infinity : attributesMax;
+  const rules = encodes ? { ...writer, takesAttribute: () => true } : writer;
+  const additions = new Additions(rules, attributes, isBare ? 0 : max);
   const { omitted } = additions;
-  if (plain.attributes.length < required.length) omitted.push('repeated attributes');
+  if (attributes.length < required.length) omitted.push('repeated attributes');
   const key = definition.key
     ? Buffer.from(fillKey(definition.key, given.key))
     : (given.key ?? (writer.needsKey === true ? Buffer.from(definition.name) : undefined));
   const showsKey = key === undefined || additions.addKey(key);
-  if (showsHops) additions.add(ADDED.hops, String(hops));
+  // The note has the hops, so they are no reason to encode.
+  if (showsHops && additions.attributes.length !== attributesMax) additions.add(ADDED.hops, String(hops));
   for (const { name, value, isOptional } of given.attributes)
     if (isOptional === true && !additions.add(name, value)) omitted.push(name);
   const properties: Partial<Record<PropertyName, string>> = {};
   // A new key chooses the partition again, as it does for a topic with another number of partitions.
   const partition = definition.key && given.partition ? ([0, 0] as const) : given.partition;
   const message = {
-    body,
+    body: given.body,
     key,
     attributes: additions.attributes,
     properties,
@@ -68,8 +67,8 @@ export function fit({ definition, writer, showsHops }: Fitting, taken: Taken, is
     if ((!isBare || own) && writer.holds?.(name, value, message) === true) properties[name] = value;
     else additions.addProperty(name, value);
   }
-  const noted = body === given.body ? message : { ...message, body: given.body };
-  return { message, omitted, note: writeNote(noted, { hops, seen }, showsKey ? 'nothing' : 'key') };
+  const note = writeNote(message, { hops, seen }, showsKey ? 'nothing' : 'key');
+  return { message: encodes ? { ...message, ...encodeRefused(message, writer) } : message, omitted, note };
 }
 
 /** In another protocol, the last value of a name counts. */

@@ -126,7 +126,7 @@ export class Planner {
       given.seen.length === 0
         ? given
         : { ...given, seen: isNew || place === '' ? [] : [...given.seen, place] };
-    if (!isNew && given.seen.includes(place))
+    if (!isNew && this.#isEcho(given.seen, place))
       return filtered(taken, `${this.#label} would echo it to '${resource.channel}', where it came from`);
     // What the route has added must not cost the message.
     const retryBare = (caught: unknown): Step | Promise<Step> => {
@@ -139,6 +139,13 @@ export class Planner {
     } catch (caught) {
       return retryBare(caught);
     }
+  }
+
+  /** A name with both dots and slashes comes back from `{key-dots}` and `{key-slashes}` with only one of them. */
+  #isEcho(seen: readonly string[], place: string): boolean {
+    if (!this.#record.definition.to.includes('{key-')) return seen.includes(place);
+    const dotted = place.replaceAll('/', '.');
+    return seen.at(-1) === place || seen.slice(0, -1).some((one) => one.replaceAll('/', '.') === dotted);
   }
 
   #prepare(taken: Taken, target: OpenTarget, resource: Resource, isBare: boolean): Step | Promise<Step> {

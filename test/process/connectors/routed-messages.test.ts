@@ -6,6 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { featuresInUse } from '../../../src/core/ports/store-features.js';
+import { runCli } from '../../support/broker/cli.js';
 import { urlOf } from '../../support/broker/server.js';
 import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -269,6 +270,17 @@ describe('a routed message keeps', () => {
     expect(await metrics()).toContain('polymq_route_omitted_total{route="r0",field="correlation-id"} 1');
   });
 
+  it.each(['sqs.q', 'sns.t', 'gcp.topic', 'mqtt.t'])('all that %s refuses, with encode', async (between) => {
+    await chain(['amqp.default.in', between, 'amqp.default.out'], { encode: true });
+    const headers = { ...numbered(9), 'ce:long': 'é'.repeat(1000) };
+    const properties = { ...PROPERTIES, type: 'two\nlines', headers };
+    const content = Buffer.of(0x1f, 0x8b, 0);
+    const channel = await amqp();
+    channel.sendToQueue('in', content, properties);
+    await poll(() => bodies('amqp.default.out')).toHaveLength(1);
+    expect(await channel.get('out')).toMatchObject({ content, properties });
+  });
+
   it('the keys, tombstones, headers, times and partitions of records, through SQS and AMQP', async () => {
     await chain(['kafka.in', 'sqs.a', 'amqp.default.b', 'kafka.out'], { encode: true });
     const kafka = new Kafka({ brokers: [hostOf('kafka')], logLevel: logLevel.NOTHING });
@@ -349,7 +361,10 @@ describe('a route', () => {
     await publish('kafka.t', 'old');
     await api().create('route', { name: 'r', from: 'kafka.t', to: 'out', start: 'first' });
     await poll(() => api().get('route', 'r')).toMatchObject({ waiting: "Its target 'out' does not exist." });
+    const list = async () => (await runCli(broker, ['resources', 'list', '--api', urlOf(broker, 'api')])).out;
+    expect(await list()).toContain("blocked: Its target 'out'");
     await api().call('PATCH', pathOf('route', 'r'), { paused: true });
+    expect(await list()).toContain('paused');
     await create('out');
     await poll(() => api().get('route', 'r')).toMatchObject({
       stats: { backlog: 1 },
@@ -365,6 +380,13 @@ describe('a route', () => {
     expect(featuresInUse(broker.broker.registry)).toEqual([]);
     await api().call('PATCH', pathOf('route', 'r'), { paused: true });
     expect(featuresInUse(broker.broker.registry)).toEqual(['route-options']);
+  });
+
+  it('refuses a start that its source cannot have', async () => {
+    await create('sns.t');
+    await expect(api().create('route', { from: 'sns.t', to: 'b', start: 'first' })).rejects.toThrow(
+      'not a log',
+    );
   });
 
   it('filters bodies by an event pattern', async () => {
@@ -395,10 +417,10 @@ describe('a route', () => {
     await api().create('amqp-exchange', { name: 'x', type: 'topic' });
     await chain(['mqtt.d/#', 'out']);
     await create('amqp.default.q');
-    await api().create('amqp-binding', { source: 'x', destination: 'q', routingKey: 'd.*' });
+    await api().create('amqp-binding', { source: 'x', destination: 'q', routingKey: 'd.#' });
     await api().create('route', { name: 'up', from: 'mqtt.d/#', to: 'amqp.default.x', key: '{key-dots}' });
     await api().create('route', { name: 'down', from: 'amqp.default.x', to: 'mqtt.{key-slashes}' });
-    await publish('mqtt.d/1', 'up');
+    await publish('mqtt.d/v1.2', 'up');
     await poll(metrics).toContain('{route="down",outcome="filtered"} 1');
     const channel = await amqp();
     channel.publish('x', '#', Buffer.from('no topic'));

@@ -102,7 +102,14 @@ export function printList(
         heading: name === 'events' ? 'STORED' : name.toUpperCase(),
         value: (row: (typeof resources)[number]) => row.stats[name] ?? '',
       })),
+    ...(resources.some(stateOf) ? [{ heading: 'STATE', value: stateOf }] : []),
   ]);
+}
+
+/** Empty unless it is a route or shovel that does not run. */
+function stateOf({ definition, waiting }: v.InferOutput<typeof summary>): string {
+  if (isTable(definition) && definition['paused'] === true) return 'paused';
+  return typeof waiting === 'string' ? `blocked: ${waiting}` : '';
 }
 
 export function printHistory(terminal: Terminal, command: Command, points: readonly Stats[]): void {
