@@ -42,6 +42,8 @@ export type Store = (source: Pick<SendOptions, 'acks' | 'transfer'>) => Promise<
 export interface RouteBatch {
   /** In the order of the source. */
   readonly messages: readonly Taken[];
+  /** The messages whose own topic the route's owner may not read. Throws if the owner has lost its right to the whole source. */
+  forbidden?(): ReadonlySet<Taken>;
   /** Finishes the next messages, one for each result, in the journal entry that `store` writes. */
   finish(results: readonly Result[], store: Store): Promise<readonly SendOutcome[]>;
   /** Ends the batch. The unfinished messages come again in the same order, also if this rejects. */

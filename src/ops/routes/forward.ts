@@ -6,6 +6,8 @@ import type { RouteParts } from './parts.js';
 import { Planner, type Step } from './planner.js';
 import type { RouteRecord } from './records.js';
 
+const FORBIDDEN: Result = { event: 'filtered', reason: "the route's owner may not read its topic" };
+
 export interface RouteCounts {
   /** How many messages have had each result. */
   readonly results: Record<Result['event'], number>;
@@ -29,7 +31,7 @@ export class Forwarder {
 
   /** Finishes the messages in order. Rejects at the first one that must be tried again. */
   async forward(batch: RouteBatch, target: OpenTarget): Promise<void> {
-    const { steps, obstacle } = await this.#planner.plan(batch.messages, target);
+    const { steps, obstacle } = await this.#plan(batch, target);
     while (steps.length > 0) {
       const first = steps[0] as Step;
       const entry = new Entry();
@@ -51,6 +53,24 @@ export class Forwarder {
       }
     }
     if (obstacle !== undefined) throw obstacle;
+  }
+
+  /** The planner never sees a forbidden message, so it cannot become a dead letter either. */
+  async #plan(batch: RouteBatch, target: OpenTarget): ReturnType<Planner['plan']> {
+    const { messages } = batch;
+    const forbidden = batch.forbidden?.();
+    if (forbidden === undefined || forbidden.size === 0) return this.#planner.plan(messages, target);
+    const plan = await this.#planner.plan(
+      messages.filter((one) => !forbidden.has(one)),
+      target,
+    );
+    const steps: Step[] = [];
+    for (const taken of messages) {
+      const step = forbidden.has(taken) ? { taken, result: FORBIDDEN } : plan.steps.shift();
+      if (step === undefined) break;
+      steps.push(step);
+    }
+    return { ...plan, steps };
   }
 
   #fill(entry: Entry, steps: readonly Step[]): void {

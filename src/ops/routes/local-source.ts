@@ -2,20 +2,22 @@ import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { RouteBatch, RouteSource } from './ends.js';
+import type { RouteBatch, RouteSource, Taken } from './ends.js';
 import { LogReader } from './log-reader.js';
 import type { Reading } from './message.js';
-import { findEnd, requireEnd, sourceName } from './names.js';
+import { clientOf, findEnd, requireEnd, requirementOf, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { QueueReader } from './queue-reader.js';
 import { routeLabel, type RouteRecord } from './records.js';
 import { followTaps, tapOf, type Tapped } from './taps.js';
 import { readPlain } from '../../connectors/kit/portable/message.js';
+import type { Tap } from '../../connectors/kit/resources/route-ends.js';
 
 /** What a route reads at the moment. */
 interface Plan extends Omit<Reading, 'parts'> {
   /** One queue, or the logs. */
   readonly channels: readonly ChannelName[];
+  readonly tap: Tap | undefined;
 }
 
 /** Whether a route can read the resource without a tap. A topic that stores its messages only for its subscriptions needs one. */
@@ -33,6 +35,8 @@ export class LocalSource implements RouteSource {
   readonly #record: RouteRecord;
   readonly #rivalOf: (queue: Resource) => string | undefined;
   #plan: Plan | undefined;
+  /** The queue of its tap, which also fills while the route may not read it. */
+  #copies: ChannelName | undefined;
   #reader: { readonly plan: Plan; readonly source: RouteSource } | undefined;
   /** Ends the running `take`. It is set from the start of a `take` until its batch is released. */
   #taking: AbortController | undefined;
@@ -49,7 +53,7 @@ export class LocalSource implements RouteSource {
 
   /** The queue or logs whose counts `backlog` reads. */
   get channels(): readonly ChannelName[] {
-    return this.#plan?.channels ?? [];
+    return this.#plan?.channels ?? (this.#copies === undefined ? [] : [this.#copies]);
   }
 
   get readsLog(): boolean {
@@ -90,7 +94,8 @@ export class LocalSource implements RouteSource {
   }
 
   backlog(): number {
-    return this.#reader?.source.backlog() ?? 0;
+    if (this.#reader !== undefined) return this.#reader.source.backlog();
+    return this.#copies === undefined ? 0 : (this.#parts.broker.queueStats(this.#copies)?.ready ?? 0);
   }
 
   async close(isRemoved: boolean): Promise<void> {
@@ -102,8 +107,31 @@ export class LocalSource implements RouteSource {
   #tracked(batch: RouteBatch): RouteBatch {
     return {
       ...batch,
+      ...(this.#record.owner !== undefined && { forbidden: () => this.#forbiddenAmong(batch.messages) }),
       release: () => batch.release().finally(() => (this.#taking = undefined)),
     };
+  }
+
+  /** Rights may have changed since the last `follow`, and since the messages were copied. */
+  #forbiddenAmong(messages: readonly Taken[]): ReadonlySet<Taken> {
+    const client = clientOf(this.#parts, this.#record);
+    if (this.resource !== undefined && !client.may(requirementOf(this.resource, 'read')))
+      requireEnd(this.#parts, this.#record, sourceName(this.#record.definition));
+    const tap = this.#reader?.plan.tap;
+    return new Set(
+      messages.filter(({ stored }) => {
+        const channel = tap?.topicOf?.(stored.message);
+        return channel !== undefined && !client.may({ kind: 'queue', access: 'read', channel });
+      }),
+    );
+  }
+
+  #problemWithTopics({ tap, resource }: Plan): BrokerError | undefined {
+    if (tap?.skipsAll?.(resource.channel) !== true) return undefined;
+    return new BrokerError(
+      'forbidden',
+      `Its owner ${this.#record.owner ?? ''} may read its filter, but not the topics that match it, so their messages are skipped.`,
+    );
   }
 
   async #follow(): Promise<void> {
@@ -116,7 +144,8 @@ export class LocalSource implements RouteSource {
     // The copies that a deleted source has left in its tap are still delivered.
     const resource = source === undefined || problem === undefined ? (tapped?.queue ?? direct) : undefined;
     const plan = resource && (await this.#planOf(resource, tapped));
-    this.problem = problem;
+    this.#copies = tapped?.queue.channel;
+    this.problem = problem ?? (plan && this.#problemWithTopics(plan));
     if (plan?.channels.join() === this.#plan?.channels.join() && resource?.kind === this.#plan?.resource.kind)
       return;
     this.#plan = plan;
@@ -131,6 +160,7 @@ export class LocalSource implements RouteSource {
       resource,
       read: (await collection.routeEnd?.reader?.()) ?? readPlain,
       topic: source?.role === 'queue' ? undefined : source,
+      tap: tapped && collection.routeEnd?.tap,
       endedAt: tapped?.endedAt,
       channels: channelsOf(resource),
     };

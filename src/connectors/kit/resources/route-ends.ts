@@ -29,7 +29,7 @@ export interface RouteEnd {
   readonly writer?: (request: WriterRequest) => Promise<PortableWriter>;
 }
 
-/** Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader, and checks no access. */
+/** Copies the messages of a topic, exchange or filter into a durable queue. It is used on the controller's leader. The route checks the access. */
 export interface Tap {
   /** The registry kinds whose changes can create or delete a source. */
   readonly registryKinds: readonly string[];
@@ -41,6 +41,10 @@ export interface Tap {
   isOpen(key: TapKey): boolean;
   /** Removes all that `open` has created, also if the source is gone or `open` was interrupted. Idempotent. */
   close(key: TapKey): Promise<void>;
+  /** For a filter, whose topics have rights of their own: the name of a copy's topic in access rules. */
+  topicOf?(copy: StoredMessage): ChannelName | undefined;
+  /** Whether messages match the filter, but none reaches the queue because the owner may not read their topics. */
+  skipsAll?(queue: ChannelName): boolean;
 }
 
 export interface TapKey {

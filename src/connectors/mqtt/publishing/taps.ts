@@ -3,12 +3,54 @@ import type { Tap, TapKey } from '../../kit/resources/route-ends.js';
 import type { Parts } from '../parts.js';
 import { requireUsableFilter } from '../sessions/subscriptions.js';
 import { recordsWith } from '../store/queues.js';
-import { PREFIX, QUEUE_KIND, TAP_PREFIX, tapChannel } from '../topics/names.js';
-import { copyingAll, type Subscription } from './subscriber.js';
+import { PREFIX, QUEUE_KIND, TAP_PREFIX, tapChannel, topicChannel } from '../topics/names.js';
+import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
+import type { StoredMessage } from '../../../core/message.js';
+import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
 
 interface TapRecord {
   readonly filter: string;
   readonly owner: string | undefined;
+}
+
+type MayRead = (user: string | undefined) => boolean;
+
+/** A tap's queue, with the rights of the route's owner. */
+class TapSubscriber implements Subscriber {
+  readonly channel: ChannelName;
+  readonly #owner: string | undefined;
+  readonly #mayReadFilter: MayRead;
+  /** The checks for the topics of the last message that was copied, and of the last that was skipped. */
+  #copied: MayRead | undefined;
+  #skipped: MayRead | undefined;
+
+  constructor(channel: ChannelName, owner: string | undefined, mayReadFilter: MayRead) {
+    this.channel = channel;
+    this.#owner = owner;
+    this.#mayReadFilter = mayReadFilter;
+  }
+
+  get skipsAll(): boolean {
+    return this.#skipped?.(this.#owner) === false && this.#copied?.(this.#owner) !== true;
+  }
+
+  queues(): boolean {
+    return true;
+  }
+
+  expiresInQueue(): boolean {
+    return false;
+  }
+
+  /** While the owner may not read the filter, the route waits, so every message is kept. The route checks each topic when it resumes. */
+  mayRead(may: MayRead): boolean {
+    if (may(this.#owner)) {
+      this.#copied = may;
+      return true;
+    }
+    this.#skipped = may;
+    return !this.#mayReadFilter(this.#owner);
+  }
 }
 
 /** The queues into which routes have a filter's messages copied. They follow the registry, and their messages do not expire. */
@@ -52,16 +94,26 @@ export class Taps implements Tap {
     return queues.inTurn(tapChannel(name), () => queues.remove(tapChannel(name)));
   }
 
+  topicOf({ origin, body }: StoredMessage): ChannelName | undefined {
+    return origin?.protocol === ORIGIN_PROTOCOL
+      ? topicChannel(readOrigin(origin.bytes, body).topic)
+      : undefined;
+  }
+
+  skipsAll(queue: ChannelName): boolean {
+    const subscriber = this.#active.get(queue)?.subscriber;
+    return subscriber instanceof TapSubscriber && subscriber.skipsAll;
+  }
+
   #follow(channel: ChannelName, record: TapRecord | undefined): void {
-    const { tree } = this.#parts;
+    const { tree, context } = this.#parts;
     const before = this.#active.get(channel);
     if (before !== undefined) tree.delete(before.filter, before.subscriber);
     this.#active.delete(channel);
     if (record === undefined) return;
-    const subscription = copyingAll(
-      { channel, queues: () => true, expiresInQueue: () => false, mayRead: (may) => may(record.owner) },
-      record.filter,
-    );
+    const needed = { kind: 'queue', access: 'read', channel: topicChannel(record.filter) } as const;
+    const mayReadFilter: MayRead = (user) => user === undefined || context.clients.clientOf(user).may(needed);
+    const subscription = copyingAll(new TapSubscriber(channel, record.owner, mayReadFilter), record.filter);
     this.#active.set(channel, subscription);
     tree.set(record.filter, subscription.subscriber, subscription);
   }
