@@ -10,6 +10,14 @@ import { hasTls } from '../../ops/security/tls-settings.js';
 import type { IssuedSecret } from '../../ops/security/users/verifier.js';
 import type { Config } from '../settings.js';
 import { enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
+import type { ListenerDescription } from '../../connectors/kit/descriptor.js';
+import { ACCESSES, type Access } from '../../core/access/resource.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Rights } from '../../ops/config/users.js';
+
+const TRUST =
+  "Clients must trust the certificate's authority, which is ca.pem after `polymq secure`. Give its path in NODE_EXTRA_CA_CERTS, " +
+  'AWS_CA_BUNDLE, GRPC_DEFAULT_SSL_ROOTS_FILE_PATH (Pub/Sub, native gRPC) or ssl.ca.location (Kafka).';
 
 /** What the enabled connectors' descriptors say about logins: their own lists, the ports that those guard, and what clients need. */
 export class ConnectorCredentials implements CredentialLists {
@@ -27,6 +35,8 @@ export class ConnectorCredentials implements CredentialLists {
     this.#registry = registry;
     this.#addresses = addresses;
     this.#enabled = enabledConnectors(config);
+    for (const user of config.authentication.users)
+      this.checkRights(user, `'${user.name}' in AUTHENTICATION_USERS`);
     for (const { login } of this.#enabled)
       for (const { name } of login?.listed(config) ?? [])
         this.listed.set(name, [...(this.listed.get(name) ?? []), ...(login?.channels ?? [])]);
@@ -59,6 +69,25 @@ export class ConnectorCredentials implements CredentialLists {
     );
   }
 
+  expressionOf(pattern: string, access: Access): string | undefined {
+    return this.#enabled.flatMap(({ rights }) => rights?.expressionOf?.(pattern, access) ?? [])[0];
+  }
+
+  /** Refuses a pattern that would never match, and names the right spelling. */
+  checkRights(given: Rights, user: string): void {
+    for (const pattern of ACCESSES.flatMap((access) => given[access] ?? [])) {
+      const correct = this.#enabled.reduce(
+        (text, { rights }) => rights?.correct(text, this.#config) ?? text,
+        pattern,
+      );
+      if (correct !== pattern)
+        throw new BrokerError(
+          'invalid-argument',
+          `The right '${pattern}' of the user ${user} does not name a channel. Write '${correct}'.`,
+        );
+    }
+  }
+
   /** The bound ports that ask for no login. Empty if no port asks for one, because nobody then believes that the broker is guarded. */
   openPorts(): readonly { readonly listener: string; readonly port: number }[] {
     const config = this.#config;
@@ -87,17 +116,25 @@ export class ConnectorCredentials implements CredentialLists {
     const listeners = this.#enabled.flatMap((one) => listenersOf(one, this.#config));
     const urlOf = (listener: string): string | undefined => {
       const port = this.#addresses.find(({ name }) => name === listener)?.port;
-      const plain = listeners.find(({ name }) => name === listener)?.scheme ?? '';
-      const scheme = plain === 'http' && hasTls(this.#config.security) ? 'https' : plain;
+      const { scheme: plain = '', tls } = listeners.find(({ name }) => name === listener) ?? {};
+      const scheme =
+        /^(http|amqp)$/.test(plain) && tls !== 'never' && hasTls(this.#config.security) ? `${plain}s` : plain;
       return port === undefined ? undefined : `${scheme === '' ? '' : `${scheme}://`}${host}:${port}`;
     };
     const settings: Record<string, string> = {};
-    for (const { login, protocols } of this.#enabled) {
-      const own = login?.clientSettings(secret, urlOf) ?? {
-        [protocols[0].title]: `Authorization: Bearer ${secret.token}`,
-      };
+    const withToken = ({ name, title, scheme }: ListenerDescription): [string, string | undefined] => [
+      title,
+      scheme.startsWith('amqp')
+        ? urlOf(name)?.replace('//', `//${encodeURIComponent(secret.name)}:${secret.password}@`)
+        : urlOf(name)?.concat(` Authorization: Bearer ${secret.token}`),
+    ];
+    for (const one of this.#enabled) {
+      const own =
+        one.login?.clientSettings(secret, urlOf) ??
+        Object.fromEntries(listenersOf(one, this.#config).map(withToken));
       for (const [label, value] of Object.entries(own)) if (value !== undefined) settings[label] = value;
     }
+    if (hasTls(this.#config.security)) settings['TLS'] = TRUST;
     return settings;
   }
 

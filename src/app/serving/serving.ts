@@ -328,6 +328,7 @@ export class Serving {
       broker: this.#serves().broker,
       guardsMetrics: this.#parts.config.authentication.metrics,
       openPorts: () => this.#credentials.openPorts(),
+      checkRights: (rights, user) => this.#credentials.checkRights(rights, `'${user}'`),
       clientSettings: (secret, host) => this.#credentials.clientSettings(secret, host),
     };
   }

@@ -6,6 +6,7 @@ import { describeDialect } from './amqp10/descriptor.js';
 import { DELAYS_SUFFIX, amqpConfigSchema, withInitialUser } from './config.js';
 import { HEADER_TYPES } from './mapping/header-types.js';
 import { stompConfigSchema, stompListeners } from './stomp/config.js';
+import { encodePattern } from '../kit/access/right-patterns.js';
 
 const settings = v.object({
   connectors: v.object({ amqp: replacing(amqpConfigSchema, 'rabbitmq'), stomp: stompConfigSchema }),
@@ -158,6 +159,18 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       AMQP: (urlOf('amqps') ?? urlOf('amqp'))?.replace('//', `//${encodeURIComponent(name)}:${password}@`),
       STOMP: (urlOf('stomp-tls') ?? urlOf('stomp'))?.concat(` login=${name} passcode=${password}`),
     }),
+  },
+  rights: {
+    correct(pattern, { connectors: { amqp } }) {
+      // The virtual host is written as `/`, or is missing, as in an address of STOMP or AMQP 1.0.
+      const named = pattern.replace(
+        /^amqp\.(?:\/|%2[Ff])\.|^(?:amqp\.|stomp\.)?\/(?:amq\/)?(?:queue|exchange)s?\/|^amqp\.(?=[^.*]+$)/,
+        `amqp.${amqp.defaultVhost}.`,
+      );
+      return amqp.strictNames || !named.startsWith('amqp.')
+        ? named
+        : encodePattern(named).replaceAll(':', '%3A');
+    },
   },
   clientExample: {
     tool: 'amqp-tools',

@@ -169,6 +169,18 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       AWS: `AWS_ACCESS_KEY_ID=${name} AWS_SECRET_ACCESS_KEY=${signingKey} AWS_ENDPOINT_URL=${urlOf('aws') ?? ''}`,
     }),
   },
+  rights: {
+    correct: (pattern) =>
+      pattern
+        .replace(/^(?:s[qn]s\.)?arn:[^:]*:(sqs|sns):[^:]*:[^:]*:/, '$1.')
+        .replace(/^(?:eventbridge\.)?arn:[^:]*:events:[^:]*:[^:]*:event-bus\//, 'eventbridge.')
+        .replace(
+          /^(?:eventbridge\.)?arn:[^:]*:events:[^:]*:[^:]*:(api-destination|connection)\/([^/]+).*/,
+          'eventbridge.~$1.$2',
+        )
+        .replace(/^(?:scheduler\.)?arn:[^:]*:scheduler:[^:]*:[^:]*:schedule-group\//, 'scheduler.')
+        .replace(/^(?:sqs\.)?https?:\/\/[^/]+\/\d{12}\//, 'sqs.'),
+  },
   clientExample: {
     tool: 'the AWS CLI',
     listener: 'aws',

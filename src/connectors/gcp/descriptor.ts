@@ -75,6 +75,13 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
     endpoints: { 'Pub/Sub': urlOf('gcp', '') },
     variables: { PUBSUB_EMULATOR_HOST: urlOf('gcp', '') },
   }),
+  rights: {
+    correct: (pattern) =>
+      pattern.replace(
+        /^(?:gcp\.(?:\w+\.)?|pubsub\.)?projects\/[^/]+\/(?:topic|(sub)scription|(snapshot|schema))s\//,
+        (_, sub?: string, other?: string) => `${['gcp', sub ?? other ?? []].flat().join('.')}.`,
+      ),
+  },
   clientExample: {
     tool: "Pub/Sub's REST API",
     listener: 'gcp',

@@ -2,6 +2,7 @@ import type { ConnectorDescriptor } from '../kit/descriptor.js';
 import { settings } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
+import { encodePattern } from '../kit/access/right-patterns.js';
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
 
@@ -94,6 +95,10 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
         `bootstrap.servers=${urlOf('kafka-tls') ?? urlOf('kafka') ?? ''} security.protocol=${urlOf('kafka-tls') === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} ` +
         `sasl.mechanism=SCRAM-SHA-512 sasl.username=${name} sasl.password=${password} group.id=${name}`,
     }),
+  },
+  rights: {
+    correct: (pattern) =>
+      pattern.startsWith('kafka.~') ? encodePattern(pattern) : pattern.replace(/^kafka\..+\.$/, '$&~0'),
   },
   clientExample: {
     tool: 'kcat',

@@ -18,6 +18,7 @@ import type { BridgePlan, InboxReader } from './topic-bridge.js';
 import type { ListedUser } from './access/secrets.js';
 import type { Log } from '../../base/log.js';
 import type { OwnBroker } from '../../core/own-broker.js';
+import type { RightSpellings } from './access/right-patterns.js';
 
 /** A connector's part of the configuration, from the root: usually one group under `connectors`. */
 export type SettingsSchema = v.ObjectSchema<v.ObjectEntries, undefined>;
@@ -63,6 +64,7 @@ export interface ConnectorDescriptor<
   readonly recommended?: Readonly<Record<string, unknown>>;
   /** Absent: its clients send a bearer token. */
   readonly login?: LoginDescription<Settings>;
+  readonly rights?: RightSpellings<Settings>;
   /** Variables that keep its clients from looking for a cloud. The test kit gives them even when the connector is disabled. */
   readonly testVariables?: Environment;
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */

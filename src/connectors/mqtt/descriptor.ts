@@ -2,6 +2,7 @@ import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { DEFAULT_PORTS, settings } from './config.js';
 import { INBOX_CHANNEL, PREFIX, QUEUE_KIND } from './topics/names.js';
+import { rights } from './topics/rights.js';
 
 const SEND_PROPERTIES = [
   { name: 'qos', label: 'QoS', help: '0, 1 or 2. The default is 1.' },
@@ -108,6 +109,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       MQTT: (urlOf('mqtts') ?? urlOf('mqtt'))?.replace('//', `//${encodeURIComponent(name)}:${password}@`),
     }),
   },
+  rights,
   clientExample: {
     tool: "Mosquitto's clients",
     listener: 'mqtt',

@@ -109,6 +109,8 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
       'KubeMQ AMQP 1.0': urlOf(AMQP10_LISTENER, 'amqp'),
     },
   }),
+  // An AMQP exchange may have `>` in its name.
+  rights: { correct: (pattern) => pattern.replace(/^(?!amqp\.|mqtt\.)(.*\.)?>$/, '$1*') },
   clientExample: {
     tool: 'the native REST API',
     listener: 'native-rest',

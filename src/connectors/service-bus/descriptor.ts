@@ -2,6 +2,7 @@ import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import { DEFAULT_PORT, settings } from './config.js';
 import { ENTITY_KIND, keyOfChannel, PREFIX } from './entities/names.js';
 import { PROTOCOL } from './presentation.js';
+import { wildcardExpression } from '../kit/access/right-patterns.js';
 
 /** The key of the emulator's connection string. It is accepted while no keys are configured, like any other. */
 const EMULATOR_KEY = { name: 'RootManageSharedAccessKey', key: 'SAS_KEY_VALUE' };
@@ -91,6 +92,15 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
     clientSettings: ({ name, signingKey }, urlOf) => ({
       'Service Bus': connectionString(urlOf('service-bus'), { name, key: signingKey }),
     }),
+  },
+  rights: {
+    // As in Azure, paths ignore case, and the right to receive covers an entity's dead letters.
+    expressionOf(pattern, access) {
+      if (!pattern.startsWith(PREFIX)) return undefined;
+      const deadLetters = access === 'read' ? '(?:(?:/\\$transfer)?/\\$deadletterqueue)?' : '';
+      return wildcardExpression(pattern.toLowerCase()) + deadLetters;
+    },
+    correct: (pattern) => pattern.replace(/^(?:servicebus\.)?sb:\/\/[^/]+\/|^servicebus\.\//, PREFIX),
   },
   clientExample: {
     tool: "Azure's SDK for JavaScript",

@@ -6,6 +6,7 @@ import { grantBit } from './policy.js';
 import {
   ACCESSES,
   AccessDenied,
+  ANY_ACCESS,
   RESOURCE_KINDS,
   type Access,
   type Origin,
@@ -38,7 +39,9 @@ export interface Client {
   /** Tells the audit log that the client has changed a resource. `broker` reports its own changes. Never pass a secret. */
   noteChange(action: string, resource: string): void;
   /** Counts and audits a refusal that a connector has decided without `require`. */
-  noteRefusal(requirement: Requirement): void;
+  noteRefusal(requirement: Requirement, action?: string): void;
+  /** The same client without `noteChange`, for the steps of a change that the caller reports as a whole. */
+  withoutChangeNotes(): Client;
 }
 
 /** Hears what clients were refused, and what they have changed. */
@@ -103,6 +106,7 @@ export class OpenGate implements Gatekeeper {
       reaches: () => true,
       noteRefusal: () => undefined,
       noteChange: () => undefined,
+      withoutChangeNotes: () => this.clientOf(clientId),
     };
   }
 
@@ -201,6 +205,7 @@ export class GatedClient implements Client {
   readonly #gate: PolicyGate;
   #policy: Policy;
   #grants: ReturnType<Policy['grantsOf']>;
+  #notesChanges = true;
 
   constructor(gate: PolicyGate, clientId: string, origin: Origin | undefined) {
     this.origin = origin;
@@ -230,7 +235,7 @@ export class GatedClient implements Client {
 
   requireSight(kind: ResourceKind, channel: ChannelName): void {
     if (this.sees(kind, channel)) return;
-    throw this.#gate.refused(this, { kind, access: 'read', channel }, 'read or write');
+    throw this.#gate.refused(this, { kind, access: 'read', channel }, ANY_ACCESS);
   }
 
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void {
@@ -241,12 +246,18 @@ export class GatedClient implements Client {
     return this.#gate.policy.grantsOf(this.clientId).reaches(prefix);
   }
 
-  noteRefusal(requirement: Requirement): void {
-    this.#gate.refused(this, requirement);
+  noteRefusal(requirement: Requirement, action?: string): void {
+    this.#gate.refused(this, requirement, action);
   }
 
   noteChange(action: string, resource: string): void {
-    this.#gate.observer?.changed(this, action, resource);
+    if (this.#notesChanges) this.#gate.observer?.changed(this, action, resource);
+  }
+
+  withoutChangeNotes(): Client {
+    const client = new GatedClient(this.#gate, this.clientId, this.origin);
+    client.#notesChanges = false;
+    return client;
   }
 
   /** Rules apply to real channels: an alias grants no rights, a message group has the rights of its queue, and a part of a log those of the whole. */

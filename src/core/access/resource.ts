@@ -9,6 +9,9 @@ export type ResourceKind = (typeof RESOURCE_KINDS)[number];
 export const ACCESSES = ['read', 'write', 'manage'] as const;
 export type Access = (typeof ACCESSES)[number];
 
+/** What a refusal says if any right would have been enough. */
+export const ANY_ACCESS = 'read or write';
+
 /** The registry kind of the broker's users, which no access rule opens. */
 export const USER_KIND = 'polymq.user';
 
@@ -31,13 +34,15 @@ export interface Origin {
 export class AccessDenied extends BrokerError {
   readonly clientId: string;
   readonly requirement: Requirement;
+  readonly action: string;
 
-  /** `action` replaces the requirement's access in the message. */
+  /** `action` replaces the requirement's access in the message and the audit log. */
   constructor(clientId: string, requirement: Requirement, action: string = requirement.access) {
     const { kind, channel } = requirement;
     super('forbidden', `Access denied: ${clientId} may not ${action} ${kind} ${channel}`);
     this.name = 'AccessDenied';
     this.clientId = clientId;
     this.requirement = requirement;
+    this.action = action;
   }
 }

@@ -11,6 +11,7 @@ import { requireAdministrator } from './administrator.js';
 import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import type { Json } from './responses/json.js';
+import type { Rights } from '../config/users.js';
 
 const ENTRIES_PER_ANSWER_MAX = 1000;
 const PUBLIC = { config: { isPublic: true }, bodyLimit: 16 * 1024 };
@@ -22,6 +23,8 @@ export interface SecuritySource {
   /** `AUTHENTICATION_METRICS`. */
   readonly guardsMetrics: boolean;
   openPorts(): Json<'SecurityStatus'>['openPorts'];
+  /** Throws `invalid-argument` for a pattern that would never match. */
+  checkRights(rights: Rights, user: string): void;
   /** What each protocol's client needs to reach the broker at `host`. */
   clientSettings(secret: IssuedSecret, host: string): Record<string, string>;
 }

@@ -58,6 +58,7 @@ export function userRoutes(
   app.post('/api/v1/users', async (request, reply) => {
     const store = await open(request);
     const { name, secret, ...rights } = readBody(newUser, request.body);
+    source.checkRights(rights, name);
     const issued = await store.add(name, rights, secret);
     record(request, `add ${name}${describeRights('+', rights)}`);
     return reply.status(201).send({
@@ -70,6 +71,7 @@ export function userRoutes(
     const store = await open(request);
     const { name } = request.params;
     const { grant, revoke } = readBody(rightsChange, request.body);
+    source.checkRights(grant, name);
     await store.changeRights(name, (rights) => changedRights(rights, grant, revoke));
     record(request, `change ${name}${describeRights('+', grant)}${describeRights('-', revoke)}`);
     return store.describe(name);

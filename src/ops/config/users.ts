@@ -12,7 +12,7 @@ export const userName = textLike(
 
 const pattern = textLike(
   /^[^\s\\]{1,512}$/,
-  'a channel name without spaces or backslashes, in which * matches any text, such as sqs.orders-*',
+  'a channel name without spaces (write %20) or backslashes, in which * matches any text, such as sqs.orders-*',
 );
 const patterns = v.optional(v.pipe(v.array(pattern), v.maxLength(PATTERNS_MAX)));
 

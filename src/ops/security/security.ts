@@ -32,7 +32,12 @@ export interface CredentialLists extends ConnectorRights {
   has(name: string): boolean;
 }
 
-const NO_LISTS: CredentialLists = { listed: new Map(), has: () => false, ownChannels: () => [] };
+const NO_LISTS: CredentialLists = {
+  listed: new Map(),
+  has: () => false,
+  ownChannels: () => [],
+  expressionOf: () => undefined,
+};
 
 export interface SecurityParts {
   readonly lists?: CredentialLists;
@@ -182,9 +187,9 @@ export class Security {
     const fileSetting =
       this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
     this.#gate = new PolicyGate(broker, policy, {
-      refused: ({ message, clientId, requirement: { access, channel } }, origin) => {
+      refused: ({ message, clientId, action, requirement: { channel } }, origin) => {
         this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
-        this.audit.record('denied', clientId, origin, `${access} ${channel}`);
+        this.audit.record('denied', clientId, origin, `${action} ${channel}`);
       },
       changed: ({ clientId, origin }, action, resource) =>
         this.audit.record('resource', clientId, origin, `${action} ${resource}`),

@@ -153,6 +153,7 @@ export const ENTRANCES: readonly Entrance[] = (
     ['AMQP', AMQP, 'password', driven(amqpDriver)],
     ['AMQP 1.0', AMQP, 'password', driven(amqp10Driver)],
     ["KubeMQ on AMQP's port", AMQP, 'password', kubeMq],
+    ["KubeMQ's own AMQP port", ['native-amqp10'], 'password', kubeMq],
     ["Service Bus on AMQP's port", AMQP, 'signingKey', driven(serviceBusDriver)],
     ['AMQP WebSocket', ['amqp-websocket'], 'password', tunnelled(amqpDriver, '/', 'amqp')],
     [

@@ -8,6 +8,7 @@ import { loginOf } from '../../conformance/support/logins.js';
 import { runCli } from '../../support/broker/cli.js';
 import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
 import { AUDIENCE, startProvider } from '../../support/broker/identity-provider.js';
+import { freePort } from '../../support/harness/free-port.js';
 import { attempt, ENTRANCES, type Person } from './entrances.js';
 
 const withSecret = (name: string, secret: string, token = `${name}~${secret}`): Person => ({
@@ -21,11 +22,13 @@ const ROOT = withSecret('root', 'root-secret');
 const IDLE = withSecret('idle', 'idle-secret');
 const LIST = 'root=root-secret,idle=idle-secret';
 const KEY = 'k'.repeat(64);
-const ALL_PORTS = {
+const allPorts = async () => ({
   CONNECTORS_AMQP_WEB_SOCKET_ENABLE: 'true',
   CONNECTORS_AMQP_WEB_SOCKET_PORT: '0',
   CONNECTORS_AMQP_TLS_PORT: '0',
-};
+  // With 0, it would equal AMQP's port, and stay closed.
+  CONNECTORS_AMQP10_PORT: String(await freePort()),
+});
 /** Every name but `idle` has all rights, so only the login can stop a stranger. */
 const RULES = {
   AUTHORIZATION_ENABLE: 'true',
@@ -70,7 +73,7 @@ interface Way {
 }
 
 const configured = (variables: Record<string, string>) => async (): Promise<Setup> => ({
-  broker: await startDev({ ...ALL_PORTS, ...RULES, ...variables }),
+  broker: await startDev({ ...(await allPorts()), ...RULES, ...variables }),
 });
 
 async function secured(): Promise<Setup> {
@@ -79,7 +82,7 @@ async function secured(): Promise<Setup> {
   if (process.platform !== 'win32')
     for (const name of ['polymq.yaml', 'server.key', 'admin.env'])
       expect(statSync(join(folder, name)).mode & 0o077).toBe(0);
-  const broker = await startDev({ ...ALL_PORTS, POLYMQ_CONFIG: join(folder, 'polymq.yaml') });
+  const broker = await startDev({ ...(await allPorts()), POLYMQ_CONFIG: join(folder, 'polymq.yaml') });
   const token = /TOKEN=(.*)/.exec(readFileSync(join(folder, 'admin.env'), 'utf8'))![1]!;
   const api = [
     '--api',
@@ -91,6 +94,10 @@ async function secured(): Promise<Setup> {
   ];
   const add = async (name: string, ...rights: string[]): Promise<Person> => {
     const { out } = await runCli(broker.running, ['users', 'add', name, '--json', ...rights, ...api]);
+    expect(out).toMatch(/"Pub.Sub":"[\d.]+:\d+ Authorization/);
+    expect(out).toMatch(
+      /"Native gRPC":"[\d.]+:\d+ .*"Native REST":"https:.*"Native AMQP 1.0":"amqps:.*ca\.pem/,
+    );
     return { ...(JSON.parse(out) as { secret: Person }).secret, name };
   };
   return {
@@ -129,18 +136,18 @@ const WAYS: readonly Way[] = [
   },
   {
     name: 'AMQP users',
-    guards: /amqp|stomp/,
+    guards: /^amqp|stomp/,
     closes: /KubeMQ/,
     start: configured({ CONNECTORS_AMQP_USERS: LIST }),
   },
   {
     name: "AMQP users, with KubeMQ's dialect as the default",
-    guards: /amqp|stomp/,
+    guards: /^amqp|stomp/,
     start: configured({ CONNECTORS_AMQP_USERS: LIST, CONNECTORS_AMQP10_DEFAULT_DIALECT: 'kubemq' }),
   },
   {
     name: "users of RabbitMQ's management API",
-    guards: /amqp|stomp/,
+    guards: /^amqp|stomp/,
     closes: /on AMQP's port/,
     async start() {
       const { broker } = await configured({})();

@@ -89,7 +89,7 @@ export interface AccessPolicy {
    */
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean;
   /** Tells the audit log of a refusal. */
-  noteRefusal(identity: Identity, vhost: string, permission: Permission, resource: string): void;
+  noteRefusal(identity: Identity, vhost: string, asked: Asked, resource: string): void;
   /** Tells the audit log that the user has changed a queue or an exchange. */
   noteChange(identity: Identity, vhost: string, action: string, resource: string): void;
 }

@@ -1,10 +1,10 @@
 import type { Clients } from '../../kit/access/clients.js';
-import { ACCESSES, type Origin } from '../../../core/access/resource.js';
+import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { DEFAULT_EXCHANGE, permissionOf, type Asked } from './access-policy.js';
-import type { AccessPolicy, Credentials, Identity, Permission, Topic } from './access-policy.js';
+import type { AccessPolicy, Credentials, Identity, Topic } from './access-policy.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';
 
@@ -89,12 +89,14 @@ export class ConnectorAccess implements AccessPolicy {
     return asked.rule === 'nothing' || client.sees('queue', channel);
   }
 
-  noteRefusal(identity: Identity, vhost: string, permission: Permission, resource: string): void {
+  noteRefusal(identity: Identity, vhost: string, asked: Asked, resource: string): void {
+    const rule = typeof asked === 'string' ? undefined : asked.rule;
+    const access = rule === 'write' ? rule : ACCESS_OF[permissionOf(asked)];
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, resource);
     clients
       .clientOf(identity.user, identity.origin)
-      .noteRefusal({ kind: 'queue', access: ACCESS_OF[permission], channel });
+      .noteRefusal({ kind: 'queue', access, channel }, rule === 'sight' ? ANY_ACCESS : access);
   }
 
   noteChange(identity: Identity, vhost: string, action: string, resource: string): void {

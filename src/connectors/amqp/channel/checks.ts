@@ -50,7 +50,7 @@ export function requirePermission(
   const resource = kind === 'exchange' && name === '' ? DEFAULT_EXCHANGE : name;
   if (access.allows(identity, vhost.name, asked, resource)) return;
   const permission = permissionOf(asked);
-  access.noteRefusal(identity, vhost.name, permission, resource);
+  access.noteRefusal(identity, vhost.name, asked, resource);
   throw refusedPermission(`${kind} '${resource}'`, vhost.name, identity, permission);
 }
 
@@ -65,7 +65,7 @@ export function requireVisible(
 ): void {
   const { access, identity, vhost } = host;
   if (access.sees(identity, vhost.name, name)) return;
-  access.noteRefusal(identity, vhost.name, 'read', name);
+  access.noteRefusal(identity, vhost.name, { permission: 'read', rule: 'sight' }, name);
   throw refusedPermission(`${kind} '${name}'`, vhost.name, identity);
 }
 

@@ -139,7 +139,7 @@ export class ResourceManager {
   create(actor: Actor, kind: string, given: unknown): Promise<Resource> {
     return this.#change(kind, async (operations) => {
       const definition = readDefinition(kind, operations, given);
-      await operations.create(actor, definition);
+      await operations.create(forSteps(actor), definition);
       const id = operations.idOf(definition) ?? '';
       actor.client?.noteChange(`create ${kind}`, id);
       return this.get(undefined, { kind, id });
@@ -160,14 +160,16 @@ export class ResourceManager {
           throw refusal(`the ${field} of ${labelOf(resource)}`);
         given[field] = current[field];
       }
-      await operations.update(actor, key.id, readDefinition(key.kind, operations, given));
+      await operations.update(forSteps(actor), key.id, readDefinition(key.kind, operations, given));
       actor.client?.noteChange(`update ${key.kind}`, key.id);
       return this.get(undefined, key);
     });
   }
 
   async delete(actor: Actor, key: ResourceKey): Promise<void> {
-    await this.#change(key.kind, (operations) => operations.delete(actor, this.get(actor.client, key)));
+    await this.#change(key.kind, (operations) =>
+      operations.delete(forSteps(actor), this.get(actor.client, key)),
+    );
     actor.client?.noteChange(`delete ${key.kind}`, key.id);
   }
 
@@ -175,7 +177,7 @@ export class ResourceManager {
   purge(actor: Actor, resource: Resource): Promise<number> {
     return this.#change(resource.kind, async (operations) => {
       if (operations.purge === undefined) throw notPurgeable(resource);
-      const count = await operations.purge(actor, resource);
+      const count = await operations.purge(forSteps(actor), resource);
       actor.client?.noteChange(`purge ${resource.kind}`, resource.id);
       return count;
     });
@@ -216,6 +218,11 @@ export class ResourceManager {
       throw this.brokerErrorOf(kind, caught);
     }
   }
+}
+
+/** The manager audits a change once, under the resource's kind, so the operation's own steps are not audited. */
+function forSteps(actor: Actor): Actor {
+  return { ...actor, client: actor.client?.withoutChangeNotes() };
 }
 
 export function notPurgeable(resource: Resource): BrokerError {

@@ -1,6 +1,7 @@
 import { AccessPolicy, type AccessRule, type Policy } from '../../../core/access/policy.js';
 import { ACCESSES, RESOURCE_KINDS, type Access } from '../../../core/access/resource.js';
 import type { Rights } from '../../config/users.js';
+import { wildcardExpression } from '../../../connectors/kit/access/right-patterns.js';
 
 /** What the connectors add to the users' own rights. */
 export interface ConnectorRights {
@@ -8,6 +9,8 @@ export interface ConnectorRights {
   readonly listed: ReadonlyMap<string, readonly string[]>;
   /** The channels that belong to a user, who has a right to some channel with each prefix that `reaches` accepts. */
   ownChannels(user: string, reaches: (prefix: string) => boolean): readonly string[];
+  /** The regular expression for a pattern to which its protocol gives a meaning of its own. */
+  expressionOf(pattern: string, access: Access): string | undefined;
 }
 
 /** The users' rights together with the policy file's. Create another one when either changes. */
@@ -44,7 +47,9 @@ export function policyWithUsers(
 
 function rulesOfUser(name: string, rights: Rights, connectors: ConnectorRights): readonly AccessRule[] {
   if (rights.admin === true) return allow(ACCESSES, ['*']);
-  const rules = ACCESSES.flatMap((access) => allow([access], rights[access]));
+  const rules = ACCESSES.flatMap((access) =>
+    allow([access], rights[access], (one) => connectors.expressionOf(one, access)),
+  );
   const grants = new AccessPolicy(rules).grantsOf('');
   return [
     ...rules,
@@ -55,10 +60,14 @@ function rulesOfUser(name: string, rights: Rights, connectors: ConnectorRights):
   ];
 }
 
-function allow(accesses: readonly Access[], patterns: readonly string[] = []): AccessRule[] {
+function allow(
+  accesses: readonly Access[],
+  patterns: readonly string[] = [],
+  expressionOf?: (pattern: string) => string | undefined,
+): AccessRule[] {
   return patterns.map((pattern) => ({
     clientId: '',
-    channel: pattern.replace(/[$()+.?[\\\]^{|}]/g, '\\$&').replace(/\*+/g, '.*'),
+    channel: expressionOf?.(pattern) ?? wildcardExpression(pattern),
     kinds: RESOURCE_KINDS,
     accesses,
   }));
