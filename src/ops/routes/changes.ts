@@ -39,7 +39,7 @@ export async function deleteRoute(
   const { broker } = running.parts;
   const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, name);
   if (entry === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
-  if (client !== undefined) requireAccess(running.parts, client, entry.value.definition);
+  if (client !== undefined) requireControl(running.parts, client, entry.value);
   const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name) } as const;
   await broker.change([{ do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version }, deleteQueue]);
   await running.sync();
@@ -97,9 +97,10 @@ async function storeRoute(
     toKind: given.toKind || undefined,
     paused: isPausedByClient || given.paused,
   };
-  if (client !== undefined)
-    for (const one of [definition, before?.definition])
-      if (one !== undefined) requireAccess(parts, client, one);
+  if (client !== undefined) {
+    requireAccess(parts, client, definition);
+    if (before !== undefined) requireControl(parts, client, before);
+  }
   const isSameSource =
     before?.definition.from === definition.from && before.definition.fromKind === definition.fromKind;
   const record: RouteRecord = {
@@ -148,6 +149,14 @@ function requireAccess(parts: RouteParts, client: Client, definition: RouteDefin
     const { kind, access, channel } = requirementAt(parts, client, end);
     client.require(kind, access, channel);
   }
+}
+
+/** Another's route needs Manage. That is on the target, where a policy file's Write includes it. */
+function requireControl(parts: RouteParts, client: Client, { definition, owner }: RouteRecord): void {
+  requireAccess(parts, client, definition);
+  if (owner === client.clientId) return;
+  const { kind, channel } = requirementAt(parts, client, targetName(definition));
+  client.require(kind, 'manage', channel);
 }
 
 /** A missing end may become a queue or a log, so either right will do. The running route checks again when the end exists. */
