@@ -124,6 +124,11 @@ export class Housekeeping {
     return this.#changes.pending === 0 && rewinds.active === 0 && batches.pendingRewrites === 0;
   }
 
+  /** See `Changes.pause`. */
+  pauseChanges(): Promise<void> | undefined {
+    return this.#changes.pause();
+  }
+
   /** Keeps everything below `position` readable until the returned function is called. */
   pin(position: number): () => void {
     const pin = { extent: Math.floor(position / this.#state.core.journal.extentBytes) };
@@ -178,6 +183,7 @@ export class Housekeeping {
     const { pipeline, journal, queues } = this.#state.core;
     const [begunAt, commits] = [journal.position, this.#commits];
     if (lacksBlankChunks(this.#blanks, queues.table)) await addBlankChunks(this.#blanks, queues.table);
+    if (this.#changes.pending > 0) await this.#changes.pause();
     if (!this.canCheckpoint) return false;
     pipeline.flushDeferred();
     const position = journal.position;

@@ -5,7 +5,7 @@ import type { Housekeeping } from './housekeeping.js';
 
 /** A journal keeps two checkpoints and falls back to the older one, so both must have the new format. */
 const CHECKPOINTS_KEPT = 2;
-/** An attempt writes nothing if a registry change or a seek is in progress, or if the journal fails. */
+/** An attempt writes nothing if a seek or the rewrite of a batch log is in progress, or if the journal fails. */
 const ATTEMPTS_MAX = 20;
 
 interface RaiseFormatParts {

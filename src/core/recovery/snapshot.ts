@@ -1,5 +1,6 @@
 import { realTime, type Timer } from '../../base/clock.js';
 import { nextTurn } from '../../base/turn.js';
+import { within } from '../../base/within.js';
 import { BrokerError } from '../errors.js';
 import { ENTRY_HEADER_BYTES, type Position } from '../ports/journal.js';
 import { notLeader } from '../ports/leadership.js';
@@ -56,11 +57,15 @@ export class Snapshot {
     // One hold at a time, or the end of another backup's would end this one's unnoticed.
     const began = clock.now();
     while (!leadership.held || !this.#housekeeping.canCheckpoint || pipeline.holdsCommits) {
-      if (clock.now() - began > QUIET_WAIT_MS_MAX) {
+      const leftMs = began + QUIET_WAIT_MS_MAX - clock.now();
+      if (leftMs <= 0) {
         if (!leadership.held) throw notLeader();
-        throw new BrokerError('unavailable', 'Resources are being changed without a pause. Try again later');
+        throw new BrokerError(
+          'unavailable',
+          'A change of resources or a seek is still in progress. Try again later',
+        );
       }
-      if (leadership.held) await nextTurn();
+      if (leadership.held) await within(clock, leftMs, this.#housekeeping.pauseChanges() ?? nextTurn());
       // A node that is short of CPU renews its lease late, and is still the leader afterwards.
       else await new Promise<void>((resolve) => clock.after(LEASE_POLL_MS, resolve));
     }

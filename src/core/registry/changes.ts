@@ -1,3 +1,5 @@
+import { deferred, type Deferred } from '../../base/deferred.js';
+import { nextTurn } from '../../base/turn.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { ChangedParts, Step } from './change-steps.js';
@@ -34,6 +36,8 @@ export class Changes {
   readonly #steps: ChangeSteps;
   readonly #waiting: Waiting[] = [];
   #beginsSoon = false;
+  /** No round begins while this is set. */
+  #pause: Deferred<undefined> | undefined;
   /** Batches written and not yet durable. */
   pending = 0;
 
@@ -55,6 +59,27 @@ export class Changes {
     return done;
   }
 
+  /**
+   * Resolves when the current round is durable, and holds the next one back for that turn of the event loop. Under steady changes,
+   * rounds otherwise follow each other without a gap for a checkpoint. Undefined if nothing is pending.
+   */
+  pause(): Promise<void> | undefined {
+    return this.pending === 0 ? undefined : (this.#pause ??= deferred()).promise;
+  }
+
+  #onBatchEnded(): void {
+    if (--this.pending > 0) return;
+    if (this.#pause === undefined) {
+      this.#beginSoon();
+      return;
+    }
+    this.#pause.resolve(undefined);
+    void nextTurn().then(() => {
+      this.#pause = undefined;
+      this.#beginSoon();
+    });
+  }
+
   /** A microtask lets one tick's callers share a round, and keeps a round from starting inside a commit. */
   #beginSoon(): void {
     if (this.#beginsSoon || this.pending > 0 || this.#waiting.length === 0) return;
@@ -62,7 +87,7 @@ export class Changes {
     queueMicrotask(() => {
       this.#beginsSoon = false;
       // This may have been scheduled during a round, some of whose batches are still pending.
-      if (this.pending === 0) this.#round();
+      if (this.pending === 0 && this.#pause === undefined) this.#round();
     });
   }
 
@@ -91,14 +116,10 @@ export class Changes {
       return;
     }
     this.pending++;
-    const end = (): void => {
-      this.pending--;
-      this.#beginSoon();
-    };
     const lose = (error: unknown): void => {
       for (const step of steps) step.lose?.();
       batch.reject(error);
-      end();
+      this.#onBatchEnded();
     };
     try {
       this.#write(steps, {
@@ -106,7 +127,7 @@ export class Changes {
           for (const step of steps) step.apply?.();
           for (const { notify } of steps) if (notify !== undefined) this.#notify(notify.kind, notify.key);
           batch.resolve(steps.map((step) => step.version));
-          end();
+          this.#onBatchEnded();
         },
         lose,
       });
