@@ -4,6 +4,8 @@ import { of, type Value } from './types/value.js';
 
 const FIELDS = new Map<string, Value>([
   ['colour', of.string("red's 100%")],
+  ['long', of.string('a'.repeat(65_536))],
+  ['lines', of.string('😀\n!')],
   ['size', of.int(7)],
   ['big', of.ulong(2n ** 63n)],
   ['weight', of.double(2.5)],
@@ -20,6 +22,25 @@ function truthOf(text: string): boolean | undefined {
 }
 
 describe('a selector', () => {
+  it('has one budget for its LIKE tests, beyond which they are unknown', () => {
+    const costly = `long LIKE '%${'a'.repeat(4000)}b'`;
+    expect(truthOf(costly)).toBeUndefined();
+    expect(truthOf(`${costly} OR urgent`)).toBe(true);
+    expect(truthOf("long LIKE '%b%'")).toBe(false);
+    expect(truthOf(Array(20).fill("long LIKE '%b%'").join(' OR '))).toBeUndefined();
+  });
+
+  it('matches any code point with a wildcard', () => {
+    const patterns = ['___', '%!', '😀%', '____', '%____'];
+    expect(patterns.map((one) => truthOf(`lines LIKE '${one}' ESCAPE '!'`))).toEqual([
+      true,
+      true,
+      true,
+      false,
+      false,
+    ]);
+  });
+
   it.each<[string, boolean | undefined]>([
     ["colour = 'red''s 100%' and urgent", true],
     ['size / 2 = 3 AND size / 2.0 = 3.5 AND size % 4 = 3', true],

@@ -1,9 +1,18 @@
 /** The message selectors of JMS, with the additions of AMQP's SQL filters. A comparison with a missing or unlike value is unknown. */
+import { isLike, parseLike, type LikeDialect } from '../../base/like.js';
+import { StepBudget, StepLimitError } from '../../base/step-budget.js';
 import { decimalText } from './types/decimal.js';
 import { AmqpError, CONDITIONS } from './types/errors.js';
 import type { Value } from './types/value.js';
 
-export const SELECTOR_LIMITS = { characters: 4096, tokens: 256 } as const;
+/** `steps`: the characters that all `LIKE` tests of a selector may compare for one message. */
+export const SELECTOR_LIMITS = { characters: 4096, tokens: 256, steps: 1_000_000 } as const;
+
+const JMS_LIKE: LikeDialect = {
+  usesCodePoints: true,
+  wildcardsMatchLineFeed: true,
+  keepsTrailingEscape: true,
+};
 
 /** Undefined is SQL's null and unknown. Integers are bigints, and binary values are buffers. */
 type Operand = string | number | bigint | boolean | Buffer | undefined;
@@ -15,7 +24,7 @@ export interface SelectorScope {
   readonly now: number;
 }
 
-type Expression = (scope: SelectorScope) => Operand;
+type Expression = (scope: SelectorScope & { readonly budget: StepBudget }) => Operand;
 
 const TOKEN =
   /\s*('(?:[^']|'')*'|"(?:[^"]|"")*"|0x[\da-f]+|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?|(?:[\p{L}_$][\p{L}\p{N}_$]*\.)?\[(?:\[\[|\]\]|[^[\]])+\]|[\p{L}_$][\p{L}\p{N}_$.]*|<>|!=|<=|>=|[-+*/%=<>(),])/iuy;
@@ -30,7 +39,12 @@ const COMPARISONS = ['=', '<>', '!=', '<', '<=', '>', '>='];
 /** Throws `amqp:invalid-field` for a selector that is malformed or too long. The result says whether a message matches. */
 export function compileSelector(text: string): (scope: SelectorScope) => boolean {
   const expression = new Parser(tokensOf(text)).whole();
-  return (scope) => expression(scope) === true;
+  return (scope) =>
+    expression({
+      field: (name) => scope.field(name),
+      now: scope.now,
+      budget: new StepBudget(SELECTOR_LIMITS.steps),
+    }) === true;
 }
 
 function invalid(problem: string): AmqpError {
@@ -109,14 +123,7 @@ class Parser {
       const high = this.#sum();
       return (scope) => and(compare('>=', left(scope), low(scope)), compare('<=', left(scope), high(scope)));
     }
-    if (keyword === 'LIKE') {
-      const pattern = this.#text();
-      const matches = likeMatcher(pattern, this.#take('ESCAPE') && this.#text());
-      return (scope) => {
-        const value = left(scope);
-        return typeof value === 'string' ? matches(value) : undefined;
-      };
-    }
+    if (keyword === 'LIKE') return this.#like(left);
     this.#expect('(');
     const items = [this.#sum()];
     while (this.#take(',') !== undefined) items.push(this.#sum());
@@ -126,6 +133,23 @@ class Parser {
       return value === undefined
         ? undefined
         : items.some((item) => compare('=', value, item(scope)) === true);
+    };
+  }
+
+  /** A test that runs out of steps is unknown. */
+  #like(left: Expression): Expression {
+    const text = this.#text();
+    const escape = this.#take('ESCAPE') && this.#text();
+    if (escape !== undefined && escape.length !== 1) throw invalid('ESCAPE needs exactly one character');
+    const pattern = parseLike(text, escape, JMS_LIKE);
+    return (scope) => {
+      const value = left(scope);
+      try {
+        return typeof value === 'string' ? isLike(value, pattern, scope.budget) : undefined;
+      } catch (caught) {
+        if (caught instanceof StepLimitError) return undefined;
+        throw caught;
+      }
     };
   }
 
@@ -263,29 +287,4 @@ function calculate(operator: string, left: Operand, right: Operand): Operand {
   if (operator === '-') return a - b;
   if (operator === '*') return a * b;
   return operator === '/' ? a / b : a % b;
-}
-
-const ANY_RUN = Symbol('%');
-const ANY_ONE = Symbol('_');
-
-/** After a mismatch only the last `%` takes one more character, so the work is at most the product of the two lengths. */
-function likeMatcher(pattern: string, escape: string | undefined): (text: string) => boolean {
-  if (escape !== undefined && escape.length !== 1) throw invalid('ESCAPE needs exactly one character');
-  const units: (string | symbol)[] = [];
-  for (const characters = Array.from(pattern); characters.length > 0;) {
-    const character = characters.shift() as string;
-    if (character === escape) units.push(characters.shift() ?? character);
-    else units.push(character === '%' ? ANY_RUN : character === '_' ? ANY_ONE : character);
-  }
-  return (text) => {
-    const characters = Array.from(text);
-    let [at, unit, runUnit, runEnd] = [0, 0, -1, 0];
-    while (at < characters.length) {
-      if (units[unit] === ANY_RUN) [runUnit, runEnd] = [++unit, at];
-      else if (units[unit] === ANY_ONE || units[unit] === characters[at]) [at, unit] = [at + 1, unit + 1];
-      else if (runUnit >= 0) [at, unit] = [++runEnd, runUnit];
-      else return false;
-    }
-    return units.slice(unit).every((rest) => rest === ANY_RUN);
-  };
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SeededIds } from '../../../base/ids.js';
+import { isLike } from '../../../base/like.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import type { Value } from '../../../transport/amqp10/types/value.js';
 import { NULL, of } from '../../../transport/amqp10/types/value.js';
@@ -9,7 +10,7 @@ import type { RuleMessage } from './message.js';
 import { MESSAGE_STEPS_MAX, RULE_STEPS_MAX } from './message.js';
 import type { Rule, RuleFilter, RuleValues, SqlText } from './rule.js';
 import { STRING_CHARS_MAX } from './sql/evaluate.js';
-import { compileLike, isLike } from './sql/like.js';
+import { compileLike } from './sql/like.js';
 import { NESTING_MAX } from './sql/parser.js';
 
 const ids = new SeededIds(1);

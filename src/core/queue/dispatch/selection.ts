@@ -8,8 +8,9 @@ import { State } from '../state/message-table.js';
 import type { SlotList } from '../state/slot-list.js';
 import { MessageOut } from './delivery.js';
 
-/** A search yields to the event loop after passing over this many messages. */
+/** A search yields to the event loop after passing over this many messages, or this many of their bytes, since a selector's cost grows with those. */
 const MISSES_PER_TURN = 128;
+const MISSED_BYTES_PER_TURN = 16 * 1024;
 /** A selection that is more returned messages behind than this searches its queue from the start. */
 const RETURNS_MAX = 1024;
 const READ_RETRY_MS = 1000;
@@ -82,6 +83,7 @@ export class Selection {
   readonly #returned = new Set<number>();
   #returnsSeen: number;
   #misses = 0;
+  #missedBytes = 0;
   /** The result for the message that was last read from the disk. */
   #loaded: { readonly position: number; readonly isWanted: boolean } | undefined;
 
@@ -192,7 +194,12 @@ export class Selection {
       return undefined;
     }
     if (this.#wants(message)) return true;
-    if (++this.#misses % MISSES_PER_TURN === 0) this.#pause(nextTurn());
+    this.#missedBytes += payload.length;
+    if (++this.#misses >= MISSES_PER_TURN || this.#missedBytes >= MISSED_BYTES_PER_TURN) {
+      this.#misses = 0;
+      this.#missedBytes = 0;
+      this.#pause(nextTurn());
+    }
     return false;
   }
 

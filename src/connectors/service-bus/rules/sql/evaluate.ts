@@ -1,9 +1,10 @@
 /** Evaluates syntax trees from left to right, in three-valued logic: `undefined` is unknown. */
 import type { IdSource } from '../../../../base/ids.js';
+import { isLike } from '../../../../base/like.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
 import type { SystemFields } from '../system-properties.js';
 import { SYSTEM_PROPERTIES } from '../system-properties.js';
-import { compileLike, isLike } from './like.js';
+import { compileLike } from './like.js';
 import { applySign, calculate, compare } from './operators.js';
 import type { Predicate, Scalar } from './syntax.js';
 import type { Value } from './values.js';

@@ -1,5 +1,5 @@
 /** The syntax trees of filters and actions. */
-import type { LikePattern } from './like.js';
+import type { LikePattern } from '../../../../base/like.js';
 import type { Arithmetic, Comparison } from './operators.js';
 import type { Value } from './values.js';
 
