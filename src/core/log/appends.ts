@@ -133,9 +133,9 @@ export class Appends {
   }
 
   /** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
-  along(events: readonly OutgoingMessage[], isChecked: boolean): EventsAlong {
+  along(events: readonly OutgoingMessage[], isChecked: boolean, isMove: boolean): EventsAlong {
     const operation = this.#operation(events, isChecked ? CHECKED : SENT);
-    return this.#along(operation, events, this.#queues.admission.check(events));
+    return this.#along(operation, events, this.#queues.admission.check(events, isMove));
   }
 
   /** Like `along`, for an event that another partition has accepted. No batch or outbox limit applies. */

@@ -65,7 +65,7 @@ export class LogService {
         forward: (events, from, ended) => this.#appends.forward(events, from, ended),
       },
       {
-        events: (events, isChecked) => this.#appends.along(events, isChecked),
+        events: (events, isChecked, isMove) => this.#appends.along(events, isChecked, isMove),
         positions: (moves) => positionsAlong(moves, (name) => this.find(name)),
       },
     );

@@ -49,7 +49,8 @@ export class Intake {
 
   #admit(): void {
     if (!this.#parts.core.leadership.held) throw notLeader();
-    this.#parts.queues.admission.check([]);
+    // A move, because it empties the source's outbox.
+    this.#parts.queues.admission.check([], true);
   }
 
   async #accept({ source, outboxMessages }: Batch): Promise<void> {

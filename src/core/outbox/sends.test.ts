@@ -191,7 +191,8 @@ describe('an unreachable partition', () => {
     await expect(p.at(1).append([message('l', 'x')])).rejects.toMatchObject(full);
     await p.at(1).send([message('near', 'c')]);
     await p.at(1).settle({ tokens: await p.take('near'), settlement: { kind: 'reject' } });
-    p.leader(2).journal.faults.lowSpace = false;
+    // The outbox drains during the alarm, as soon as there is room for moves.
+    p.leader(2).journal.faults.moveRoomBytes = 1000;
     await p.pass(1000);
     expect([await p.bodies('far'), await p.bodies('l')]).toEqual([['a', 'b', 'c'], []]);
   });

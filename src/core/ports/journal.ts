@@ -75,6 +75,9 @@ export interface JournalStats {
   readonly commitDurations?: DurationHistogram;
 }
 
+/** The share of a journal's minimum free space that moves leave for settlements and checkpoints. */
+export const MOVE_FLOOR_SHARE = 1 / 4;
+
 /**
  * An append-only log of atomic entries, and the broker's only durable storage. Call `checkpoint`, `replay`
  * and `start` first, and `close` last. Only misuse, such as `append` after `close`, throws synchronously.
@@ -88,6 +91,8 @@ export interface Journal {
   readonly position: Position;
   /** The text of the resource alarm, if any. It blocks sends but not settlements. Read on every send. */
   readonly resourceAlarm: string | undefined;
+  /** The bytes that moves of stored messages may still write during the alarm. None unless low space is its only cause. */
+  readonly moveRoomBytes: number;
   /** The journal has failed and writes nothing until it is reopened. */
   readonly broken: boolean;
 

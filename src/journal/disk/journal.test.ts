@@ -174,6 +174,17 @@ describe('a full disk', () => {
 });
 
 describe('a disk that is nearly full', () => {
+  it('counts writes between two polls, both for the alarm and for the room that moves have', async () => {
+    files.freeBytes = 41_000;
+    const open = await store.open({ minFreeBytes: 40_000 });
+    files.freeBytes = 38_000;
+    await open.put('x'.repeat(3000));
+    await expect.poll(() => open.journal.resourceAlarm).toContain('nearly full');
+    expect(open.journal.moveRoomBytes).toBeGreaterThan(24_000);
+    for (let i = 0; i < 10; i++) await open.put('x'.repeat(3000));
+    expect(open.journal.moveRoomBytes).toBeLessThanOrEqual(0);
+  });
+
   it('deletes freed segments, and keeps spare files again once there is space', async () => {
     const open = await store.open({ minFreeBytes: 1000 });
     for (let i = 0; i < 6; i++) await open.put('x'.repeat(3000));

@@ -104,6 +104,7 @@ export class DiskJournal implements Journal {
       minFreeBytes,
       clock,
       log,
+      appended: () => this.#writer,
       onChange: (low) => this.#segments.keepSpares(!low && !this.#usesReserve),
       onLow: () => this.#listener?.lacksSpace?.(),
       onPolled: () => this.#tick(),
@@ -173,7 +174,9 @@ export class DiskJournal implements Journal {
         this.#commitFailed = false;
         listener.committed(below);
         if (this.#discarded.length > 0) this.#freeDiscarded();
-        if (below >= this.#reserveDueAt) this.#growReserve();
+        if (below < this.#reserveDueAt) return;
+        this.#growReserve();
+        this.#space.checkIfNearlyLow();
       },
       lost: (from, error) => {
         for (const { segment } of this.#discarded.splice(0)) segment.discarded.clear();
@@ -300,6 +303,11 @@ export class DiskJournal implements Journal {
     return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX
       ? 'the disk cannot keep up with writes'
       : undefined;
+  }
+
+  get moveRoomBytes(): number {
+    const isSlow = (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
+    return this.broken || this.#commitFailed || this.#usesReserve || isSlow ? 0 : this.#space.moveRoomBytes;
   }
 
   stats(): JournalStats {

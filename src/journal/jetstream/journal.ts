@@ -262,8 +262,15 @@ export class JetStreamJournal implements Journal {
     if (refusal !== undefined) return refusal;
     if (this.#space.isLow)
       return "the journal's NATS stream is nearly full (see NATS_MAX_BYTES and the NATS account's max_file)";
-    const isSlow = this.#committer?.overdue === true || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
-    return isSlow ? 'NATS cannot keep up with writes' : undefined;
+    return this.#isSlow ? 'NATS cannot keep up with writes' : undefined;
+  }
+
+  get moveRoomBytes(): number {
+    return this.#writer?.refusal !== undefined || this.#isSlow ? 0 : this.#space.moveRoomBytes;
+  }
+
+  get #isSlow(): boolean {
+    return this.#committer?.overdue === true || (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
   }
 
   stats(): JournalStats {

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../base/clock.js';
+import { MOVE_FLOOR_SHARE } from '../../core/ports/journal.js';
 import type { FencedStream } from './stream.js';
 
 const POLL_MS = 5_000;
@@ -38,6 +39,11 @@ export class StreamSpace {
 
   get isLow(): boolean {
     return this.freeBytes < this.#parts.minFreeBytes;
+  }
+
+  /** See `Journal.moveRoomBytes`. */
+  get moveRoomBytes(): number {
+    return this.freeBytes - this.#parts.minFreeBytes * MOVE_FLOOR_SHARE;
   }
 
   /** `lacksSpace` is called after each poll that finds the space low. */

@@ -40,6 +40,8 @@ export interface MemoryFaults {
   failNextRead?: BrokerError | undefined;
   /** Raises the resource alarm that the disk journal raises when its disk is nearly full. */
   lowSpace?: boolean;
+  /** The room for moves during that alarm. Default: none. */
+  moveRoomBytes?: number;
   /** Reports the journal as broken, as after a disk error. */
   broken?: boolean;
 }
@@ -192,6 +194,10 @@ export class MemoryJournal implements Journal {
 
   get resourceAlarm(): string | undefined {
     return this.faults.lowSpace === true ? 'the disk is nearly full (see STORE_MIN_FREE_BYTES)' : undefined;
+  }
+
+  get moveRoomBytes(): number {
+    return this.faults.moveRoomBytes ?? 0;
   }
 
   /** Tells the listener that space is low, as the disk journal does every second while it is. */

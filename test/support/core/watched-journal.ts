@@ -80,6 +80,10 @@ export class WatchedJournal implements Journal {
     return this.memory.resourceAlarm;
   }
 
+  get moveRoomBytes(): number {
+    return this.memory.moveRoomBytes;
+  }
+
   space(): ReturnType<Journal['space']> {
     return this.memory.space();
   }

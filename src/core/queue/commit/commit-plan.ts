@@ -86,7 +86,7 @@ export class CommitPlanner {
     };
   }
 
-  /** A commit without content passes a resource alarm, as a settlement does. */
+  /** A commit without content passes a resource alarm, as a settlement does. One that also settles messages is a move. */
   #admit({ settlements = [], sends = [], cancellations = [], states = [] }: Commit): number {
     const { batchMax } = this.#core.limits;
     if (Math.max(settlements.length, cancellations.length, states.length) > batchMax)
@@ -97,7 +97,7 @@ export class CommitPlanner {
         contents.push({ ...replacement, channel: token.channel });
     for (const { lock, bytes } of states)
       if (bytes !== undefined) contents.push({ channel: lock.group, body: bytes });
-    return contents.length === 0 ? 0 : this.#parts.admission.check(contents);
+    return contents.length === 0 ? 0 : this.#parts.admission.check(contents, settlements.length > 0);
   }
 
   #messageIn(slot: number): PlannedMessage {

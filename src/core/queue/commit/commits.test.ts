@@ -69,6 +69,18 @@ describe('a commit', () => {
     expect(broker.stats().messages).toBe(0);
   });
 
+  it('uses the room for moves only if it settles a message', async () => {
+    const { broker, journal, lockOf, receive } = await opened();
+    await broker.send([message('a')]);
+    const [token] = await receive(await lockOf('a'));
+    journal.faults.lowSpace = true;
+    journal.faults.moveRoomBytes = 1000;
+    const sends = [message('b')];
+    await expect(broker.commit({ sends })).rejects.toMatchObject({ kind: 'unavailable' });
+    const { sent } = await broker.commit({ sends, settlements: [{ token: token!, outcome: 'ack' }] });
+    expect(sent).toHaveLength(1);
+  });
+
   it('shows its state only once that is durable, and is whole in a snapshot taken before', async () => {
     const { broker, journal, lockOf, receive } = await opened();
     await broker.send([message('a')]);

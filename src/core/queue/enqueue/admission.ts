@@ -13,6 +13,9 @@ const KEPT_MESSAGE_BYTES = 100;
 const GROUP_STATE_BYTES = 200;
 const DEDUP_ID_BYTES = 700;
 
+/** Moves go on during a memory alarm, up to this multiple of the limit. */
+const MOVE_MEMORY_FACTOR = 1.25;
+
 /** Checks sends against size limits and resource alarms. It never blocks settling or consuming. */
 export class Admission {
   readonly #core: CoreContext;
@@ -54,9 +57,9 @@ export class Admission {
     return short;
   }
 
-  #lacksMemory(): boolean {
+  #lacksMemory(factor = 1): boolean {
     const { peerPartitions, limits } = this.#core;
-    return this.memoryBytes + (peerPartitions?.memoryBytes() ?? 0) > limits.memoryBytesMax;
+    return this.memoryBytes + (peerPartitions?.memoryBytes() ?? 0) > limits.memoryBytesMax * factor;
   }
 
   #ownResourceAlarm(): string | undefined {
@@ -71,15 +74,18 @@ export class Admission {
     if (resourceAlarm !== undefined) throw new BrokerError('unavailable', resourceAlarm);
   }
 
-  /** Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. */
-  check(messages: readonly OutgoingMessage[]): number {
+  /**
+   * Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. A move takes the place of
+   * stored messages. It passes a resource alarm while there is room, because those messages may be the alarm's cause.
+   */
+  check(messages: readonly OutgoingMessage[], isMove = false): number {
     const { limits } = this.#core;
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     if (messages.length > limits.batchMax) {
       throw new BrokerError('limit', `A batch may contain at most ${String(limits.batchMax)} messages`);
     }
     const resourceAlarm = this.resourceAlarm();
-    if (resourceAlarm !== undefined) throw new BrokerError('unavailable', resourceAlarm);
+    if (resourceAlarm !== undefined && !isMove) throw new BrokerError('unavailable', resourceAlarm);
     let bytes = 0;
     let sharedBytes = 0;
     let previous: OutgoingMessage | undefined;
@@ -101,7 +107,15 @@ export class Admission {
         `Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`,
       );
     }
+    if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
+      throw new BrokerError('unavailable', resourceAlarm);
     return bytes - sharedBytes;
+  }
+
+  #hasRoomToMove(bytes: number): boolean {
+    const { journal } = this.#core;
+    if (isBehind(this.#core) || this.#lacksMemory(MOVE_MEMORY_FACTOR)) return false;
+    return journal.resourceAlarm === undefined || bytes < journal.moveRoomBytes;
   }
 }
 

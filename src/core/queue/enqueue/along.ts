@@ -30,8 +30,8 @@ export interface SourceAlong {
 
 /** Prepares the logs' part in the entry of a send. */
 export interface LogsAlong {
-  /** Throws `not-found` and the errors of an append. With `isChecked`, the rules of batch logs are not applied again. */
-  events(events: readonly OutgoingMessage[], isChecked: boolean): EventsAlong;
+  /** Throws `not-found` and the errors of an append. With `isChecked`, the rules of batch logs are not applied again. For `isMove`, see `Admission.check`. */
+  events(events: readonly OutgoingMessage[], isChecked: boolean, isMove: boolean): EventsAlong;
   /** Throws `lease-lost`. */
   positions(moves: readonly PositionMove[]): SourceAlong;
 }

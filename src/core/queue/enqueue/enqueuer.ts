@@ -55,7 +55,7 @@ export class Enqueuer {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
-    const bytes = this.#admission.check(messages);
+    const bytes = this.#admission.check(messages, (options.acks?.length ?? 0) > 0);
     const outcomes = new Array<SendOutcome>(messages.length);
     const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
     this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);
@@ -209,7 +209,7 @@ export class Enqueuer {
         acks.length > 0
           ? new AcksAlong(this.#core, acks, transfer)
           : transfer && this.logsAlong?.positions(transfer.positions),
-      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer),
+      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer, acks.length > 0),
       isTransfer,
     };
   }

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
+import { MOVE_FLOOR_SHARE } from '../../../core/ports/journal.js';
 import type { FileLayer } from '../files/file-layer.js';
 
 /** How often the free space is checked. */
@@ -12,6 +13,8 @@ export interface SpaceWatchOptions {
   readonly minFreeBytes: number;
   readonly clock: Clock;
   readonly log: Log;
+  /** The bytes appended so far, and how many of them are not written yet. */
+  readonly appended: () => { readonly bytes: number; readonly pendingBytes: number } | undefined;
   /** Called when space becomes low or recovers. */
   readonly onChange: (low: boolean) => void;
   /** Called after each check that finds space low. */
@@ -26,6 +29,8 @@ export class SpaceWatch {
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   #stopped = false;
+  /** The bytes that had been written when `freeBytes` was measured. */
+  #writtenBytes = 0;
   freeBytes = 0;
   low = false;
 
@@ -43,6 +48,20 @@ export class SpaceWatch {
     this.#set(true);
   }
 
+  /** See `Journal.moveRoomBytes`. */
+  get moveRoomBytes(): number {
+    return this.#estimatedFreeBytes - this.#options.minFreeBytes * MOVE_FLOOR_SHARE;
+  }
+
+  get #estimatedFreeBytes(): number {
+    return this.freeBytes - ((this.#options.appended()?.bytes ?? 0) - this.#writtenBytes);
+  }
+
+  /** Within one poll interval, fast senders could take all the room that moves need to end the alarm. */
+  checkIfNearlyLow(): void {
+    if (!this.low && this.#estimatedFreeBytes < this.#options.minFreeBytes) void this.check();
+  }
+
   /** Checks the free space now. */
   check(): Promise<void> {
     this.#running ??= this.#ask().finally(() => (this.#running = undefined));
@@ -57,8 +76,10 @@ export class SpaceWatch {
 
   async #ask(): Promise<void> {
     try {
+      const { bytes = 0, pendingBytes = 0 } = this.#options.appended() ?? {};
       const { freeBytes } = await this.#options.files.space(this.#options.directory);
       this.freeBytes = freeBytes;
+      this.#writtenBytes = bytes - pendingBytes;
       this.#set(freeBytes < this.#options.minFreeBytes);
       if (this.low && !this.#stopped) this.#options.onLow();
     } catch (error) {
