@@ -1,3 +1,4 @@
+import { SharedSlices } from '../../../base/shared-slices.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -54,6 +55,7 @@ const NOT_CONNECTED: Drop = {
 /** Passes messages to the subscriptions that match them. */
 export class Publisher {
   readonly #parts: Parts;
+  readonly #slices = new SharedSlices();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -203,11 +205,27 @@ export class Publisher {
 
   /** Sends a new subscription its retained messages, no faster than the client reads them. */
   async sendRetained(subscription: Subscription, link: Link): Promise<void> {
+    const topics = this.#parts.retained.topicsMatching(subscription.filter);
+    while (await this.#slices.run(this.#sendRetainedSteps(topics, subscription, link)))
+      await link.whenWritable();
+    await this.#parts.writer.whenIdle();
+  }
+
+  /** Returns true if it has stopped because the link is congested. */
+  *#sendRetainedSteps(
+    topics: Iterator<string | undefined, void>,
+    subscription: Subscription,
+    link: Link,
+  ): Generator<void, boolean> {
     const { context, retained, writer } = this.#parts;
     const { subscriber, subscriptionIds } = subscription;
-    for (const topic of retained.topicsMatching(subscription.filter)) {
-      if (link.isCongested) await link.whenWritable();
-      if (subscriber.link !== link) return;
+    for (;;) {
+      yield;
+      if (subscriber.link !== link) return false;
+      if (link.isCongested) return true;
+      const { done, value: topic } = topics.next();
+      if (done === true) return false;
+      if (topic === undefined) continue;
       const { message, note } = retained.get(topic) ?? {};
       if (message === undefined || note === undefined || !link.mayRead(topic)) continue;
       const now = context.clock.now();
@@ -228,7 +246,6 @@ export class Publisher {
       const messages = [queuedCopy(source, subscriber, { qos, retain: true, subscriptionIds })];
       writer.write({ messages, done: (error) => error && link.fail(error) });
     }
-    await writer.whenIdle();
   }
 
   #traceOf(message: Message, id: string | undefined, at: number): PublishTrace | undefined {

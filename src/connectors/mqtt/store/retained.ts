@@ -12,6 +12,7 @@ import type { Writer } from './writer.js';
 export const RETAINED_KEY = 'retained ';
 /** How often expired messages are deleted. None is delivered in the meantime. */
 const SWEEP_MS = 60_000;
+const TOPICS_PER_STEP = 128;
 
 export type RetainedMessage = Packed<{
   readonly clientId: string;
@@ -30,13 +31,13 @@ export interface RetainedChange {
 export class Retained {
   readonly #config: MqttConfig;
   readonly #clock: Clock;
-  readonly #writer: Writer;
+  readonly #writer: Pick<Writer, 'write'>;
   readonly #messages = new Map<string, RetainedMessage>();
   #topics = new SortedKeys();
   #sweep: Timer | undefined;
   bytes = 0;
 
-  constructor(config: MqttConfig, clock: Clock, writer: Writer) {
+  constructor(config: MqttConfig, clock: Clock, writer: Pick<Writer, 'write'>) {
     this.#config = config;
     this.#clock = clock;
     this.#writer = writer;
@@ -56,15 +57,22 @@ export class Retained {
     return this.#topics.from(first);
   }
 
-  topicsMatching(filter: string): readonly string[] {
-    if (!hasWildcards(filter)) return this.#messages.has(filter) ? [filter] : [];
-    const [prefix, matches] = [literalPrefix(filter), matcherOf(filter)];
-    const topics: string[] = [];
-    for (const topic of this.#topics.from(prefix)) {
-      if (!topic.startsWith(prefix)) break;
-      if (matches(topic)) topics.push(topic);
+  /** Also yields undefined after each short step of the search, so that the caller can pause. Messages may be set and deleted meanwhile. */
+  *topicsMatching(filter: string): Generator<string | undefined, void> {
+    if (!hasWildcards(filter)) {
+      if (this.#messages.has(filter)) yield filter;
+      return;
     }
-    return topics;
+    const prefix = literalPrefix(filter);
+    const matches = matcherOf(filter);
+    for (let next: string | undefined = prefix; next !== undefined;) {
+      const topics: string[] = [];
+      for (const topic of this.#topics.from(next))
+        if (!topic.startsWith(prefix) || topics.push(topic) > TOPICS_PER_STEP) break;
+      next = topics.length > TOPICS_PER_STEP ? topics.pop() : undefined;
+      yield* topics.filter(matches);
+      yield undefined;
+    }
   }
 
   /**
