@@ -37,6 +37,7 @@ export interface Sasl {
 export interface OpenRequest {
   readonly containerId: string;
   readonly hostname: string | undefined;
+  readonly channelMax: number;
   readonly offeredCapabilities: readonly string[];
   readonly desiredCapabilities: readonly string[];
   readonly properties: Fields;

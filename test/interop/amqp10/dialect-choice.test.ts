@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import rhea, { type EventContext } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { as, of } from '../../../src/transport/amqp10/types/value.js';
@@ -139,7 +141,7 @@ describe("RabbitMQ's dialect", () => {
       method: 'DELETE',
       headers: { authorization: `Basic ${btoa('guest:guest')}` },
     });
-    expect((await client.end()).message).toContain('amqp:internal-error: Connection forced: ');
+    expect((await client.end()).message).toContain('amqp:connection:forced: Connection forced: ');
   });
 
   it('ends the idle links that a new token no longer allows', async () => {
@@ -188,13 +190,24 @@ describe('a graceful stop', () => {
   });
 
   it.each([
-    ['queues/a', 'amqp:connection:forced: '],
-    ['/queue/a', 'amqp:internal-error: Connection forced: '],
-  ])('closes a client of %s as its own broker does', async (address, error) => {
-    const { running, connect } = await start({}, ['native', 'amqp']);
-    const client = await connect();
-    await client.receiver(address);
-    await running.stop();
-    expect((await client.end()).message).toContain(error);
-  });
+    ['rhea', 'queues/a', 65_535, 'amqp:connection:forced'],
+    ['rhea', '/queue/a', 65_535, 'amqp:connection:forced'],
+    ['rhea', '/exchanges/amq.topic/a', 65_535, 'amqp:connection:forced'],
+    ['Proton', '/queue/a', 32_767, 'amqp:connection:forced'],
+    ["RabbitMQ's Python client", '/exchanges/amq.topic/a', 32_767, 'amqp:internal-error'],
+  ])(
+    'closes a client like %s on %s with the condition that makes it reconnect',
+    async (_, address, channelMax, condition) => {
+      const { running } = await start({}, ['native', 'amqp']);
+      const { port } = running.address('amqp');
+      const connection = rhea
+        .create_container()
+        .connect({ host: '127.0.0.1', port, channel_max: channelMax, reconnect: false });
+      connection.on('disconnected', () => undefined);
+      await once(connection.open_sender(address), 'sendable');
+      const closed = once(connection, 'connection_error') as Promise<[EventContext]>;
+      await running.stop();
+      expect((await closed)[0].error).toMatchObject({ condition });
+    },
+  );
 });

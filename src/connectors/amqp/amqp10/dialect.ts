@@ -34,13 +34,17 @@ import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 /** As in RabbitMQ, a client without credentials is this user, with this password. */
 const GUEST = 'guest';
 const NAME_CHARACTERS_MAX = 255;
+const PROTON_C_CHANNEL_MAX = 32_767;
+/** RabbitMQ's own clients refuse these addresses. */
+const VERSION_1_ADDRESS = /^(?!\/(?:queues\/|exchanges\/|management$))./;
 
 export function serveRabbitMq(context: ConnectionContext, session: SessionContext): Session {
   const { maxFrameSize, heartbeatSeconds } = context.config;
+  let dialect: RabbitMqDialect | undefined;
   const served = serveConnection(
     session.socket,
     context,
-    (connection) => new RabbitMqDialect(context, session, connection),
+    (connection) => (dialect = new RabbitMqDialect(context, session, connection)),
     {
       ...LIMITS_BEFORE_LOGIN,
       frameBytesMax: maxFrameSize,
@@ -49,7 +53,7 @@ export function serveRabbitMq(context: ConnectionContext, session: SessionContex
   );
   return {
     describe: () => ({ consumes: [] }),
-    drain: () => served.drain(forcedClose('The broker is stopping')),
+    drain: () => served.drain(forcedClose('The broker is stopping', dialect?.mayBeRabbitMqPython === true)),
     destroy: () => served.destroy(),
   };
 }
@@ -57,6 +61,8 @@ export function serveRabbitMq(context: ConnectionContext, session: SessionContex
 /** AMQP 1.0 as RabbitMQ 4 has it. Each link is a channel of a translated connection. */
 class RabbitMqDialect implements Dialect {
   readonly sasl: Sasl;
+  /** That client does not name itself. It is built on Proton-C, and uses only addresses of version 2. */
+  mayBeRabbitMqPython = false;
   readonly #context: ConnectionContext;
   readonly #socket: Socket;
   readonly #loginDeadline: LoginDeadline;
@@ -80,7 +86,8 @@ class RabbitMqDialect implements Dialect {
     };
   }
 
-  async open({ containerId, hostname = '', properties }: OpenRequest): Promise<OpenAnswer> {
+  async open({ containerId, hostname = '', channelMax, properties }: OpenRequest): Promise<OpenAnswer> {
+    this.mayBeRabbitMqPython = channelMax === PROTON_C_CHANNEL_MAX;
     if (this.#login === undefined) await this.sasl.authenticate('ANONYMOUS', Buffer.alloc(0));
     if (this.#login === undefined)
       throw new AmqpError(
@@ -101,7 +108,7 @@ class RabbitMqDialect implements Dialect {
       const login = { ...this.#login, vhost, clientProperties };
       this.#connection = new TranslatedConnection(this.#context, this.#line(name), login);
     } catch (caught) {
-      throw amqpErrorOf(replyErrorOf(caught));
+      throw amqpErrorOf(replyErrorOf(caught), this.mayBeRabbitMqPython);
     }
     this.#loginDeadline.end();
     this.#transport.setLimits(this.#limitsAfterLogin());
@@ -111,13 +118,14 @@ class RabbitMqDialect implements Dialect {
   async attach(link: Link): Promise<void> {
     const connection = this.#connection as TranslatedConnection;
     const { source, target, coordinator, senderSettleMode, receiverSettleMode } = link.request;
+    const address = (link.direction === 'incoming' ? target : source)?.address ?? '';
+    if (VERSION_1_ADDRESS.test(address)) this.mayBeRabbitMqPython = false;
     try {
       if (coordinator !== undefined)
         throw new AmqpError(CONDITIONS.notImplemented, 'Transactions not supported');
       if (receiverSettleMode === 'second' && senderSettleMode !== 'settled')
         throw new AmqpError(CONDITIONS.notImplemented, 'rcv-settle-mode second not supported');
-      if ((link.direction === 'incoming' ? target : source)?.address === MANAGEMENT_ADDRESS)
-        attachManagement(connection, link, this.#nodes);
+      if (address === MANAGEMENT_ADDRESS) attachManagement(connection, link, this.#nodes);
       else if (link.direction === 'incoming') await attachPublisher(connection, link);
       else await attachConsumer(connection, link);
     } catch (caught) {
@@ -149,7 +157,7 @@ class RabbitMqDialect implements Dialect {
       heartbeatSeconds: this.#context.config.heartbeatSeconds,
       bufferedBytes: () => 0,
       setReading: () => undefined,
-      close: (error) => this.#transport.close(amqpErrorOf(error)),
+      close: (error) => this.#transport.close(amqpErrorOf(error, this.mayBeRabbitMqPython)),
     };
   }
 

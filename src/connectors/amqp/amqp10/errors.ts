@@ -15,13 +15,14 @@ const CONDITION_OF_CODE: Readonly<Partial<Record<ReplyCode, string>>> = {
   540: CONDITIONS.notImplemented,
 };
 
-/** RabbitMQ does not use the condition `connection:forced`, and its Python client hangs on it instead of reconnecting. */
-export function forcedClose(reason: string): AmqpError {
-  return new AmqpError(CONDITIONS.internalError, `Connection forced: ${reason}`);
+/** RabbitMQ's Python client hangs on `connection:forced`, and needs RabbitMQ's condition. rhea and Proton reconnect only after the standard one. */
+export function forcedClose(reason: string, mayBeRabbitMqPython: boolean): AmqpError {
+  const condition = mayBeRabbitMqPython ? CONDITIONS.internalError : CONDITIONS.connectionForced;
+  return new AmqpError(condition, `Connection forced: ${reason}`);
 }
 
-export function amqpErrorOf({ code, message }: ReplyError): AmqpError {
-  if (code === 320) return forcedClose(message);
+export function amqpErrorOf({ code, message }: ReplyError, mayBeRabbitMqPython = false): AmqpError {
+  if (code === 320) return forcedClose(message, mayBeRabbitMqPython);
   return new AmqpError(CONDITION_OF_CODE[code] ?? CONDITIONS.internalError, message);
 }
 

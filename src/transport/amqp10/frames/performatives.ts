@@ -23,7 +23,6 @@ export function symbolsValue(symbols: readonly string[] = []): Value {
 
 export interface Open extends OpenRequest {
   readonly frameBytesMax: number;
-  readonly channelMax: number;
   /** 0: the client needs no heartbeats. */
   readonly idleMs: number;
 }
