@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { HANDLERS } from '../../../src/connectors/kafka/requests/index.js';
@@ -36,6 +36,19 @@ it('answers the requests before one that it cannot read', async () => {
   wire.socket.uncork();
   expect((await sent).baseOffset).toBe(0);
   await wire.closed;
+});
+
+it('reads an idle partition only once for a fetch that times out', async () => {
+  const clock = new ManualClock(Date.now());
+  const { server, wire } = await start({ clock });
+  await produce(wire, 'orders', batchOf(['a']));
+  const read = vi.spyOn(server.broker.batches, 'read');
+  const wait = vi.spyOn(server.broker.batches, 'wait');
+  const waiting = fetchFrom(wire, 'orders', 1, { maxWaitMs: 500 });
+  await expect.poll(() => wait.mock.calls).toHaveLength(1);
+  clock.advance(500);
+  expect(await waiting).toMatchObject({ errorCode: 0, highWatermark: 1, values: [] });
+  expect(read).toHaveBeenCalledOnce();
 });
 
 it('answers a waiting fetch when it stops', async () => {

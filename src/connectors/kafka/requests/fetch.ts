@@ -6,7 +6,7 @@ import { failureOf } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
 import { requireTopic, requireTopicById } from '../session/rights.js';
 import { channelOf } from '../topics/names.js';
-import { partitionLog } from '../topics/topics.js';
+import { partitionLog, type Topic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { FetchRequest, FetchResponsePartitionData } from '../wire/gen/messages.js';
 
@@ -26,7 +26,7 @@ interface Reading {
   errorCode: number;
   bytesLeft: number;
   /** It has more records than the response can take. */
-  isCut?: boolean;
+  isCut: boolean;
   readonly pages: BatchPage[];
   readonly records: Uint8Array[];
 }
@@ -50,23 +50,34 @@ export const fetch: Handler<'Fetch'> = {
 function readingsOf({ topics }: FetchRequest, call: Call): Reading[][] {
   const { client, version, connection } = call;
   const consumes = new Set<string>();
-  const readings = topics.map(({ topic: name, topicId, partitions }) =>
-    partitions.map(({ partition, fetchOffset, partitionMaxBytes }): Reading => {
-      const reading = { partitionIndex: partition, bytesLeft: partitionMaxBytes, pages: [], records: [] };
+  const readings = topics.map(({ topic: name, topicId, partitions }) => {
+    let topic: Topic | undefined;
+    return partitions.map(({ partition, fetchOffset, partitionMaxBytes }) => {
+      const reading: Reading = {
+        partitionIndex: partition,
+        position: undefined,
+        errorCode: 0,
+        bytesLeft: partitionMaxBytes,
+        isCut: false,
+        pages: [],
+        records: [],
+      };
       try {
-        const topic =
-          version >= FIRST_VERSION_WITH_TOPIC_IDS
-            ? requireTopicById(client, 'read', topicId)
-            : requireTopic(client, 'read', name);
-        consumes.add(channelOf(topic.name));
+        if (topic === undefined) {
+          topic =
+            version >= FIRST_VERSION_WITH_TOPIC_IDS
+              ? requireTopicById(client, 'read', topicId)
+              : requireTopic(client, 'read', name);
+          consumes.add(channelOf(topic.name));
+        }
         const channel = partitionLog(topic, partition);
-        const offset = call.shared.resets.fetchOffsetOf(topic, channel, fetchOffset);
-        return { ...reading, errorCode: 0, position: { channel, offset } };
+        reading.position = { channel, offset: call.shared.resets.fetchOffsetOf(topic, channel, fetchOffset) };
       } catch (caught) {
-        return { ...reading, errorCode: failureOf(caught, call).errorCode, position: undefined };
+        fail(reading, caught, call);
       }
-    }),
-  );
+      return reading;
+    });
+  });
   connection.consumes = [...consumes];
   return readings;
 }
@@ -109,7 +120,7 @@ async function readUntilEnough(
   };
   for (let isLastRound = false; ;) {
     await readRound(readings, budget, call);
-    const positions = readings.flatMap(({ position }) => position ?? []);
+    const positions = readings.map(({ position }) => position).filter((position) => position !== undefined);
     const waitMs = deadline - clock.now();
     const isCut = readings.some((reading) => reading.isCut);
     const isEnough = budget.used >= request.minBytes || isCut || positions.length < readings.length;
@@ -121,6 +132,8 @@ async function readUntilEnough(
         () => false,
         () => true,
       );
+    // New records would have ended the wait earlier, so another round would find none.
+    if (!isLastRound && clock.now() >= deadline) break;
   }
   shared.counters.fetched_bytes_total += budget.used;
 }
@@ -146,9 +159,7 @@ async function readRound(readings: readonly Reading[], budget: Budget, call: Cal
     const wasEmpty = budget.used === 0;
     await Promise.all(group.map((reading) => readMore(reading, budget, call)));
     // The first batch of a response may exceed the limits, or its consumer could never move on.
-    const first = wasEmpty
-      ? group.find(({ records, isCut }) => isCut === true || records.length > 0)
-      : undefined;
+    const first = wasEmpty ? group.find(({ records, isCut }) => isCut || records.length > 0) : undefined;
     if (first?.records.length === 0) await readMore(first, budget, call, true);
     next += group.length;
     sinceTurn += group.length;
@@ -162,7 +173,8 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
   const maxBytes = Math.min(reading.bytesLeft, budget.max - budget.used);
   try {
     const page = await call.client.broker.batches.read({
-      ...position,
+      channel: position.channel,
+      offset: position.offset,
       maxBytes,
       atLeastOne,
       committedOnly,
@@ -194,17 +206,19 @@ function responseOf(
   const offsets = pages.at(-1)?.offsets;
   if (errorCode !== 0 || offsets === undefined)
     return { partitionIndex, errorCode, highWatermark: -1, records: [] };
-  // A transaction that spans two pages is listed in both.
-  const aborted = new Map(pages.flatMap((page) => page.aborted).map((one) => [one.firstOffset, one]));
   return {
     partitionIndex,
     highWatermark: offsets.end,
     lastStableOffset: offsets.stable,
     logStartOffset: offsets.start,
-    // kafkajs reads this list in order.
-    abortedTransactions: committedOnly
-      ? [...aborted.values()].sort((a, b) => a.firstOffset - b.firstOffset)
-      : null,
+    abortedTransactions: committedOnly ? abortedIn(pages) : null,
     records,
   };
+}
+
+/** In order, as kafkajs needs them. A transaction that spans two pages is listed in both. */
+function abortedIn(pages: readonly BatchPage[]): BatchPage['aborted'] {
+  if (pages.every((page) => page.aborted.length === 0)) return [];
+  const aborted = new Map(pages.flatMap((page) => page.aborted).map((one) => [one.firstOffset, one]));
+  return [...aborted.values()].sort((a, b) => a.firstOffset - b.firstOffset);
 }

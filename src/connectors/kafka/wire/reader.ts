@@ -1,6 +1,14 @@
 import { asBuffer, readInt64 } from './bytes.js';
 import { MalformedRequest } from './errors.js';
-import { defaultValue, isInVersion, isNullable, STRING_BYTES_MAX, UUID_BYTES, type Field } from './schema.js';
+import {
+  defaultValue,
+  isInVersion,
+  isNullable,
+  STRING_BYTES_MAX,
+  uniformFields,
+  UUID_BYTES,
+  type Field,
+} from './schema.js';
 
 /** Array elements and tagged fields in one message. An element of two bytes can cost a hundred times that on the heap. */
 export const ELEMENTS_MAX = 200_000;
@@ -39,7 +47,7 @@ export class MessageReader {
 
   struct(fields: readonly Field[]): Record<string, unknown> {
     const struct: Record<string, unknown> = {};
-    for (const field of fields) {
+    for (const field of uniformFields(fields)) {
       const isHere = field.tag === undefined && isInVersion(field, this.#version);
       struct[field.name] = isHere ? this.#field(field) : defaultValue(field);
     }

@@ -10,13 +10,13 @@ export interface Field {
   readonly name: string;
   /** A primitive, or the fields of a struct. For an array, it is the type of the elements. */
   readonly type: Primitive | readonly Field[];
-  readonly isArray?: true;
+  readonly isArray?: true | undefined;
   /** The first and the last version that have the field. */
-  readonly from?: number;
-  readonly to?: number;
-  readonly nullableFrom?: number;
-  readonly tag?: number;
-  readonly default?: number | boolean | string | null;
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+  readonly nullableFrom?: number | undefined;
+  readonly tag?: number | undefined;
+  readonly default?: number | boolean | string | null | undefined;
 }
 
 export interface Api<Name extends ApiName = ApiName> {
@@ -72,6 +72,21 @@ const ZERO_VALUES: Readonly<Record<Primitive, unknown>> = {
   bytes: NO_BYTES,
   records: NO_BYTES,
 };
+
+const uniformTables = new WeakMap<readonly Field[], readonly Field[]>();
+
+/** The same rows, each with every property. The generated ones have dozens of shapes, which makes each access slow in V8. */
+export function uniformFields(fields: readonly Field[]): readonly Field[] {
+  let uniform = uniformTables.get(fields);
+  if (uniform === undefined) {
+    uniform = fields.map((field): Required<Field> => {
+      const { name, type, isArray, from, to, nullableFrom, tag } = field;
+      return { name, type, isArray, from, to, nullableFrom, tag, default: field.default };
+    });
+    uniformTables.set(fields, uniform);
+  }
+  return uniform;
+}
 
 export function isInVersion(field: Field, version: number): boolean {
   return version >= (field.from ?? 0) && version <= (field.to ?? version);

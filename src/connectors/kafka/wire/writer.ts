@@ -5,6 +5,7 @@ import {
   isInVersion,
   isNullable,
   STRING_BYTES_MAX,
+  uniformFields,
   UUID_BYTES,
   zeroValue,
   type Field,
@@ -60,7 +61,7 @@ export class MessageWriter {
   /** Leaves out the fields that the version lacks, and writes defaults for those that the struct lacks. */
   struct(fields: readonly Field[], struct: object): void {
     let tagged: Field[] | undefined;
-    for (const field of fields) {
+    for (const field of uniformFields(fields)) {
       if (!isInVersion(field, this.#version)) continue;
       const value = (struct as Struct)[field.name];
       if (field.tag === undefined) this.#field(field, value === undefined ? defaultValue(field) : value);
