@@ -11,7 +11,8 @@ const broker = useBroker();
 function expectFrom({ tagOf = (colour) => ['colour', colour] }: Driver, received: Received): void {
   expect(received.body).toBe(BODY);
   if (isException(tagOf)) {
-    expect(received.attributes).not.toHaveProperty('colour');
+    // A protocol without metadata shows the headers as attributes.
+    expect(received.attributes['colour']).toBe(received.metadata === undefined ? 'red' : undefined);
     if (received.metadata !== undefined) expect(received.metadata).toContain('"colour":"red"');
   } else {
     const [name, value] = tagOf('red');

@@ -28,6 +28,8 @@ const KEPT_ON_PURPOSE = [
   'Object.counters > Object.published',
   // The last sample of 20,000 things that RabbitMQ's management API has shown.
   'Rates.#samples',
+  // The last 2,000 entries of each type.
+  'AuditLog.#sections',
   // V8's feedback for its compiler.
   'feedback_cell',
   // The journal's cache of recent bytes.
