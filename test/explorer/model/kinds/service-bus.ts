@@ -11,7 +11,9 @@ const duration = (minutes: number | undefined) => minutes && `PT${minutes}M`;
 
 function isDuplicate(self: Resource, copy: Copy, model: Model): boolean {
   if (!self.deduplicates) return false;
-  assume(copy.id !== undefined || !copy.forwards, 'the model knows the id of a forwarded message');
+  // Service Bus gives an id to a message that is sent without one, and forwarding and routes keep it.
+  const hasAssignedId = Boolean(copy.forwards) || (copy.hops > 0 && copy.protocols[0] === 'servicebus');
+  assume(copy.id !== undefined || !hasAssignedId, 'the model knows the id of a message that was passed on');
   return model.isDuplicate(self, copy, self.type === 'partitioned' ? copy.key : '');
 }
 
