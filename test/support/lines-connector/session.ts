@@ -1,5 +1,6 @@
 import type { ProtocolClient } from '../../../src/connectors/kit/access/clients.js';
 import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.js';
+import { tagsWithHeaders } from '../../../src/connectors/kit/portable/metadata-headers.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import type { OutgoingMessage } from '../../../src/core/message.js';
@@ -200,7 +201,9 @@ function messageOf(channel: ChannelName, clientId: string, [word = '', colour = 
 }
 
 /** Other protocols may send any bytes, so those that would end a word or a line are percent-encoded. */
-function wordsOf({ body, tags }: Delivery['message']): readonly string[] {
+function wordsOf(message: Delivery['message']): readonly string[] {
+  const { body } = message;
+  const tags = tagsWithHeaders(message);
   const word = (bytes: Buffer): string => bytes.toString('latin1').replace(/[ \r\n]/g, encodeURIComponent);
   const query = new URLSearchParams([...tags]).toString();
   return [word(Buffer.from(body)), word(Buffer.from(tags.get('colour') ?? '')), query];

@@ -1,5 +1,6 @@
 /** An application message, and how its copies are stored in queues. */
 import type { Origin, StoredMessage } from '../../../core/message.js';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
 import { topicProblem, textProblem } from '../topics/filters.js';
 import { FIELD_BYTES_MAX, Fields, withValidCharacters } from '../wire/fields.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';
@@ -93,7 +94,7 @@ export function readOrigin(origin: Uint8Array, payload: Uint8Array): Copy {
 export function copyOf(stored: StoredMessage, topic: string): Copy {
   const { origin, body } = stored;
   if (origin?.protocol === ORIGIN_PROTOCOL) return readOrigin(origin.bytes, body);
-  const tags = new Map(stored.tags);
+  const tags = new Map(tagsWithHeaders(stored, ([name]) => name !== TOPIC_TAG));
   const chosen = tags.get(TOPIC_TAG) ?? '';
   const hasTopic = textProblem(chosen, topicProblem) === undefined;
   if (hasTopic) tags.delete(TOPIC_TAG);
