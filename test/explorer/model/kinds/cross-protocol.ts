@@ -30,8 +30,8 @@ function move(route: Resource, copy: Copy, model: Model): void {
   const isCopied = model.kind(route.from!).role !== 'queue';
   const isDirect = copy.copiedBetween?.at(-1) === route.from && copy.diedIn === undefined;
   const topics = isDirect ? copy.copiedBetween! : [route.from!];
-  // The target has had this message, so it would be an echo.
-  if (isCopied && topics.includes(target.name)) return;
+  // The target has had this message, so it would be an echo. The limit on hops comes first.
+  if (isCopied && topics.includes(target.name) && copy.hops < HOPS_MAX) return;
   const key = route.key ?? copy.key;
   const hasSessions = model
     .all('servicebus-subscription')
