@@ -98,7 +98,8 @@ describe('an alias', () => {
     const query = { attributes: { h: 'v', 'correlation-id': 'c' }, text: 'AB' };
     for (const more of [{ channel: 'amqp.default.second' }, { channel: 'amqp.*', event: 'acked' }, {}])
       expect((await expectMatch(mq, { ...query, ...more })).attributes).toEqual({ h: 'v' });
-    await mq.expectNoMessage({ channel: 'sqs.real', attributes: { h: 'v' }, ...NOW });
+    await expectMatch(mq, { channel: 'sqs.real', attributes: { h: 'v', 'amqp.correlation-id': 'c' } });
+    await mq.expectNoMessage({ channel: 'sqs.real', attributes: { 'correlation-id': 'c' }, ...NOW });
     await mq.expectNoMessage({ ...query, count: 2, ...NOW });
   });
 

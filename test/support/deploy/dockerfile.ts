@@ -130,6 +130,8 @@ async function run(command: string, cwd: string, environment: Image['environment
     PATH: path.join(':'),
     NODE_ENV: undefined,
     npm_config_prefer_offline: 'true',
+    // `npm run --silent` would otherwise hide why a step failed.
+    npm_config_loglevel: 'error',
   };
   await promisify(execFile)('sh', ['-c', command], { cwd, env: { ...env, ...environment } });
 }

@@ -137,8 +137,8 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await expect.poll(queuesWithAge, { timeout: 30_000 }).toEqual(names);
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
-    // This cluster does not serve Kafka.
-    expect(used.filter((name) => !exported.includes(name) && !name.includes('_kafka_'))).toEqual([]);
+    // This cluster has neither Kafka nor routes.
+    expect(used.filter((name) => !exported.includes(name) && !/_(kafka|route)_/.test(name))).toEqual([]);
     await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },
     });
