@@ -95,6 +95,10 @@ function row(operation: string, needs: readonly Right[], input: Fields, make?: S
   const prepare = async (): Promise<void> => {
     await removeAll();
     await make?.();
+    // The loop that delivers to targets is loaded in the background, and its consumer must not look like the call's effect.
+    const { broker } = server().running;
+    for (const queue of broker.queues('eventbridge.'))
+      await expect.poll(() => broker.queueStats(queue)?.consumers, { interval: 5 }).toBe(1);
   };
   return { operation, needs, prepare, run: step(operation, input) };
 }

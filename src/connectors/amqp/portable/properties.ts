@@ -48,7 +48,7 @@ export function writeProperties(
     appId: before.appId,
     clusterId: before.clusterId,
   } satisfies Record<keyof Properties, unknown>;
-  const bytes = encodeProperties(properties as Properties);
+  const bytes = encodeProperties(properties);
   if (bytes.length > Math.max(PROPERTIES_BYTES_MAX, (own?.properties.length ?? 0) + ID_BYTES))
     throw invalid(`The headers and properties of an AMQP message may have ${PROPERTIES_BYTES_MAX} bytes.`);
   return own?.sections === undefined ? bytes : Object.assign(bytes, { sections: own.sections });
