@@ -42,6 +42,10 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
     reason:
       'It is the transport of the AMQP 1.0 standard, which several connectors share. It names no product.',
   },
+  'src/app/serving/credentials.ts': {
+    words: /^(aws|pub\/sub|kafka|amqp)$/,
+    reason: 'It tells users which variables name a certificate, and writes a login into an amqp:// URL.',
+  },
   'src/app/serving/port-guests.ts': TRANSPORT_PATH,
   'src/connectors/kit/descriptor.ts': TRANSPORT_PATH,
   'src/input/files/other-formats.ts': {
