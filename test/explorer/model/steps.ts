@@ -3,6 +3,7 @@ import {
   EXPIRE_MINUTES,
   isTransaction,
   outcomeOf,
+  toBytes,
   type ClientName,
   type Outcome,
   type Resource,
@@ -26,6 +27,8 @@ export interface Prediction {
 /** SQS shows ten tags of another protocol, of which that protocol's own fields take some. */
 const ALIAS_ATTRIBUTES_MAX = 2;
 const GROUP_BATCH_MAX = 10;
+/** An MQTT client gets no more until it acknowledges. */
+const MQTT_UNACKED_BYTES_MAX = 8 * MIB;
 
 export function seenBy(via: ClientName, stored: Copy): Copy {
   const { protocol } = ABILITIES[via];
@@ -159,6 +162,12 @@ function receive(model: Model, { from, via, outcomes }: Step<'receive'>): Predic
   assume(
     !queue.isGrouped || isAcked || (outcomes.length === 1 && taken.length <= GROUP_BATCH_MAX),
     'groups are settled whole',
+  );
+  assume(
+    isAcked ||
+      ABILITIES[via].protocol !== 'mqtt' ||
+      taken.reduce((sum, { body }) => sum + toBytes(body).length, 0) < MQTT_UNACKED_BYTES_MAX,
+    'the client gets all messages without an acknowledgement',
   );
   assume(!queue.isGrouped || via !== 'servicebus', 'sessions are read with the other client');
   assume(

@@ -23,6 +23,8 @@ const KEPT_ON_PURPOSE = [
   'Directory.retired',
   // 4,096 recent names, for the hint about namespaces.
   'FIRST_USERS',
+  // The same names, where the shortest path to them leads through the key of that WeakMap.
+  'part of key (LocalBroker @N) -> value (Map @N)',
   // Ten minutes of rates, in real time.
   'History.',
   'Object.counters > Object.published',
