@@ -1,5 +1,6 @@
 import { StringDecoder } from 'node:string_decoder';
 import * as v from 'valibot';
+import { bufferOf } from '../../base/bytes.js';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder } from '../../base/text-search.js';
 import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.js';
@@ -154,8 +155,4 @@ function isValue(value: Buffer, wanted: string, number: number): boolean {
 function* valueAt(json: Buffer, steps: readonly string[]): Pausable<Buffer | undefined> {
   const span = yield* findJsonValue(json, steps);
   return span && json.subarray(span.start, span.end);
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

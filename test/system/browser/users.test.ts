@@ -7,6 +7,7 @@ import { program } from '../../support/harness/foreign.js';
 
 const found = program('chromium');
 
+// It needs Chromium, which `npm run test:setup` installs.
 it.skipIf(found === undefined)(
   'signs in with a password and with a provider, and manages users',
   { timeout: 180_000 },

@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { bufferOf } from '../../../base/bytes.js';
 import type { Table } from '../../../input/schemas/read.js';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -180,8 +181,4 @@ export class LocalSession implements Session {
     void this.close();
     return false;
   }
-}
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

@@ -1,14 +1,9 @@
 // What SendMessage and Publish have in common.
 import { isAscii, isUtf8 } from 'node:buffer';
+import { bufferOf } from '../../../base/bytes.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
-import {
-  bufferOf,
-  formatBytes,
-  NO_BODY,
-  type Attribute,
-  type PortableMessage,
-} from '../../kit/portable/message.js';
+import { formatBytes, NO_BODY, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
 import { groupOfKey, type PortableWriter } from '../../kit/portable/writer.js';
 import type { AdminMessage } from '../../kit/resources/resources.js';
 import type { Input } from '../requests/input.js';

@@ -1,4 +1,5 @@
-import { bufferOf, type PortableMessage } from '../../kit/portable/message.js';
+import { bufferOf } from '../../../base/bytes.js';
+import type { PortableMessage } from '../../kit/portable/message.js';
 import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
 import { queueDoesNotExist } from '../errors.js';
 import type { AwsServices } from '../operation.js';

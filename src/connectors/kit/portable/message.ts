@@ -1,5 +1,6 @@
 // A message in no protocol's form. It is a view that is made on demand. See docs/adr/0061-routes-transfer.md.
 import { isUtf8 } from 'node:buffer';
+import { bufferOf } from '../../../base/bytes.js';
 import type { Origin, StoredMessage, Tags } from '../../../core/message.js';
 
 /** The types that several protocols have, besides text. */
@@ -56,11 +57,6 @@ export interface PortableMessage {
 }
 
 export const NO_BODY: Uint8Array = Buffer.alloc(0);
-
-/** A view, not a copy. */
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
 
 /** Bytes as text, in Base64 unless they are UTF-8. */
 export function formatBytes(bytes: Uint8Array): string {

@@ -1,4 +1,5 @@
 /** An application message, and how its copies are stored in queues. */
+import { bufferOf } from '../../../base/bytes.js';
 import type { Origin, StoredMessage } from '../../../core/message.js';
 import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
 import { topicProblem, textProblem } from '../topics/filters.js';
@@ -71,10 +72,6 @@ export function originOf(message: Message, { qos, retain, subscriptionIds }: Cop
   at += bytes.write(topic, at);
   if (forwarded.length > 0) forwarded.copy(bytes, at);
   return { protocol: ORIGIN_PROTOCOL, bytes };
-}
-
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 export function readOrigin(origin: Uint8Array, payload: Uint8Array): Copy {

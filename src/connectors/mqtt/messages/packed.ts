@@ -1,5 +1,6 @@
 /** A message with a note in one buffer, as retained messages and wills are stored. */
-import { bufferOf, NO_IDS, originOf, readOrigin, type Message } from './message.js';
+import { bufferOf } from '../../../base/bytes.js';
+import { NO_IDS, originOf, readOrigin, type Message } from './message.js';
 
 const LENGTHS_BYTES = 8;
 

@@ -1,5 +1,6 @@
 /** The resources as the admin API reads them. Sessions and shared subscriptions come from the store, and topics from the running connector. */
 import { isUtf8 } from 'node:buffer';
+import { bufferOf } from '../../../base/bytes.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type {
@@ -9,7 +10,6 @@ import type {
   ResourceLink,
 } from '../../kit/resources/resources.js';
 import { NEVER } from '../config.js';
-import { bufferOf } from '../messages/message.js';
 import { readPortable } from '../messages/portable.js';
 import { attributesOf, FORMAT } from '../messages/view.js';
 import type { Services } from '../services.js';

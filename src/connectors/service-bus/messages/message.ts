@@ -1,3 +1,4 @@
+import { bufferOf } from '../../../base/bytes.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Origin, StoredMessage } from '../../../core/message.js';
 import { encodeMessage } from '../../../transport/amqp10/message/build.js';
@@ -8,7 +9,7 @@ import { sessionIdOf } from '../../kit/session-groups.js';
 import type { MessageChanges as ActionChanges, RuleMessage } from '../rules/message.js';
 import { bodyPieces, storedBodyOf, type StoredBody } from './body.js';
 import { deliveredEnvelope, type Presentation } from './delivered.js';
-import { bufferOf, encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionList } from './origin.js';
+import { encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionList } from './origin.js';
 import type { BrokerFacts, OtherSections } from './origin.js';
 import { changedEnvelope, changedFields, encodeEnvelope, readEnvelope } from './system-properties.js';
 import { systemPropertiesOf, type Envelope, type SystemProperties } from './system-properties.js';

@@ -2,6 +2,7 @@
  * The stored form of everything in a message but its body and id: the body's form (one byte), the broker's facts (an AMQP list), and the
  * other sections as the client encoded them.
  */
+import { bufferOf } from '../../../base/bytes.js';
 import { splitMessage, type Sections } from '../../../transport/amqp10/message/sections.js';
 import { Decoder } from '../../../transport/amqp10/types/decoder.js';
 import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
@@ -84,10 +85,6 @@ export function encodeOrigin({ form, facts, sections }: OriginParts): Buffer {
     encodeFacts(facts),
     ...sectionList(sections),
   ]);
-}
-
-export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 export function readOrigin(origin: Uint8Array): OriginParts {

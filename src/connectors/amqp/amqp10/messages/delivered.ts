@@ -1,4 +1,5 @@
 /** Converts a delivery of AMQP 0-9-1 to a message of AMQP 1.0, by RabbitMQ's rules. */
+import { bufferOf } from '../../../../base/bytes.js';
 import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.js';
 import {
   readFields,
@@ -27,10 +28,6 @@ const BROKER_HEADER = /^x-(?:(?:first|last)-death-(?:exchange|queue|reason)|stre
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const DEATH = Buffer.from('x-death');
 const UINT_MAX = 0xffff_ffff;
-
-function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-}
 
 type QueueTypeOf = (queue: string) => QueueType | undefined;
 

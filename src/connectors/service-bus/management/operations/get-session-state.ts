@@ -1,6 +1,6 @@
+import { bufferOf } from '../../../../base/bytes.js';
 import { of, optional } from '../../../../transport/amqp10/types/value.js';
 import { underLock } from '../../links/settlement.js';
-import { bufferOf } from '../../messages/origin.js';
 import { heldSession, type ManagementOperation } from '../request.js';
 
 export const getSessionState: ManagementOperation = {
