@@ -80,9 +80,15 @@ export function polymqLaunch(main: string, command: readonly string[], settings:
   };
 }
 
+export const READY_LINE = /^.*"message":"ready".*$/m;
+
 /** Waits for the `ready` log line, and returns the ports in it. */
 export async function readyPorts(child: Child): Promise<Ports> {
-  const [line] = await child.says(/^.*"message":"ready".*$/m);
+  const [line] = await child.says(READY_LINE);
+  return parseReadyLine(line);
+}
+
+export function parseReadyLine(line: string): Ports {
   const { addresses } = JSON.parse(line) as { addresses: Readonly<Record<string, string>> };
   return Object.fromEntries(
     Object.entries(addresses).map(([name, address]) => [

@@ -1,0 +1,5 @@
+import type { Case } from '../case.js';
+import { CHURNS } from './churns.js';
+import { RECONNECTS } from './reconnects.js';
+
+export const CASES: readonly Case[] = [RECONNECTS, CHURNS].flat();

@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
+import { NativeConnection } from '../../client/native.js';
+import { ProtoWriter } from '../../client/proto.js';
+import { PubSubConnection } from '../../client/pubsub.js';
+import { SqsConnection } from '../../client/sqs.js';
+import type { Case, Protocol, Scene } from '../case.js';
+import { callStomp, closeAmqp10, openAmqp, openAmqp10, openMqtt, openStomp } from '../clients.js';
+
+function reconnects(protocol: Protocol, visit: (scene: Scene) => Promise<unknown>): Case {
+  return {
+    protocol,
+    kind: 'reconnects',
+    run: (scene) => scene.repeat(scene.size(50, 5), () => visit(scene)),
+  };
+}
+
+/** Clients that connect, do one thing and leave, without a pause. */
+export const RECONNECTS: readonly Case[] = [
+  reconnects('aws', async ({ port }) => {
+    const connection = await SqsConnection.open(port('aws'));
+    await connection.call('ListQueues', {});
+    connection.close();
+  }),
+  reconnects('eventbridge', async ({ port }) => {
+    const connection = await SqsConnection.open(port('aws'));
+    await connection.callEvents('ListRules', {});
+    connection.close();
+  }),
+  reconnects('pubsub', async ({ port }) => {
+    const connection = await PubSubConnection.open(port('gcp'));
+    await connection.grpc.unary(
+      '/google.pubsub.v1.Publisher/ListTopics',
+      new ProtoWriter().text(1, 'projects/p').finish(),
+    );
+    connection.close();
+  }),
+  reconnects('service-bus', async (scene) => {
+    const connection = await openAmqp10(scene, 'service-bus');
+    await once(connection.open_sender('$cbs'), 'sendable');
+    await closeAmqp10(connection);
+  }),
+  reconnects('amqp', async (scene) => {
+    const connection = await openAmqp(scene);
+    await (await connection.createChannel()).assertQueue('', { exclusive: true });
+    await connection.close();
+  }),
+  reconnects('amqp10', async (scene) => {
+    const connection = await openAmqp10(scene);
+    await once(connection.open_sender('/exchanges/amq.topic/reconnects'), 'sendable');
+    await closeAmqp10(connection);
+  }),
+  reconnects('stomp', async (scene) => {
+    const client = await openStomp(scene);
+    await callStomp(client, 'SUBSCRIBE', ['id:1', 'destination:/topic/reconnects']);
+    client.socket.destroy();
+  }),
+  reconnects('kafka', async ({ port }) => {
+    const client = await KafkaWireClient.connect(port('kafka'));
+    await client.call('Metadata', 9, { topics: null });
+    await client.close();
+  }),
+  reconnects('mqtt', async (scene) => {
+    const client = await openMqtt(scene, { will: { topic: 'wills', payload: Buffer.from('gone'), qos: 1 } });
+    await client.subscribeAsync('reconnects/#', { qos: 1 });
+    await client.endAsync(true);
+  }),
+  reconnects('native', async ({ port }) => {
+    const connection = await NativeConnection.open(port('native-grpc'));
+    connection.listen('reconnects', () => undefined);
+    await connection.ping();
+    connection.close();
+  }),
+  reconnects('cloudevents', async ({ port }) => {
+    const url = `http://127.0.0.1:${port('native-rest')}/ce/subscribe/events?client_id=c&channel=reconnects`;
+    const [response] = (await once(get(url), 'response')) as [IncomingMessage];
+    response.destroy();
+    if (response.statusCode !== 200)
+      throw new Error(`The subscription failed with HTTP ${response.statusCode}`);
+  }),
+];

@@ -1,0 +1,11 @@
+export const MIB = 2 ** 20;
+export const P99_MS_MAX = 100;
+export const TURN_MS_MAX = 100;
+export const RSS_BYTES_MAX = 512 * MIB;
+/** How much more memory may be counted after a case than before it. The bystander's own logs grow meanwhile. */
+export const KEPT_BYTES_MAX = MIB;
+
+/** The broker's `STORE_MEMORY_MAX_BYTES`, which counted memory must stay within. */
+export function memoryLimitBytes(isSmall: boolean): number {
+  return (isSmall ? 64 : 256) * MIB;
+}
