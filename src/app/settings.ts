@@ -25,6 +25,7 @@ import { routesSetting } from '../ops/routes/definition.js';
 import type { CONNECTORS } from './connector-list.js';
 import { DESCRIPTORS, enabledConnectors } from './serving/connectors.js';
 import { portSettings } from './serving/listeners.js';
+import { quotaProblems, quotaSettings } from '../ops/config/quotas.js';
 
 const brokerSettings = v.object({
   profile: profileSetting,
@@ -44,6 +45,7 @@ const brokerSettings = v.object({
   security: securitySettings,
   authentication: authenticationSettings,
   authorization: authorizationSettings,
+  quotas: quotaSettings,
 });
 
 /** Turns `A | B` into `A & B`. */
@@ -88,6 +90,7 @@ export function crossProblems(config: Config): readonly string[] {
   return [
     ...portProblems(config),
     ...securityProblems(config),
+    ...quotaProblems(config.quotas),
     ...connectorProblems,
     ...natsProblems(config),
   ];

@@ -215,4 +215,13 @@ function securityMetrics(metrics: MetricSet, stats: () => SecurityStats): void {
     'Tokens that were rejected as invalid or expired.',
     () => stats().tokensRefused ?? [],
   );
+  metrics.counter(
+    'quota_actions_total',
+    "Sends that a user's quota slowed or refused, and connections that it refused.",
+    () =>
+      Object.entries<number>(stats().quotaActions ?? {}).map(([action, value]) => ({
+        labels: { action },
+        value,
+      })),
+  );
 }

@@ -33,6 +33,7 @@ export const COMMON_ERRORS = {
   serialization: common('SerializationException', 'MalformedInput', 400),
   signatureDoesNotMatch: common('InvalidSignatureException', 'SignatureDoesNotMatch', 403),
   serviceUnavailable: common('ServiceUnavailable', 'ServiceUnavailable', 503),
+  throttling: common('ThrottlingException', 'Throttling', 400),
   unknownOperation: common('UnknownOperationException', 'UnknownOperationException', 404),
   unrecognizedClient: common('UnrecognizedClientException', 'InvalidClientTokenId', 403),
 } as const;

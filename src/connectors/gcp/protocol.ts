@@ -197,6 +197,11 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
       handlersOf: (client) => handlersOf(this.#servicesOfCaller(client), client),
       refusal: statusOf,
+      sentBy: (method, request) => {
+        if (method !== 'publish') return undefined;
+        const { messages, bytes } = request as PublishRequestView;
+        return { messages: messages.length, bytes };
+      },
       check: (client, method, request) => {
         try {
           requireAccess({ client, projects }, method, request);

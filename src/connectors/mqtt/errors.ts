@@ -1,5 +1,6 @@
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { MqttError, REASON } from './wire/reasons.js';
+import { QuotaExceeded } from '../kit/quotas/quota.js';
 
 /** The packets that can carry a failure. Each has its own set of reason codes. */
 type Answer = 'connack' | 'puback' | 'suback' | 'disconnect';
@@ -27,6 +28,7 @@ const REASONS: Readonly<Record<ErrorKind, Record<Answer, number>>> = {
 /** The reason code and the text with which an answer reports an error. */
 export function mqttErrorOf(caught: unknown, answer: Answer): MqttError {
   if (caught instanceof MqttError) return caught;
+  if (caught instanceof QuotaExceeded) return new MqttError(REASON.quotaExceeded, caught.message);
   const { kind, message } = BrokerError.from(caught);
   return new MqttError(REASONS[kind][answer], message);
 }

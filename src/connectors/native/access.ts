@@ -1,12 +1,18 @@
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { SubscribeType, type Subscribe } from './wire/messages.js';
+import { sentOf, type Sent } from '../kit/quotas/quota.js';
 
 /** The fields of a request that can hold a client id. */
 interface Stampable {
   clientId?: string;
   messages?: { clientId?: string }[];
   modifiedMessage?: { clientId?: string };
+}
+
+interface Content {
+  readonly body?: Uint8Array;
+  readonly metadata?: string;
 }
 
 /** The client id that a request states, or '' if it states none. */
@@ -34,4 +40,15 @@ export function requireAccess(client: Client, method: string, request: unknown):
   if (method !== 'SubscribeToEvents') return;
   const { subscribeType, channel } = request as Subscribe;
   if (subscribeType === SubscribeType.eventsStore) client.require('log', 'read', channel as ChannelName);
+}
+
+/** Every request that sends has a `body`, `messages` or a `modifiedMessage`. */
+export function sentBy(_method: string, request: unknown): Sent | undefined {
+  const { body, messages, modifiedMessage } = request as Content & {
+    readonly messages?: readonly Content[];
+    readonly modifiedMessage?: Content;
+  };
+  const single = body === undefined ? modifiedMessage : (request as Content);
+  const sent = messages ?? (single && [single]);
+  return sent && sentOf(sent, (one) => (one.body?.length ?? 0) + (one.metadata?.length ?? 0));
 }

@@ -61,6 +61,12 @@ export class ApiClients {
     return client;
   }
 
+  /** Waits until the client's quota allows a request's messages. Rejects with QuotaExceeded. */
+  async admit(request: FastifyRequest, messages: number): Promise<void> {
+    const quota = this.#access.identity.quotas?.of(this.clientOf(request).clientId);
+    await quota?.admit({ messages, bytes: Buffer.byteLength(JSON.stringify(request.body)) });
+  }
+
   /** The client id of the messages that a request sends. */
   senderOf(request: FastifyRequest): string {
     const { clientId } = this.clientOf(request);

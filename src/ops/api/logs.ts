@@ -59,6 +59,7 @@ export function logRoutes(
   app.post<OfChannel>('/api/v1/logs/:channel/events', sending, async (request, reply) => {
     const channel = channelName(request.params.channel);
     const { messages } = readBody(newMessages, request.body);
+    await clients.admit(request, messages.length);
     const sender = clients.senderOf(request);
     const client = clients.clientOf(request);
     const resources = await Resources.open(source, client);

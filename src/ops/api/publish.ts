@@ -75,6 +75,7 @@ export function publishRoutes(
     to: PublishCall['to'],
   ): Promise<unknown> => {
     const call = { do: 'publish', to, message: readBody(publishBody, request.body) } as const;
+    if (!call.message.dryRun) await clients.admit(request, 1);
     const answer = await runWhereServed({ clients, source, service }, request, call);
     return reply.status(call.message.dryRun ? 200 : 201).send(answer);
   };

@@ -140,6 +140,7 @@ function sendRoute(app: FastifyInstance, context: Context): void {
   app.post<OfChannel>('/api/v1/queues/:channel/messages', sending, async (request, reply) => {
     const channel = channelName(request.params.channel);
     const { messages } = readBody(newMessages, request.body);
+    await clients.admit(request, messages.length);
     const client = clients.clientOf(request);
     const senderId = clients.senderOf(request);
     const resources = await resourcesOf(context, request);

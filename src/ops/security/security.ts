@@ -1,4 +1,4 @@
-import { type Clock, type Timer, SystemClock } from '../../base/clock.js';
+import { type Clock, type Timer, realTime, SystemClock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { readTextFile } from '../../input/files/read-file.js';
@@ -25,6 +25,8 @@ import { joinTokens } from './tokens.js';
 import type { Directory } from './users/directory.js';
 import type { ConnectorRights } from './users/rights.js';
 import { USER_KIND } from '../../core/access/resource.js';
+import type { QuotaAction, UserQuotas } from './quotas.js';
+import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
 
 /** The connectors' own lists of credentials. */
 export interface CredentialLists extends ConnectorRights {
@@ -45,6 +47,7 @@ export interface SecurityParts {
     readonly security: SecurityConfig;
     readonly authentication: AuthenticationConfig;
     readonly authorization: AuthorizationConfig;
+    readonly quotas?: QuotasConfig;
   };
   readonly clock: Clock;
   readonly log: Log;
@@ -52,6 +55,7 @@ export interface SecurityParts {
 
 /** Modules that are imported only when the configuration enables them. */
 interface Loaded {
+  readonly quotas: UserQuotas | undefined;
   readonly verifier: TokenVerifier | undefined;
   readonly provider: OidcProvider | undefined;
   readonly users: Directory | undefined;
@@ -60,7 +64,7 @@ interface Loaded {
 
 /** Reads the keys, the policy and the TLS files. If one is invalid, rejects with an error that names its setting. */
 export async function openSecurity(parts: SecurityParts): Promise<Security> {
-  const { authentication, authorization } = parts.config;
+  const { authentication, authorization, quotas } = parts.config;
   const { clock, log } = parts;
   const { enable, jwtConfig, oidc, users } = authentication;
   const provider =
@@ -73,6 +77,10 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const policies = authorization.enable ? await import('./policy-text.js') : undefined;
   return new Security(parts, {
     provider,
+    quotas:
+      quotas !== undefined && hasQuotas(quotas)
+        ? new (await import('./quotas.js')).UserQuotas(quotas, realTime(clock), log)
+        : undefined,
     verifier: tokens && new tokens.TokenVerifier(jwtConfig, clock, { ...authentication, provider }),
     users: directory && new directory.Directory(users, clock),
     readPolicy: policies?.readPolicy,
@@ -93,6 +101,8 @@ export interface SecurityStats {
   readonly tokensRefused: number | undefined;
   /** Empty if authorization is off. */
   readonly refusals: readonly Readonly<Refusals>[];
+  /** Absent unless a quota is configured. */
+  readonly quotaActions?: Readonly<Record<QuotaAction, number>> | undefined;
 }
 
 /** Authentication, authorization and TLS. Their files can be reloaded while the broker runs. */
@@ -103,6 +113,7 @@ export class Security {
   /** Undefined unless users are declared. */
   readonly users: Directory | undefined;
   readonly provider: OidcProvider | undefined;
+  readonly #quotas: UserQuotas | undefined;
   readonly #lists: CredentialLists;
   readonly #clock: Clock;
   readonly #log: Log;
@@ -117,7 +128,8 @@ export class Security {
   #gate: PolicyGate | undefined;
 
   constructor({ config, clock, log, lists = NO_LISTS }: SecurityParts, loaded: Loaded) {
-    const { users, verifier } = loaded;
+    const { users, verifier, quotas } = loaded;
+    this.#quotas = quotas;
     this.users = users;
     this.provider = loaded.provider;
     this.#lists = lists;
@@ -140,8 +152,8 @@ export class Security {
       (name) => users?.has(name) === true || lists.has(name),
     );
     this.identity = config.authentication.enable
-      ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts }
-      : { ...NO_IDENTITY, attempts, sharedPort: lists.sharedPort };
+      ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts, quotas }
+      : { ...NO_IDENTITY, attempts, quotas, sharedPort: lists.sharedPort };
     if (verifier !== undefined)
       this.#parts.push({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
     if (this.#readPolicy !== undefined) {
@@ -219,6 +231,7 @@ export class Security {
     return {
       tokensRefused: this.identity.required ? this.#tokensRefused : undefined,
       refusals: this.#gate?.refusals ?? [],
+      quotaActions: this.#quotas?.actions,
     };
   }
 

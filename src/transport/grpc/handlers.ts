@@ -5,6 +5,8 @@ import type { ConsumerConnection } from '../../core/ports/observer.js';
 export interface CallMetadata {
   /** The name in the connection's verified client certificate, if any. */
   readonly peerName?: string | undefined;
+  /** The call stands for a message of another protocol, which has counted it for its user's quota. */
+  readonly isCounted?: boolean;
   /** Describes the connection, once for all its calls. */
   connection?(): ConsumerConnection | undefined;
   /** The first value of a field, by its name in lower case. */

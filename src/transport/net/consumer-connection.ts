@@ -24,6 +24,7 @@ interface Accepted {
 }
 
 const sockets = new WeakMap<Socket, Accepted>();
+const described = new WeakMap<ConsumerConnection, WeakRef<Socket>>();
 const channels = new WeakMap<ConsumerConnection, Set<string>>();
 
 /** Called by the listener that has accepted a socket. */
@@ -40,11 +41,20 @@ export function connectionOf(socket: Socket, textsOf: () => ClientTexts): Consum
   const accepted = sockets.get(socket);
   if (accepted === undefined) return undefined;
   const { name, number } = accepted;
-  return (accepted.connection ??= describeConnection(
+  if (accepted.connection !== undefined) return accepted.connection;
+  accepted.connection = describeConnection(
     connectionId(name.listener, number, name.node),
     peerAddress(socket.remoteAddress, socket.remotePort),
     textsOf(),
-  ));
+  );
+  // Traces keep a description long after its socket has closed.
+  described.set(accepted.connection, new WeakRef(socket));
+  return accepted.connection;
+}
+
+/** Undefined for a connection that another node has accepted. */
+export function socketOf(connection: ConsumerConnection | undefined): Socket | undefined {
+  return connection && described.get(connection)?.deref();
 }
 
 /** The connection of an HTTP request, whose library is its User-Agent. */

@@ -96,6 +96,8 @@ class Requests {
     }
     const client = (this.#client ??= await this.#logIn({}));
     const { broker, clientId } = client;
+    if (verb === 'PUT' || verb === 'WRITE')
+      await client.quota?.pace({ messages: 1, bytes: word?.length ?? 0 });
     switch (verb) {
       case 'MAKE':
         await createBox(broker, name, '');

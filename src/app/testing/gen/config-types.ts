@@ -194,6 +194,21 @@ export interface TestBrokerConfig {
         readonly autoReload?: number | undefined;
       }
     | undefined;
+  readonly quotas?:
+    | {
+        readonly connections?: number | undefined;
+        readonly messagesPerSecond?: number | undefined;
+        readonly bytesPerSecond?: number | undefined;
+        readonly users?:
+          | readonly {
+              readonly name?: string | undefined;
+              readonly connections?: number | undefined;
+              readonly messagesPerSecond?: number | undefined;
+              readonly bytesPerSecond?: number | undefined;
+            }[]
+          | undefined;
+      }
+    | undefined;
   readonly grpc?:
     | {
         readonly enable?: boolean | undefined;

@@ -32,6 +32,7 @@ import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { SHARED_PORT } from '../access/login.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
+import { admitToVhost } from './admission.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
@@ -92,9 +93,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#handshake = new Handshake({
       config: context.config,
       version: context.version,
-      topology: context.topology,
       access: context.access,
-      limits: context.limits,
+      admit: (identity, vhost) => admitToVhost(context, identity, vhost, transport),
       certificateName: peerNameOf(transport, context.tls),
       origin: originOfSocket(transport, socket === transport ? SHARED_PORT : 'amqp-websocket'),
       writer: this.out.writer,
@@ -245,7 +245,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   #onData(chunk: Buffer): void {
     try {
       const rest = this.#phase === 'header' ? this.#onHeaderBytes(chunk) : chunk;
-      if (rest !== undefined && rest.length > 0 && !this.#discardsInput) this.#parser.push(rest);
+      if (rest !== undefined && rest.length > 0 && !this.#discardsInput)
+        this.gate.putBack(rest, this.#parser.push(rest));
     } catch (caught) {
       // After a framing error, the start of the next frame cannot be found.
       this.#discardsInput = true;
@@ -311,7 +312,13 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   onPublish(channel: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     if (this.#phase === 'closing' || this.#draining) return;
-    this.gate.countPublish(properties.length + body.length);
+    const bytes = properties.length + body.length;
+    this.gate.countPublish(bytes);
+    const pause = this.#session?.quota?.pace({ messages: 1, bytes });
+    if (pause !== undefined) {
+      this.#parser.interrupt();
+      void this.gate.closeDuring(pause);
+    }
     try {
       this.#runningChannels().onPublish(channel, publish, properties, body);
     } catch (caught) {

@@ -1,8 +1,6 @@
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
-import type { Limits } from '../access/limits.js';
 import type { AmqpConfig } from '../config.js';
 import type { ClientCapabilities } from '../channel/host.js';
-import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { stringField } from '../wire/field-table.js';
@@ -10,7 +8,6 @@ import type { FrameWriter } from '../wire/frame-writer.js';
 import { FRAME_MIN_SIZE } from '../wire/frames.js';
 import type { Method, MethodArgs } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
-import { admitToVhost } from './admission.js';
 import { mechanismsFor, readCredentials, refusedLogin } from './sasl.js';
 import type { Origin } from '../../../core/access/resource.js';
 
@@ -18,13 +15,13 @@ export interface HandshakeContext {
   readonly config: AmqpConfig;
   /** Version of this product. */
   readonly version: string;
-  readonly topology: Topology;
   readonly access: AccessPolicy;
-  readonly limits: Limits;
   /** The name in the peer's verified TLS certificate. */
   readonly certificateName: string | undefined;
   readonly origin: Origin;
   readonly writer: FrameWriter;
+  /** Lets the user open a virtual host, or throws 530. */
+  readonly admit: (identity: Identity, vhost: string) => Vhost;
   /** The peer may use frames of this size from now on. */
   readonly onTuned: (frameMax: number, heartbeatSeconds: number) => void;
   /** Called when an asynchronous login has finished. `failure` is undefined if it succeeded. */
@@ -148,7 +145,7 @@ export class Handshake {
   }
 
   #onOpen(args: MethodArgs<'connection.open'>): Session {
-    const vhost = admitToVhost(this.#context, this.#identity, args.virtualHost);
+    const vhost = this.#context.admit(this.#identity, args.virtualHost);
     this.#context.writer.method(0, 'connection.open-ok', { reserved1: '' });
     return {
       vhost,

@@ -38,6 +38,7 @@ import { describeConnection } from '../../../transport/net/consumer-connection.j
 import { clientTextsOf } from './client-texts.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Grants } from '../../../core/access/grants.js';
+import type { Quota } from '../../kit/quotas/quota.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -81,6 +82,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly identity: Identity;
   readonly access: AccessPolicy;
   readonly limits: Limits;
+  readonly quota: Quota | undefined;
   readonly capabilities: ClientCapabilities;
   readonly clientProperties: FieldTable;
   readonly mechanism: string;
@@ -115,6 +117,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.identity = session.identity;
     this.access = context.access;
     this.limits = context.limits;
+    this.quota = context.clients.quotas?.of(session.identity.user);
     this.capabilities = session.capabilities;
     this.clientProperties = session.clientProperties;
     this.mechanism = session.mechanism;

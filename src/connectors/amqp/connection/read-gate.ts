@@ -14,6 +14,7 @@ export class ReadGate {
   readonly #scheduler: PublishScheduler;
   #open = true;
   #hasBudget = true;
+  #isOverQuota = false;
   #isWaiting = false;
   #isReading = true;
   /** The bytes that the client has published in one iteration of the event loop. */
@@ -27,7 +28,7 @@ export class ReadGate {
 
   /** False while the client is blocked. Waiting behind other publishers does not count. */
   get open(): boolean {
-    return this.#open && this.#hasBudget;
+    return this.#open && this.#hasBudget && !this.#isOverQuota;
   }
 
   /** Whether the session has room for what the client sends. */
@@ -40,6 +41,20 @@ export class ReadGate {
   setBudget(hasRoom: boolean): void {
     this.#hasBudget = hasRoom;
     this.#apply();
+  }
+
+  /** For a pause that the user's quota asks for. */
+  async closeDuring(pause: Promise<void>): Promise<void> {
+    this.#isOverQuota = true;
+    this.#apply();
+    await pause;
+    this.#isOverQuota = false;
+    this.#apply();
+  }
+
+  /** The rest of a chunk is read again when the gate opens. */
+  putBack(chunk: Buffer, taken: number): void {
+    if (taken < chunk.length) this.#socket.unshift(chunk.subarray(taken));
   }
 
   /** Counts a complete publish. Acknowledgements and the parts of a large body are read without waiting. */

@@ -118,8 +118,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   }
 
   #run(frame: Frame): void {
-    if (frame.command === 'SEND') this.gate.countPublish(frame.body.length);
-    const running = this.#session === undefined ? this.#connect(frame) : runFrame(this.#session, frame);
+    const running = this.#session === undefined ? this.#connect(frame) : this.#runPaced(this.#session, frame);
     if (running === undefined) return;
     this.#isBusy = true;
     this.#context.amqp.supervise(
@@ -130,6 +129,14 @@ export class StompConnection implements PeerConnection, BudgetedLine {
           this.#runFrames();
         }),
     );
+  }
+
+  #runPaced(session: StompSession, frame: Frame): Promise<void> | undefined {
+    if (frame.command !== 'SEND') return runFrame(session, frame);
+    this.gate.countPublish(frame.body.length);
+    const pause = this.#amqp?.session.quota?.pace({ messages: 1, bytes: frame.body.length });
+    if (pause === undefined) return runFrame(session, frame);
+    return pause.then(() => (this.running ? runFrame(session, frame) : undefined));
   }
 
   async #connect({ command, headers }: Frame): Promise<void> {

@@ -79,7 +79,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
 
   /** Throws 530 if the user may not open the virtual host, or a limit on connections is reached. */
   constructor(context: ConnectionContext, line: ClientLine, login: Login) {
-    const vhost = admitToVhost(context, login.identity, login.vhost);
+    const vhost = admitToVhost(context, login.identity, login.vhost, line.transport);
     this.context = context;
     this.connectionId = context.nextConnectionId();
     this.#line = line;

@@ -47,6 +47,7 @@ export class FrameParser {
   /** Payload bytes of the current body frame still to come; its end octet follows when `#inBody`. */
   #bodyLeft = 0;
   #inBody = false;
+  #isInterrupted = false;
 
   constructor(sink: FrameSink) {
     this.#sink = sink;
@@ -60,11 +61,17 @@ export class FrameParser {
     this.#payloadMax = frameMax;
   }
 
-  push(chunk: Buffer): void {
+  /** For the sink: ends the current `push` after this frame. */
+  interrupt(): void {
+    this.#isInterrupted = true;
+  }
+
+  /** Returns the number of bytes that it has taken, which is all of them unless it is interrupted. */
+  push(chunk: Buffer): number {
     let at = 0;
     if (this.#headFilled > 0 || this.#partial !== undefined || this.#inBody) at = this.#resume(chunk);
     const end = chunk.length;
-    while (end - at >= FRAME_HEADER_BYTES) {
+    while (end - at >= FRAME_HEADER_BYTES && !this.#isInterrupted) {
       const type = chunk.readUInt8(at);
       const channel = chunk.readUInt16BE(at + 1);
       const size = chunk.readUInt32BE(at + 3);
@@ -81,7 +88,12 @@ export class FrameParser {
       this.#emit(type, channel, chunk, at + FRAME_HEADER_BYTES, next - 1);
       at = next;
     }
+    if (this.#isInterrupted) {
+      this.#isInterrupted = false;
+      return at;
+    }
     if (at < end) this.#headFilled += chunk.copy(this.#head, this.#headFilled, at, end);
+    return end;
   }
 
   /**

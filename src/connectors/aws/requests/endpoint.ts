@@ -40,6 +40,7 @@ import { replyServiceError, serviceError } from '../services/service-errors.js';
 import type { BatchResult } from './batch.js';
 import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { brokerForCall, withAudit } from '../access/call-broker.js';
+import { awaitQuota } from './quota.js';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
@@ -175,6 +176,7 @@ export class AwsEndpoint implements CallHost {
         signed: accessKey !== '',
         path: pathOf(exchange.url),
       });
+      if (clients.quotas !== undefined) await awaitQuota(clients.quotas, exchange, operation.name, call);
       const start = performance.now();
       const result = await operation.run(call);
       this.durations.observe(api.name, operation, start);
@@ -267,6 +269,8 @@ export class AwsEndpoint implements CallHost {
       send &&= { ...send, input: request.input };
       await this.#lockstep.step();
       const call = this.#call(exchange, { service: 'sqs', operation }, request);
+      const { quotas } = this.#services.clients;
+      if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);
       const forwarded = this.routing?.forward(exchange, { service: 'sqs', operation: name, requestId, call });
       if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();
@@ -319,6 +323,8 @@ export class AwsEndpoint implements CallHost {
       send &&= { ...send, input };
       await this.#lockstep.step();
       const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
+      const { quotas } = this.#services.clients;
+      if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);
       const forwarded = this.routing?.forward(exchange, { service, operation: name, requestId, call });
       if (forwarded !== undefined && (await forwarded)) return;
       const start = performance.now();

@@ -53,7 +53,7 @@ export const produce: Handler<'Produce'> = {
         ),
       })),
     );
-    if (request.acks !== 0) return { responses };
+    if (request.acks !== 0) return { responses, throttleTimeMs: call.connection.throttleTimeMs };
     // Closing the connection is the only way to tell such a producer that something is wrong.
     if (
       responses.some(({ partitionResponses }) =>
@@ -78,6 +78,7 @@ async function produceTo(
     const channel = partitionLog(topic, index);
     const rules = topicRulesOf(topic.configs, shared.config);
     const batch = { channel, ...checkedBatch(records, rules, call) };
+    connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
     const result = await shared.faults.produce(batch, call, () => store(batch, place, call));
     const logAppendTimeMs = rules.usesLogAppendTime ? batch.maxTime : -1;

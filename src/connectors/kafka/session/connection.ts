@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { Login } from './login.js';
 import type { Logins } from '../../kit/access/logins.js';
+import { realTime } from '../../../base/clock.js';
 
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
@@ -19,6 +20,8 @@ export class Connection {
   isClosing = false;
   /** The bytes that its requests have decompressed since the other connections last had their turn. */
   workBytes = 0;
+  /** The real time before which no request starts, because the user is over the quota. */
+  #mutedUntil = 0;
   readonly #over = new AbortController();
 
   constructor(context: SessionContext, users: Logins) {
@@ -31,6 +34,15 @@ export class Connection {
   /** Fires when the connection closes or the broker stops. A request that waits must end then. */
   get signal(): AbortSignal {
     return this.#over.signal;
+  }
+
+  /** The rest of the time for which it is muted. */
+  get throttleTimeMs(): number {
+    return this.#mutedUntil === 0 ? 0 : Math.max(0, this.#mutedUntil - realTime(this.context.clock).now());
+  }
+
+  mute(durationMs: number): void {
+    if (durationMs > 0) this.#mutedUntil = realTime(this.context.clock).now() + durationMs;
   }
 
   endWaits(): void {

@@ -46,6 +46,7 @@ export class KafkaSession implements Session {
   #wasActive = false;
   #isAwaitingTurn = false;
   #idleTimer: Timer;
+  #muteTimer: Timer | undefined;
 
   constructor(context: SessionContext, shared: Shared, handlers: Handlers) {
     const { socket } = context;
@@ -88,6 +89,7 @@ export class KafkaSession implements Session {
   /** A producer with `acks=0` may leave at once, so the records that it has sent completely are still stored. */
   destroy(): void {
     this.#isGone = true;
+    this.#muteTimer?.cancel();
     this.#idleTimer.cancel();
     this.#connection.endWaits();
     this.#advance();
@@ -149,11 +151,21 @@ export class KafkaSession implements Session {
     });
   }
 
+  /** As in KIP-219, a producer over its quota gets its response at once, and its next request waits. */
+  #waitWhileMuted(): boolean {
+    const { throttleTimeMs, context } = this.#connection;
+    if (throttleTimeMs === 0 || this.#isGone) return false;
+    this.#muteTimer?.cancel();
+    this.#muteTimer = realTime(context.clock).after(throttleTimeMs, () => this.#advance());
+    return true;
+  }
+
   #startRequests(): void {
     const connection = this.#connection;
     while (!connection.isClosing && !(connection.socket.writableNeedDrain && !this.#isGone)) {
       // A request that runs alone may be a login, which changes how the next one is read.
       if (this.#running[0]?.request.isPipelined === false) return;
+      if (this.#waitWhileMuted()) return;
       if (connection.workBytes >= TURN_WORK_BYTES) {
         if (this.#next !== undefined || this.#frames.hasFrame(this.#requestBytesMax)) this.#awaitTurn();
         return;

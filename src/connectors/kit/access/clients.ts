@@ -6,11 +6,15 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { KnownNames } from '../refusals/nearest-name.js';
 import { RefusedSends, type RefusedSend, type RefusedSendsParts } from '../refusals/refused-sends.js';
 import type { Origin } from '../../../core/access/resource.js';
+import type { Quota, Quotas } from '../quotas/quota.js';
+import type { Identity } from './identity.js';
 
 /** A client of a protocol. Its `broker` checks the access rules and, with the test API, may reject with `InjectedFault`. */
 export interface ProtocolClient extends Client {
   /** Checks the access rules too. It is for calls that the connector passes through `Faults.calls` itself. */
   readonly brokerWithoutFaults: Broker;
+  /** A connector counts each send here, and slows the client in its protocol's way. */
+  readonly quota?: Quota | undefined;
   /**
    * Leaves a `refused` event in the trace. A connector must call it whenever it answers a send with an error, and give that error as a
    * `BrokerError`. `describe` is called only while events are observed, and returns undefined for a request that is no send.
@@ -24,15 +28,18 @@ export interface ProtocolClient extends Client {
 export interface Clients {
   /** False when there are no access rules, so a connector can skip its own checks. */
   readonly hasRules: boolean;
+  /** Absent unless a quota is configured. */
+  readonly quotas?: Quotas | undefined;
   /** With access rules, an id gets the same object for a while. Without them, all clients share one broker. */
   clientOf(clientId: string, origin?: Origin): ProtocolClient;
 }
 
 export function createClients(
   gate: Gatekeeper,
-  parts: RefusedSendsParts & { readonly faults?: Faults | undefined },
+  parts: RefusedSendsParts & { readonly faults?: Faults | undefined; readonly identity?: Identity },
 ): Clients {
   const { faults } = parts;
+  const quotas = parts.identity?.quotas;
   const refusedSends = new RefusedSends(parts);
   const clients = new WeakMap<Client, ProtocolClient>();
   const brokers = new WeakMap<Broker, Broker>();
@@ -46,6 +53,7 @@ export function createClients(
     clientId: client.clientId,
     broker: brokerOf(client.broker),
     brokerWithoutFaults: client.broker,
+    quota: quotas?.of(client.clientId),
     may: (requirement) => client.may(requirement),
     require: (kind, access, channel) => client.require(kind, access, channel),
     sees: (kind, channel) => client.sees(kind, channel),
@@ -60,6 +68,7 @@ export function createClients(
   });
   return {
     hasRules: gate.enabled,
+    quotas,
     clientOf(clientId, origin) {
       const client = gate.clientOf(clientId, origin);
       let wrapped = clients.get(client);

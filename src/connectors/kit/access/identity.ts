@@ -8,6 +8,7 @@ export {
   type CredentialCheck,
   type Shown,
 } from '../../../transport/net/credentials.js';
+import type { Quotas } from '../quotas/quota.js';
 
 /** The broker's own users, who can log in on every port. */
 export interface UserDirectory {
@@ -55,6 +56,8 @@ export interface Identity {
   /** Absent unless users are declared. */
   readonly users?: UserDirectory | undefined;
   readonly attempts?: LoginAttempts;
+  /** Absent unless a quota is configured. */
+  readonly quotas?: Quotas | undefined;
   /** Absent with authentication, which guards every dialect anyway. */
   readonly sharedPort?: SharedPortGuard | undefined;
 }

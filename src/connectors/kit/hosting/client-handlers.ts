@@ -8,7 +8,6 @@ import type {
 } from '../../../transport/grpc/service-calls.js';
 import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.js';
 import {
   ANONYMOUS,
   clientIdOf,
@@ -18,7 +17,9 @@ import {
   type Shown,
 } from '../access/identity.js';
 import { TokenBoundCall } from '../../../transport/grpc/token-bound-call.js';
-import { originOfConnection } from '../../../transport/net/consumer-connection.js';
+import { originOfConnection, socketOf } from '../../../transport/net/consumer-connection.js';
+import type { Pause, Quota, Sent } from '../quotas/quota.js';
+import { InterceptedCall } from './intercepted-call.js';
 
 export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;
@@ -34,6 +35,8 @@ export interface ClientHandlersOptions {
   readonly refusal: (caught: unknown) => GrpcStatus;
   /** Throws if the client may not make this request. Not called for request streams. */
   readonly check?: (client: ProtocolClient, method: string, request: unknown) => void;
+  /** What a request counts for its user's quota. Undefined if it sends no message. */
+  readonly sentBy?: (method: string, request: unknown) => Sent | undefined;
   /** The client id that a request claims. It is trusted only if the client is not authenticated. */
   readonly claimed?: (request: unknown) => string;
   /** Overwrites the request's client id with the authenticated one. */
@@ -44,7 +47,8 @@ export interface ClientHandlersOptions {
 export function clientHandlers(options: ClientHandlersOptions): ServiceHandlers {
   const { clients, identity, certificates, handlersOf, service, open } = options;
   const anonymous = handlersOf(clients.clientOf(ANONYMOUS));
-  if (!clients.hasRules && !identity.required && !certificates) return anonymous;
+  if (!clients.hasRules && !identity.required && !certificates && clients.quotas === undefined)
+    return anonymous;
   const handlers = new ClientHandlers(options);
   return Object.fromEntries(
     Object.entries(anonymous).map(([name, handler]) => {
@@ -90,7 +94,35 @@ class ClientHandlers {
     if (shown !== undefined) stamp?.(request, shown);
     const client = this.#clientOf(call, shown ?? claimed?.(request));
     if (clients.hasRules) check?.(client, name, request);
-    this.#run(client, name, call);
+    const quota = quotaOf(client, call);
+    const sent = quota && this.#options.sentBy?.(name, request);
+    const pause = sent && quota.admit(sent);
+    if (pause === undefined) this.#run(client, name, call);
+    else this.#runAfter(pause, call, () => this.#run(client, name, call));
+  }
+
+  #runAfter(pause: Promise<void>, call: AnyCall, run: () => void): void {
+    let isGone = false;
+    call.on('cancelled', () => (isGone = true));
+    pause
+      .then(() => {
+        if (!isGone) run();
+      })
+      .catch((caught: unknown) => call.fail(this.#options.refusal(caught)));
+  }
+
+  #runStream(client: ProtocolClient, name: string, call: Stream): void {
+    const { sentBy, refusal } = this.#options;
+    try {
+      const quota = quotaOf(client, call);
+      const pauseAfter = (request: unknown): Pause => {
+        const sent = sentBy?.(name, request);
+        return sent && quota?.pace(sent);
+      };
+      this.#run(client, name, quota === undefined ? call : new InterceptedCall(call, { pauseAfter }));
+    } catch (caught) {
+      call.fail(refusal(caught));
+    }
   }
 
   /** Wraps a method with a request stream. An unauthenticated client's id is taken from its first request. */
@@ -102,14 +134,21 @@ class ClientHandlers {
         this.#endWithToken(call);
         if (shown !== undefined) {
           const stamped =
-            stamp === undefined ? call : new InterceptedCall(call, (request) => stamp(request, shown));
-          this.#run(this.#clientOf(call, shown), name, stamped);
-        } else if (claimed === undefined || !clients.hasRules) {
-          this.#run(this.#clientOf(call, undefined), name, call);
+            stamp === undefined
+              ? call
+              : new InterceptedCall(call, { change: (request) => stamp(request, shown) });
+          this.#runStream(this.#clientOf(call, shown), name, stamped);
+        } else if (claimed === undefined || (!clients.hasRules && clients.quotas === undefined)) {
+          this.#runStream(this.#clientOf(call, undefined), name, call);
         } else {
-          const claiming: InterceptedCall = new InterceptedCall(call, undefined, (first) =>
-            this.#run(this.#clientOf(call, first === undefined ? undefined : claimed(first)), name, claiming),
-          );
+          const claiming: InterceptedCall = new InterceptedCall(call, {
+            begin: (first) =>
+              this.#runStream(
+                this.#clientOf(call, first === undefined ? undefined : claimed(first)),
+                name,
+                claiming,
+              ),
+          });
         }
         if (isAsync) call.resume();
       });
@@ -182,71 +221,14 @@ class ClientHandlers {
   }
 }
 
-function shownOn({ metadata }: AnyCall): Shown {
-  return { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+/** Counts the call's connection, and throws QuotaExceeded if its user has too many. */
+function quotaOf({ quota }: ProtocolClient, { metadata }: AnyCall): Quota | undefined {
+  if (quota === undefined || metadata.isCounted === true) return undefined;
+  const socket = socketOf(metadata.connection?.());
+  if (socket !== undefined) quota.connect(socket);
+  return quota;
 }
 
-/**
- * Wraps a stream to modify each request (`change`), or to start the handler only when the first request arrives
- * (`begin`).
- */
-class InterceptedCall implements Stream {
-  readonly #call: Stream;
-  readonly #dataListeners: ((request: unknown) => void)[] = [];
-  readonly #endListeners: (() => void)[] = [];
-  #begin: ((first: unknown) => void) | undefined;
-
-  constructor(call: Stream, change?: (request: unknown) => void, begin?: (first: unknown) => void) {
-    this.#call = call;
-    this.#begin = begin;
-    call.on('data', (request) => {
-      change?.(request);
-      this.#beginWith(request);
-      for (const listener of this.#dataListeners) listener(request);
-    });
-    call.on('end', () => {
-      this.#beginWith(undefined);
-      for (const listener of this.#endListeners) listener();
-    });
-  }
-
-  get metadata(): CallMetadata {
-    return this.#call.metadata;
-  }
-
-  #beginWith(first: unknown): void {
-    const begin = this.#begin;
-    this.#begin = undefined;
-    begin?.(first);
-  }
-
-  on(event: StreamCallEvent | 'data', listener: ((request: unknown) => void) | (() => void)): void {
-    if (event === 'data') this.#dataListeners.push(listener);
-    else if (event === 'end') this.#endListeners.push(listener as () => void);
-    else this.#call.on(event, listener as () => void);
-  }
-
-  write(message: unknown, accepted?: () => void): boolean {
-    return this.#call.write(message, accepted);
-  }
-
-  end(): void {
-    this.#call.end();
-  }
-
-  fail(status: GrpcStatus): void {
-    this.#call.fail(status);
-  }
-
-  cut(status: GrpcStatus): void {
-    this.#call.cut(status);
-  }
-
-  pause(): void {
-    this.#call.pause();
-  }
-
-  resume(): void {
-    this.#call.resume();
-  }
+function shownOn({ metadata }: AnyCall): Shown {
+  return { authorization: metadata.get('authorization'), peerName: metadata.peerName };
 }

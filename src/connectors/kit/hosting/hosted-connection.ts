@@ -111,7 +111,9 @@ export class HostedConnection implements PeerConnection {
       origin: originOfSocket(this.#socket),
     };
     const proven = await prove(identity, credentials, shown);
-    this.#user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
+    const user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
+    clients.quotas?.of(user)?.connect(this.#socket);
+    this.#user = user;
     this.#loginDeadline.end();
     this.#unwatchToken?.();
     const end = (): void => this.destroy();

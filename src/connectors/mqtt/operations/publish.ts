@@ -12,7 +12,15 @@ import { MqttError, REASON } from '../wire/reasons.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
-export function publish(peer: Peer, packet: Publish): undefined {
+export function publish(peer: Peer, packet: Publish): Promise<void> | undefined {
+  const pause = peer.client.quota?.pace({ messages: 1, bytes: packet.payload.length });
+  if (pause === undefined) passOn(peer, packet);
+  return pause?.then(() => {
+    if (!peer.connection.isClosed) passOn(peer, packet);
+  });
+}
+
+function passOn(peer: Peer, packet: Publish): void {
   const { connection, session, client } = peer;
   const { shared, replies } = connection;
   const { qos, packetId } = packet;

@@ -92,6 +92,7 @@ class KubeMqDialect implements Dialect {
       containerId,
       metadata: {
         peerName: this.#peerName,
+        isCounted: true,
         connection: () => connectionOf(this.#context.socket, () => this.texts),
         get: (field) => (field === 'authorization' ? this.#token : undefined),
       },

@@ -13,6 +13,7 @@ import { tagOf } from './json-values.js';
 import { readMessage, toNative, type Message } from './messages.js';
 import { call, refusalOf, type Peer } from './peer.js';
 import { sendRequest, sendResponse } from './requests.js';
+import { pacedLink } from '../../kit/quotas/paced-link.js';
 
 /** A longer message id stays in the properties, and the message gets an id from the broker. */
 const ID_CHARACTERS_MAX = 128;
@@ -28,11 +29,15 @@ export function attachSender(peer: Peer, link: IncomingLink): void {
   if (address !== undefined && 'channel' in address) sender.requireWrite(address);
   link.accept(
     { target, receiverSettleMode: 'first', messageBytesMax: config.maxMessageSize },
-    {
-      window: config.maxUnsettledPerLink,
-      message: (delivery) => sender.take(delivery),
-      tooLarge: (...details) => sender.tooLarge(...details),
-    },
+    pacedLink(
+      link,
+      { quota: peer.service.client.quota, clock: peer.service.clock },
+      {
+        window: config.maxUnsettledPerLink,
+        message: (delivery) => sender.take(delivery),
+        tooLarge: (...details) => sender.tooLarge(...details),
+      },
+    ),
   );
 }
 

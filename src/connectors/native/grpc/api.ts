@@ -3,7 +3,7 @@ import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { ServiceHandlers } from '../../../transport/grpc/service-calls.js';
 import { clientHandlers } from '../../kit/hosting/client-handlers.js';
 import { reflectionHandlers, reflectionService } from '../../../transport/grpc/reflection.js';
-import { claimedClientId, requireAccess, stampClientId } from '../access.js';
+import { claimedClientId, requireAccess, sentBy, stampClientId } from '../access.js';
 import { ChannelLists } from '../channels/channel-lists.js';
 import { nativeStatus } from '../errors.js';
 import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
@@ -50,6 +50,7 @@ export function nativeApi(service: NativeService, subscribeToStore: SubscribeToS
     open: OPEN_METHODS,
     refusal: nativeStatus,
     check: requireAccess,
+    sentBy,
     claimed: claimedClientId,
     stamp: stampClientId,
   });

@@ -18,6 +18,7 @@ import type { Peer } from '../session/peer.js';
 import { clientErrorOf, notAllowed } from '../session/refusals.js';
 import { parseAddress, type Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
+import type { Pause } from '../../kit/quotas/quota.js';
 
 const BATCH_FORMAT = 0x8001_3700;
 /** The size to which the SDKs fill a batch where single messages may be larger. */
@@ -173,27 +174,27 @@ class EntitySender {
 
   #publish({ payload, format }: IncomingDelivery): Promise<unknown> {
     const { client, entity } = this.#destination;
-    return this.#peer.shared.publisher.publish(client, entity, this.#read(payload, format), this.#options());
+    const { messages, pause } = this.#read(payload, format);
+    const stored = this.#peer.shared.publisher.publish(client, entity, messages, this.#options());
+    return pause === undefined ? stored : stored.then(() => pause);
   }
 
   async #enlist({ payload, format }: IncomingDelivery, transactionId: Buffer): Promise<void> {
     const { client, entity, address } = this.#destination;
     const { transactions, shared } = this.#peer;
     // Reading and preparing report their own refusals, and the transaction does not.
-    const step = { isPreparing: false };
+    const step: { isPreparing: boolean; pause?: Pause } = { isPreparing: false };
     try {
       await transactions.get(transactionId).enlist(this.#endpoint, () => {
         step.isPreparing = true;
         // The copy keeps the transaction from holding on to the rest of the read.
-        const prepared = shared.publisher.prepare(
-          client,
-          entity,
-          this.#read(Buffer.from(payload), format),
-          this.#options(),
-        );
+        const { messages, pause } = this.#read(Buffer.from(payload), format);
+        step.pause = pause;
+        const prepared = shared.publisher.prepare(client, entity, messages, this.#options());
         step.isPreparing = false;
         return { send: { prepared } };
       });
+      await step.pause;
     } catch (caught) {
       if (!step.isPreparing) reportRefused(client, address, caught, payload);
       throw caught;
@@ -204,9 +205,15 @@ class EntitySender {
     return this.#endpoint === this.#destination ? {} : { via: this.#endpoint.entity };
   }
 
-  #read(payload: Buffer, format: number): ServiceBusMessage[] {
+  /** The quota's pause delays the answer and not the messages, which keeps them in order. */
+  #read(payload: Buffer, format: number): { readonly messages: ServiceBusMessage[]; readonly pause: Pause } {
     try {
-      return messagesOf(payload, format, this.#peer.context.ids);
+      const messages = messagesOf(payload, format, this.#peer.context.ids);
+      const pause = this.#destination.client.quota?.admit({
+        messages: messages.length,
+        bytes: payload.length,
+      });
+      return { messages, pause };
     } catch (caught) {
       reportRefused(this.#destination.client, this.#destination.address, caught, payload);
       throw caught;

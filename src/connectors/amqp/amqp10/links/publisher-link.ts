@@ -25,6 +25,7 @@ import {
 } from './nodes.js';
 import { addRecheck } from './rechecks.js';
 import { useFeature } from '../../access/grants.js';
+import { pacedLink } from '../../../kit/quotas/paced-link.js';
 
 /** The messages of one link that may be on their way or unconfirmed. */
 const WINDOW = 4_000;
@@ -59,11 +60,11 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
   const publisher = new PublisherLink(connection, link, channel, address);
   link.accept(
     { target: target ?? {}, receiverSettleMode: 'first', messageBytesMax: config.maxMessageSize },
-    {
+    pacedLink(link, connection.session, {
       window: WINDOW,
       message: (delivery) => publisher.publish(delivery),
       tooLarge: (...details) => publisher.tooLarge(...details),
-    },
+    }),
   );
 }
 

@@ -138,6 +138,7 @@ async function publish(api: Api, call: ApiCall): Promise<ApiAnswer> {
   };
   if (body.length > api.context.config.maxMessageSize)
     throw refusal('the payload is too large: see CONNECTORS_AMQP_MAX_MESSAGE_SIZE');
+  await api.context.clients.quotas?.of(call.identity.user)?.admit({ messages: 1, bytes: body.length });
   const outcome = await client.publish(name, given.routing_key, properties, body).catch((caught: unknown) => {
     reportRefusedPublish(client, refused, caught);
     throw caught;

@@ -1,5 +1,6 @@
 import { failureOf } from '../../session/failures.js';
 import type { OpenHandler } from '../../session/handler.js';
+import { QuotaExceeded } from '../../../kit/quotas/quota.js';
 
 export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
   versions: [0, 2],
@@ -8,6 +9,8 @@ export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
       return { ...(await call.connection.login.answer(authBytes)), errorMessage: null };
     } catch (caught) {
       call.connection.isClosing = true;
+      // Clients give up after an error in this response, but retry when the connection closes.
+      if (caught instanceof QuotaExceeded) return undefined;
       return failureOf(caught, call);
     }
   },

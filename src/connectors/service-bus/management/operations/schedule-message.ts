@@ -2,19 +2,20 @@ import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { reportRefused } from '../../links/sender.js';
 import { ServiceBusMessage } from '../../messages/message.js';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';
+import { sentOf, type Pause } from '../../../kit/quotas/quota.js';
 
-function messagesIn({ peer, endpoint }: ManagementContext, request: Arguments): ServiceBusMessage[] {
+function messagesIn(
+  { peer, endpoint }: ManagementContext,
+  request: Arguments,
+): { readonly messages: ServiceBusMessage[]; readonly pause: Pause } {
   try {
     endpoint.requireSendable();
     // The other entries repeat what the message itself says. It is copied, because a transaction may keep it for long.
-    return request
+    const encoded = request
       .items('messages', as.fields)
-      .map((entry) =>
-        ServiceBusMessage.fromWire(
-          Buffer.from(new Arguments(entry).required('message', as.binary)),
-          peer.context.ids,
-        ),
-      );
+      .map((entry) => new Arguments(entry).required('message', as.binary));
+    const messages = encoded.map((bytes) => ServiceBusMessage.fromWire(Buffer.from(bytes), peer.context.ids));
+    return { messages, pause: endpoint.client.quota?.admit(sentOf(encoded, ({ length }) => length)) };
   } catch (caught) {
     reportRefused(endpoint.client, endpoint.address, caught);
     throw caught;
@@ -28,10 +29,11 @@ export const scheduleMessage: ManagementOperation = {
     const { peer, endpoint, transaction } = context;
     const { client, entity } = endpoint;
     const { publisher, promisedSequences } = peer.shared;
-    const messages = messagesIn(context, request);
-    const reply = (sequences: readonly number[]) => ({
-      'sequence-numbers': of.array('long', sequences.map(of.long)),
-    });
+    const { messages, pause } = messagesIn(context, request);
+    const reply = async (sequences: readonly number[]) => {
+      await pause;
+      return { 'sequence-numbers': of.array('long', sequences.map(of.long)) };
+    };
     if (transaction === undefined)
       return reply((await publisher.publish(client, entity, messages)).map(({ sequence }) => sequence));
     const promised = messages.map(() => promisedSequences.promise(peer.context.ids));

@@ -1,0 +1,46 @@
+import * as v from 'valibot';
+import { listSetting, wholeSetting } from '../../input/schemas/settings.js';
+import { filledText, structure, whole } from '../../input/schemas/shapes.js';
+
+const LIMIT_MAX = 1e12;
+const ownLimit = v.optional(whole(0, LIMIT_MAX));
+
+/** Settings of how much each user may do: `QUOTAS_…`. */
+export const quotaSettings = v.object({
+  connections: wholeSetting(
+    [0, LIMIT_MAX],
+    0,
+    'Connections that each user may have to one node. 0 means no limit.',
+  ),
+  messagesPerSecond: wholeSetting(
+    [0, LIMIT_MAX],
+    0,
+    'Messages that each user may send to one node in a second. 0 means no limit.',
+  ),
+  bytesPerSecond: wholeSetting(
+    [0, LIMIT_MAX],
+    0,
+    'Bytes that each user may send to one node in a second. 0 means no limit.',
+  ),
+  users: listSetting(
+    structure({
+      name: filledText,
+      connections: ownLimit,
+      messagesPerSecond: ownLimit,
+      bytesPerSecond: ownLimit,
+    }),
+    'Users with limits of their own, each with `name` and any of `connections`, `messagesPerSecond` and `bytesPerSecond`. See docs/quotas.md.',
+  ),
+});
+
+export type QuotasConfig = v.InferOutput<typeof quotaSettings>;
+
+export function hasQuotas({ connections, messagesPerSecond, bytesPerSecond, users }: QuotasConfig): boolean {
+  return connections + messagesPerSecond + bytesPerSecond + users.length > 0;
+}
+
+export function quotaProblems({ users }: QuotasConfig): string[] {
+  return new Set(users.map(({ name }) => name)).size < users.length
+    ? ['QUOTAS_USERS: two entries have the same name']
+    : [];
+}

@@ -1,0 +1,151 @@
+import type { Socket } from 'node:net';
+import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
+import {
+  QuotaExceeded,
+  type Pause,
+  type Quota,
+  type Quotas,
+  type Sent,
+} from '../../connectors/kit/quotas/quota.js';
+import type { QuotasConfig } from '../config/quotas.js';
+
+/** A user who has been idle may send this much time's worth at once. */
+const BURST_MS = 1_000;
+/** A request that would have to wait longer is refused. Clients' timeouts are longer than this. */
+const REQUEST_WAIT_MS_MAX = 2_000;
+/** What a user sends beyond this much time's worth is forgiven, so that one large batch cannot stop the user for hours. */
+const DEBT_MS_MAX = 60_000;
+/** The users whose sends are remembered. The one who has been idle longest is forgotten first. */
+const SENDERS_MAX = 10_000;
+/** Each request of a connection may name another user. It counts for the latest ones. */
+const USERS_PER_CONNECTION_MAX = 16;
+const LOG_INTERVAL_MS = 10_000;
+
+type Limits = Omit<QuotasConfig, 'users'>;
+export type QuotaAction = 'slowed' | 'refused_send' | 'refused_connection';
+
+/** The times until which a user's sends have used up each rate. */
+interface UsedUntil {
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+const UNUSED: UsedUntil = { messages: -Infinity, bytes: -Infinity };
+
+/** Counts each user's connections and sends on this node. */
+export class UserQuotas implements Quotas {
+  readonly actions: Record<QuotaAction, number> = { slowed: 0, refused_send: 0, refused_connection: 0 };
+  readonly #defaults: Limits;
+  readonly #own: ReadonlyMap<string, QuotasConfig['users'][number]>;
+  readonly #clock: Clock;
+  readonly #log: Log;
+  readonly #sockets = new Map<string, Set<Socket>>();
+  readonly #usersOfSockets = new WeakMap<Socket, string[]>();
+  readonly #senders = new Map<string, UsedUntil>();
+  readonly #loggedAt = new Map<QuotaAction, number>();
+
+  /** `clock` is real time. */
+  constructor(config: QuotasConfig, clock: Clock, log: Log) {
+    this.#defaults = config;
+    this.#own = new Map(config.users.map((one) => [one.name, one]));
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  of(user: string): Quota | undefined {
+    const limitOf = (name: keyof Limits): number =>
+      (this.#own.get(user)?.[name] ?? this.#defaults[name]) || Infinity;
+    const limits = {
+      connections: limitOf('connections'),
+      messagesPerSecond: limitOf('messagesPerSecond'),
+      bytesPerSecond: limitOf('bytesPerSecond'),
+    };
+    const hasRate = Math.min(limits.messagesPerSecond, limits.bytesPerSecond) < Infinity;
+    if (!hasRate && limits.connections === Infinity) return undefined;
+    return {
+      hasRate,
+      messagesPerSecond: limits.messagesPerSecond,
+      connect: (socket) => this.#connect(user, limits.connections, socket),
+      charge: (sent) => {
+        this.#count(user, limits, sent);
+        const waitMs = this.#waitMs(user);
+        if (waitMs > 0) this.#report('slowed', user);
+        return waitMs;
+      },
+      pace: (sent) => this.#pace(user, limits, sent),
+      admit: (sent) => {
+        if (this.#waitMs(user) <= REQUEST_WAIT_MS_MAX) return this.#pace(user, limits, sent);
+        this.#report('refused_send', user);
+        throw new QuotaExceeded(
+          `The user '${user}' is over the quota of ${ratesOf(limits)} a second. Try again later`,
+        );
+      },
+    };
+  }
+
+  #connect(user: string, max: number, socket: Socket): void {
+    if (max === Infinity || socket.destroyed) return;
+    const sockets = this.#sockets.get(user) ?? new Set();
+    if (sockets.has(socket)) return;
+    if (sockets.size >= max) {
+      this.#report('refused_connection', user);
+      throw new QuotaExceeded(`The user '${user}' has reached the quota on connections, which is ${max}`);
+    }
+    this.#sockets.set(user, sockets.add(socket));
+    const users = this.#usersOfSockets.get(socket) ?? [];
+    this.#usersOfSockets.set(socket, users);
+    if (users.push(user) === 1) socket.once('close', () => this.#release(socket, users));
+    this.#release(socket, users.splice(0, users.length - USERS_PER_CONNECTION_MAX));
+  }
+
+  #release(socket: Socket, users: readonly string[]): void {
+    for (const user of users) {
+      const sockets = this.#sockets.get(user);
+      sockets?.delete(socket);
+      if (sockets?.size === 0) this.#sockets.delete(user);
+    }
+  }
+
+  /** A send waits for the earlier ones only, so one that is larger than the quota still passes. */
+  #pace(user: string, limits: Limits, sent: Sent): Pause {
+    const waitMs = this.#waitMs(user);
+    this.#count(user, limits, sent);
+    if (waitMs === 0) return undefined;
+    this.#report('slowed', user);
+    return new Promise((resolve) => this.#clock.after(waitMs, resolve));
+  }
+
+  #waitMs(user: string): number {
+    const { messages, bytes } = this.#senders.get(user) ?? UNUSED;
+    return Math.max(0, Math.floor(Math.max(messages, bytes) - this.#clock.now()));
+  }
+
+  #count(user: string, limits: Limits, sent: Sent): void {
+    const now = this.#clock.now();
+    const { messages, bytes } = this.#senders.get(user) ?? UNUSED;
+    const extended = (until: number, seconds: number): number =>
+      Math.min(Math.max(until, now - BURST_MS) + seconds * 1000, now + DEBT_MS_MAX);
+    this.#senders.delete(user);
+    this.#senders.set(user, {
+      messages: extended(messages, sent.messages / limits.messagesPerSecond),
+      bytes: extended(bytes, sent.bytes / limits.bytesPerSecond),
+    });
+    if (this.#senders.size > SENDERS_MAX) this.#senders.delete(this.#senders.keys().next().value ?? '');
+  }
+
+  #report(action: QuotaAction, user: string): void {
+    this.actions[action]++;
+    const now = this.#clock.now();
+    if (now < (this.#loggedAt.get(action) ?? -Infinity) + LOG_INTERVAL_MS) return;
+    this.#loggedAt.set(action, now);
+    this.#log.warn('A user has reached a quota of the settings QUOTAS_*', { user, action });
+  }
+}
+
+function ratesOf({ messagesPerSecond: messages, bytesPerSecond: bytes }: Limits): string {
+  return Object.entries({ messages, bytes })
+    .filter(([, limit]) => limit < Infinity)
+    .map(([unit, limit]) => `${limit} ${unit}`)
+    .join(' and ');
+}
