@@ -28,7 +28,15 @@ describe('releasing memory', () => {
     const pass = watched();
     expect(pass(10, 0.9, 300)).toEqual([]);
     expect(pass(40, utilization, 300)).toEqual(['collect', 'collect', 'trim']);
-    expect(pass(600, utilization, 300)).toEqual([]);
+    expect(pass(600, utilization, 300)).not.toContain('collect');
+  });
+
+  it('follows the end of a load that has dropped before, as after a warm-up', () => {
+    const pass = watched();
+    pass(10, 0.9, 300);
+    pass(110, 0.4, 300);
+    expect(pass(40, 0, 300)).toEqual(['collect', 'collect', 'trim']);
+    expect(pass(600, 0, 300)).toEqual([]);
   });
 
   it('does nothing while the process is small', () => {

@@ -11,6 +11,7 @@ const DROPPED_SHARE = 1 / 2;
 const CALM_CHECKS = 5;
 /** Free pages are also returned under load, once in this many checks. That takes a few milliseconds. */
 const TRIM_CHECKS = 12;
+const IDLE_UTILIZATION = 0.05;
 /** About what a broker needs without any load. */
 const IDLE_BYTES = 96 << 20;
 /** The growth that is worth the pause of a full collection. */
@@ -50,7 +51,8 @@ export function releaseMemoryAfterBursts(clock: Clock, memory: ProcessMemory = t
       return;
     }
     memory.trim();
-    settledBytes = memory.residentBytes();
+    // The load that remains holds memory too, which is returned when that load ends.
+    if (utilization < IDLE_UTILIZATION) settledBytes = memory.residentBytes();
     peak = calmChecks = 0;
   };
   clock.after(CHECK_MS, check);
