@@ -15,6 +15,7 @@ import { placeOf, Sent } from '../queue/reports/reporting.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { EventLog } from './event-log.js';
 import type { NamedConsumer } from '../waiting-types.js';
+import { storedContentOf } from '../queue/reports/stored-content.js';
 
 /** What one fan-out target made of the event at an index of the batch. */
 type Routed =
@@ -121,7 +122,7 @@ export function reportRead(
     event.consumer = consumer;
     event.connection = connection;
     event.attempt = 1;
-    event.content = () => view.contentOf(message);
+    event.content = () => storedContentOf(core.translators, view, message);
     core.events.emit(event);
   }
 }

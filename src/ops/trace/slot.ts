@@ -2,6 +2,8 @@ import type { ChannelName } from '../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../core/message.js';
 import type { MessageContent, MessageEvent, PropertyTexts, ProtocolView } from '../../core/ports/observer.js';
 import type { Chunk } from './body-chunks.js';
+import type { ContentDecoder } from '../../core/ports/lazy-content.js';
+import { bufferOf } from '../../base/bytes.js';
 
 /** An event as the store gives it out. */
 export type TracedEvent = Omit<
@@ -57,6 +59,8 @@ const TEXT_LENGTH_MAX = 1000;
 export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] } & {
   /** Holds the body. Undefined for an event without content. */
   chunk: Chunk | undefined;
+  /** Present if the chunk has the whole message in an encoding, in place of the body. */
+  decoder: ContentDecoder | undefined;
   bodyStart: number;
   bodyEnd: number;
   /** The size of the whole body, of which the chunk may have only the beginning. */
@@ -100,6 +104,7 @@ export function newSlot(): Slot {
     publishedAt: NO_EVENT,
     contentAt: NO_EVENT,
     chunk: undefined,
+    decoder: undefined,
     bodyStart: 0,
     bodyEnd: 0,
     bodyBytes: 0,
@@ -183,6 +188,27 @@ function shortened(text: string | undefined): string | undefined {
 
 function lengthOf(text: string | undefined): number {
   return text?.length ?? 0;
+}
+
+/** What a slot has of its message. The body is not copied. */
+export function contentIn(slot: Slot): (KeptContent & { readonly bodyBytes: number }) | undefined {
+  const { chunk, decoder, bodyStart, bodyEnd, bodyBytes, attributes, properties, aliased } = slot;
+  if (chunk === undefined) return undefined;
+  const bytes = chunk.bytes.subarray(bodyStart, bodyEnd);
+  if (decoder === undefined) return { body: bytes, bodyBytes, attributes, properties, aliased };
+  try {
+    const content = decoder(bytes);
+    const body = bufferOf(content.body);
+    return {
+      body,
+      bodyBytes: body.length,
+      attributes: content.attributes,
+      properties: propertiesOf(content),
+    };
+  } catch {
+    // One malformed message must not fail every query. Its content is unknown.
+    return undefined;
+  }
 }
 
 /** The properties that a message has. */

@@ -6,6 +6,7 @@ import { EventLinks } from './event-links.js';
 import { ForgottenIndex } from './forgotten-index.js';
 import {
   bytesOf,
+  contentIn,
   eventOf,
   fill,
   newSlot,
@@ -16,6 +17,8 @@ import {
   type TraceEntry,
   type TracedEvent,
 } from './slot.js';
+import { LazyContent } from '../../core/ports/lazy-content.js';
+import { ByteWriter } from '../../base/bytes.js';
 
 export type { KeptContent, TraceEntry, TracedEvent };
 
@@ -40,6 +43,8 @@ export type OwnContent = KeptContent & { readonly bodyBytes: number };
 const BODY_SHARE_MAX = 1 / 8;
 /** How much is kept of a larger one, within that share. */
 const CUT_BODY_BYTES_MAX = 64 * 1024;
+/** A larger message is decoded at once, which then costs less than a second copy of its body. */
+const ENCODED_BYTES_MAX = 64 * 1024;
 
 /**
  * The newest message events, in a ring. Recording is frequent and queries are rare, so the slots are reused and there is no index:
@@ -48,6 +53,7 @@ const CUT_BODY_BYTES_MAX = 64 * 1024;
 export class TraceStore {
   readonly #options: TraceStoreOptions;
   readonly #followers = new Set<() => void>();
+  readonly #scratch = new ByteWriter();
   #links = this.#newLinks();
   #forgottenIndex = new ForgottenIndex();
   #slots: Slot[] = [];
@@ -113,11 +119,7 @@ export class TraceStore {
     const slot = (this.#slots[(this.#next - this.#base) % eventsMax] ??= newSlot());
     fill(slot, event, this.#next++);
     this.#bytes += slot.bytes;
-    if (content !== undefined) {
-      const bytesMax = memoryMaxBytes * BODY_SHARE_MAX;
-      slot.bodyBytes = content.bodyBytes ?? content.body.length;
-      this.#keep(slot, content.body.length <= bytesMax ? content : cut(content, bytesMax));
-    }
+    if (content !== undefined) this.#keep(slot, content);
     if (keepsContent) this.#links.link(slot, content !== undefined);
     while (this.#bytes > memoryMaxBytes && this.#first < slot.sequence) this.#forgetOldest();
     if (this.#followers.size > 0) for (const follower of this.#followers) follower();
@@ -141,18 +143,16 @@ export class TraceStore {
   contentOf({ sequence, contentAt }: TraceEntry): KeptContent | undefined {
     const own = this.#slot(sequence);
     const holder = own.chunk === undefined && contentAt >= this.#first ? this.#slot(contentAt) : own;
-    const { chunk, bodyStart, bodyEnd, attributes, properties, aliased } = holder;
-    const isCut = bodyEnd - bodyStart < holder.bodyBytes;
-    if (chunk === undefined || (isCut && holder.event !== 'refused')) return undefined;
-    return { body: chunk.bytes.subarray(bodyStart, bodyEnd), attributes, properties, aliased };
+    const content = contentIn(holder);
+    const isCut = content !== undefined && content.body.length < content.bodyBytes;
+    return isCut && holder.event !== 'refused' ? undefined : content;
   }
 
   /** The content that the event itself brought, so never that of another channel. The body is a copy. */
   ownContentAt(sequence: number): OwnContent | undefined {
     if (this.at(sequence) === undefined) return undefined;
-    const { chunk, bodyStart, bodyEnd, bodyBytes, attributes, properties } = this.#slot(sequence);
-    const body = chunk && Buffer.from(chunk.bytes.subarray(bodyStart, bodyEnd));
-    return body && { body, bodyBytes, attributes, properties };
+    const content = contentIn(this.#slot(sequence));
+    return content && { ...content, body: Buffer.from(content.body), aliased: undefined };
   }
 
   /** Call it when events may have been missed, so that no later event is taken for one of an earlier message. */
@@ -215,24 +215,45 @@ export class TraceStore {
     const hasSameViews = views.length === 0 || previous?.resource === slot.resource;
     if (previous?.chunk !== undefined && previous.messageId === slot.messageId && hasSameViews) {
       slot.chunk = previous.chunk;
+      slot.decoder = previous.decoder;
+      slot.bodyStart = previous.bodyStart;
       slot.bodyEnd = previous.bodyEnd;
+      slot.bodyBytes = previous.bodyBytes;
       slot.attributes = previous.attributes;
       slot.properties = previous.properties;
       slot.aliased = previous.aliased;
       slot.contentBytes = previous.contentBytes;
       slot.contentAt = previous.contentAt;
       previous.contentBytes = 0;
-    } else {
-      slot.chunk = this.#chunks.add(content.body);
-      slot.bodyEnd = slot.chunk.end;
-      slot.contentAt = slot.sequence;
-      if (content.attributes.size > 0) slot.attributes = new Map(content.attributes);
-      slot.properties = propertiesOf(content);
-      slot.contentBytes = bytesOf(content, slot.properties);
-      if (views.length > 0) keepAliased(slot, content, views);
-      this.#bytes += slot.contentBytes;
+      return;
     }
-    slot.bodyStart = slot.bodyEnd - content.body.length;
+    const bytesMax = this.#options.memoryMaxBytes * BODY_SHARE_MAX;
+    if (
+      content instanceof LazyContent &&
+      views.length === 0 &&
+      content.size <= Math.min(bytesMax, ENCODED_BYTES_MAX)
+    ) {
+      this.#scratch.length = 0;
+      this.#copy(slot, content.encode(this.#scratch), content.decoder);
+      slot.contentBytes = slot.bodyEnd - slot.bodyStart;
+    } else {
+      const kept = content.body.length <= bytesMax ? content : cut(content, bytesMax);
+      this.#copy(slot, kept.body, undefined);
+      slot.bodyBytes = content.bodyBytes ?? content.body.length;
+      if (kept.attributes.size > 0) slot.attributes = new Map(kept.attributes);
+      slot.properties = propertiesOf(kept);
+      slot.contentBytes = bytesOf(kept, slot.properties);
+      if (views.length > 0) keepAliased(slot, kept, views);
+    }
+    this.#bytes += slot.contentBytes;
+  }
+
+  #copy(slot: Slot, bytes: Uint8Array, decoder: Slot['decoder']): void {
+    slot.chunk = this.#chunks.add(bytes);
+    slot.decoder = decoder;
+    slot.bodyEnd = slot.chunk.end;
+    slot.bodyStart = slot.bodyEnd - bytes.length;
+    slot.contentAt = slot.sequence;
   }
 }
 

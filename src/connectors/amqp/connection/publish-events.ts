@@ -10,7 +10,7 @@ import {
 } from '../../../core/ports/observer.js';
 import { channelOf } from '../access/connector-access.js';
 import { REPLY_QUEUE } from '../channel/direct-replies.js';
-import { headersOf, publishedContent } from '../mapping/event-view.js';
+import { headersOf, PublishContent } from '../mapping/event-view.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { routingTypeOf, type Exchange, type Queue } from '../topology/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
@@ -130,7 +130,7 @@ export class PublishEvents {
     const event = newEvent('published', clock.now(), resource, observed.id);
     event.client = identity.user;
     event.publication = observed.provenance?.publication;
-    event.content = () => publishedContent(body, read.bytes, () => published.publish.args);
+    event.content = () => new PublishContent(published.publish.route, read.bytes, body);
     event.missed = observed.missed;
     if (observed.missed !== undefined) event.routingKey = published.publish.args.routingKey;
     events.emit(event);

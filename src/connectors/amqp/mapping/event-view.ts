@@ -12,6 +12,8 @@ import { foreignParts } from './foreign-message.js';
 import { formatField } from './json-headers.js';
 import { decodeRoute, partsOf } from './message-origin.js';
 import { propertiesByName } from './neutral-view.js';
+import { LazyContent } from '../../../core/ports/lazy-content.js';
+import { ByteReader, type ByteWriter } from '../../../base/bytes.js';
 
 /** Ends the name of the queue that belongs to a stream. No queue of a client has it: a colon is refused or encoded. */
 export const DELAY_QUEUE_SUFFIX = ':delayed';
@@ -53,6 +55,40 @@ export function publishedContent(
     return { ...propertiesByName(properties), exchange, routingKey };
   };
   return { body, attributes: headersOf(properties), readProperties };
+}
+
+function decodePublish(encoded: Uint8Array): MessageContent {
+  const reader = new ByteReader(encoded);
+  const [route, properties] = [reader.block(), reader.block()];
+  return publishedContent(encoded.subarray(reader.at), properties, () => decodeRoute(route));
+}
+
+/** The content of a publish to an exchange. */
+export class PublishContent extends LazyContent {
+  readonly decoder = decodePublish;
+  readonly size: number;
+  readonly #route: Uint8Array;
+  readonly #properties: Uint8Array;
+  readonly #body: Uint8Array;
+
+  constructor(route: Uint8Array, properties: Uint8Array, body: Uint8Array) {
+    super();
+    this.size = properties.length + body.length;
+    this.#route = route;
+    this.#properties = properties;
+    this.#body = body;
+  }
+
+  encode(scratch: ByteWriter): Uint8Array {
+    scratch.block(this.#route);
+    scratch.block(this.#properties);
+    scratch.bytes(this.#body);
+    return scratch.buffer.subarray(0, scratch.length);
+  }
+
+  protected read(): MessageContent {
+    return publishedContent(this.#body, this.#properties, () => decodeRoute(this.#route));
+  }
 }
 
 /** The headers of a property list, with values that are not text as JSON. */

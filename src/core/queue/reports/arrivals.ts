@@ -6,6 +6,7 @@ import type { SendOutcome } from '../../queue-types.js';
 import { Acceptance } from '../enqueue/send-operation.js';
 import type { Queue } from '../state/grouped-queue.js';
 import { messageIn, placeNamed, placeOf, Sent } from './reporting.js';
+import { storedContentOf } from './stored-content.js';
 
 /** A message that reaches a queue or log. */
 export interface Arrival {
@@ -157,6 +158,6 @@ export function storedArrival(
   provenance: Provenance | undefined,
 ): Arrival {
   const { view } = place;
-  const content = (): MessageContent => view.contentOf(message);
+  const content = (): MessageContent => storedContentOf(core.translators, view, message);
   return { at: core.clock.now(), place, id: view.idOf(message), provenance, content };
 }

@@ -5,6 +5,7 @@ import type { Delivery, Receiver, Settlement, SettleReport } from '../../queue-t
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { idIn, isReporting, placeOf } from './reporting.js';
 import type { Tracked } from './tracked-messages.js';
+import { storedContentOf } from './stored-content.js';
 
 /** Reports a message that has just been leased. One that needs no acknowledgement is reported as `acked` too. */
 export function reportDelivered(
@@ -29,7 +30,7 @@ export function reportDelivered(
   event.connection = receiver.connection;
   event.attempt = delivery.receiveCount;
   event.queueSlot = slot;
-  event.content = () => view.contentOf(delivery.message);
+  event.content = () => storedContentOf(core.translators, view, delivery.message);
   core.events.emit(event);
   if (delivery.leaseEndsAt !== undefined) return;
   const acked = newEvent('acked', at, resource, tracked.id);

@@ -12,6 +12,7 @@ import type {
 import { MessageView, originTags, type Translators } from '../../message-codec.js';
 import type { EventPlace, MessageContent } from '../../ports/observer.js';
 import type { Queue } from '../state/grouped-queue.js';
+import { StoredContent } from './stored-content.js';
 
 /** Most events for single messages that one purge, deletion or seek reports. */
 export const BULK_EVENTS_MAX = 10_000;
@@ -124,6 +125,6 @@ export class Sent implements StoredMessage {
   /** The events of one message share what is decoded. */
   contentAt({ view }: EventPlace): () => MessageContent {
     let content: MessageContent | undefined;
-    return () => (content ??= view.contentOf(this));
+    return () => (content ??= new StoredContent(this.#translators, view, this));
   }
 }
