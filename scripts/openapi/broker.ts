@@ -45,6 +45,11 @@ export const BROKER: Topic = {
       summary: 'Get the totals of all queues',
       responses: { 200: ['The totals.', 'Overview'] },
     },
+    'GET /api/v1/memory': {
+      id: 'getMemory',
+      summary: "Get this node's memory account, with its largest holders and recent actions",
+      responses: { 200: ['The account. Only administrators may read it.', 'Memory'] },
+    },
     'GET /api/v1/protocols': {
       id: 'listProtocols',
       summary: 'Describe the protocols, their kinds of resources and their listeners',

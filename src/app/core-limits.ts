@@ -1,5 +1,7 @@
 import { getHeapStatistics } from 'node:v8';
+import type { MemoryLimits } from '../base/memory/account.js';
 import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.js';
+import { withinMemory } from './process/memory-limit.js';
 import type { Config } from './settings.js';
 
 /** The share of the heap for unwritten journal data. With its reserve, it can take twice as much. */
@@ -16,5 +18,16 @@ export function coreLimits({ store }: Config): Partial<CoreLimits> {
       retentionBytes: store.maxQueueSize,
     },
     backlogBytesMax: Math.min(DEFAULT_CORE_LIMITS.backlogBytesMax, Math.floor(heapBytes * BACKLOG_PART)),
+  };
+}
+
+/** Unless they are set, requests and connections each get this part of the process's memory, up to so many bytes. */
+const AUTOMATIC = { part: 1 / 8, requestBytesMax: 256 << 20, connectionBytesMax: 512 << 20 } as const;
+
+export function memoryLimits({ store, requests, connections }: Config): MemoryLimits {
+  return {
+    stored: store.memoryMaxBytes || Infinity,
+    requests: requests.memoryMaxBytes || withinMemory(AUTOMATIC.requestBytesMax, AUTOMATIC.part),
+    connections: connections.memoryMaxBytes || withinMemory(AUTOMATIC.connectionBytesMax, AUTOMATIC.part),
   };
 }

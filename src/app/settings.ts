@@ -11,7 +11,7 @@ import {
 } from '../ops/config/sections.js';
 import { hasInitScripts, initScriptsSettings } from '../ops/config/init-scripts.js';
 import { natsSettings } from '../ops/config/nats.js';
-import { requestSettings } from '../ops/config/requests.js';
+import { connectionSettings, requestSettings } from '../ops/config/requests.js';
 import {
   authenticationSettings,
   authorizationSettings,
@@ -32,6 +32,7 @@ const brokerSettings = v.object({
   host: hostSetting,
   api: apiSettings,
   requests: requestSettings,
+  connections: connectionSettings,
   store: storeSettings,
   nats: natsSettings,
   log: logSettings,

@@ -137,6 +137,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
           clock: this.#serving.clock,
           ids,
           events: this.events,
+          memory: this.#serving.memory,
           log: log.child({ component: 'broker' }),
           limits: { ...coreLimits(config), ...limits },
         });

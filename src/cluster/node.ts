@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
+import { MemoryAccount } from '../base/memory/account.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
 import { within } from '../base/within.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
@@ -56,6 +57,7 @@ export interface NodeParts {
   readonly monotonicMs: () => number;
   readonly ids: IdSource;
   readonly events?: MessageEvents | undefined;
+  readonly memory?: MemoryAccount | undefined;
   readonly log: Log;
 }
 
@@ -65,6 +67,7 @@ export class ClusterNode {
   readonly placement: ClusterPlacement;
   readonly own: OwnPartitions;
   readonly access: CatalogAccess;
+  readonly #memory: MemoryAccount;
   readonly #parts: NodeParts;
   readonly #links: Links;
   readonly #routes: Routes;
@@ -83,6 +86,7 @@ export class ClusterNode {
 
   constructor(parts: NodeParts) {
     this.#parts = parts;
+    this.#memory = parts.memory ?? new MemoryAccount(parts.clock);
     const { coordinator, bus, leaseMs, log } = parts;
     const shared = { ...parts, clock: parts.clusterClock };
     const links = new Links(shared);
@@ -135,6 +139,7 @@ export class ClusterNode {
     scheduler.add(timeouts);
     const peers = new BusLivePeers({ ...shared, coordinator, bus });
     const service = new LiveService({
+      memory: this.#memory,
       ...parts,
       scheduler,
       timeouts,
@@ -163,6 +168,7 @@ export class ClusterNode {
       clock,
       ids,
       events,
+      memory: this.#memory,
       log: own,
       limits: limitsOf(partition),
       peerPartitions,
@@ -283,7 +289,6 @@ export class ClusterNode {
 
   #peerPartitionsOf(partition: number): PeerPartitions {
     const { access } = this;
-    let othersBytes: number | undefined;
     return {
       partition,
       ...knownBy(access.catalog),
@@ -293,18 +298,6 @@ export class ClusterNode {
           queues.map((channel) => ({ do: 'create-queue', channel, ifMissing: true, at: ON_CONTROLLER })),
         );
       },
-      memoryBytes: () => {
-        // This is asked for every message, so the sum is cached for the current tick.
-        if (othersBytes === undefined) queueMicrotask(() => (othersBytes = undefined));
-        return (othersBytes ??= this.#memoryBytesBut(partition));
-      },
     };
-  }
-
-  #memoryBytesBut(partition: number): number {
-    let bytes = 0;
-    for (let other = CONTROLLER; other < this.#parts.partitions; other++)
-      if (other !== partition) bytes += this.own.get(other)?.broker.memoryBytes ?? 0;
-    return bytes;
   }
 }

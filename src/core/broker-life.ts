@@ -1,4 +1,5 @@
 import { SystemIds } from '../base/ids.js';
+import { MemoryAccount } from '../base/memory/account.js';
 import { Scheduler, Timeouts } from '../base/scheduler.js';
 import type { BrokerStats, BrokerOptions } from './broker-types.js';
 import { DEFAULT_CORE_LIMITS, type CoreContext } from './core-context.js';
@@ -64,6 +65,7 @@ export class BrokerLife {
       clock: options.clock,
       log: options.log,
       events: options.events ?? new MessageEvents(),
+      memory: options.memory ?? new MemoryAccount(options.clock),
       journal: options.journal,
       leadership: options.leadership ?? UNCONTESTED,
       peerPartitions: options.peerPartitions,
@@ -95,6 +97,7 @@ export class BrokerLife {
       clock: options.clock,
       log: options.log,
       events: options.events,
+      memory: this.core.memory,
       ids,
       scheduler,
       timeouts,
@@ -156,6 +159,7 @@ export class BrokerLife {
       this.queues.dispatcher.serveDirty();
     });
     this.core.scheduler.poke();
+    this.core.memory.stored.add(this.queues.admission);
   }
 
   /** See `JournalListener.recoveryBytes`. A checkpoint is about as large as the state in memory, without bodies. */
@@ -309,6 +313,7 @@ export class BrokerLife {
 
   async #close(): Promise<void> {
     this.drain();
+    this.core.memory.stored.delete(this.queues.admission);
     this.core.scheduler.stop();
     await this.flush()
       .catch(() => this.#flushIntoReserve())

@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.js';
 import type { IdSource } from '../base/ids.js';
 import type { Log } from '../base/log.js';
+import type { MemoryAccount } from '../base/memory/account.js';
 import type { ChannelName } from './channel-name.js';
 import type { CoreLimits } from './core-context.js';
 import type { Journal } from './ports/journal.js';
@@ -23,6 +24,8 @@ export interface BrokerOptions {
   readonly limits?: Partial<CoreLimits>;
   /** Receives the message events. Replay reports none. Default: nobody observes them. */
   readonly events?: MessageEvents | undefined;
+  /** The node's account. Default: one of its own. */
+  readonly memory?: MemoryAccount | undefined;
   /** Default: `SystemIds`. */
   readonly ids?: IdSource;
   /** The other nodes that exchange live events and requests. Default: none. */

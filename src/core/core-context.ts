@@ -1,5 +1,6 @@
 import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
+import type { MemoryAccount } from '../base/memory/account.js';
 import type { Scheduler, Timeouts } from '../base/scheduler.js';
 import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log-types.js';
 import type { Translator } from './message.js';
@@ -17,6 +18,8 @@ export interface CoreContext {
   readonly clock: Clock;
   readonly log: Log;
   readonly events: MessageEvents;
+  /** Shared with the node's other partitions and its connections. */
+  readonly memory: MemoryAccount;
   readonly journal: Journal;
   readonly leadership: Leadership;
   /** Undefined when this partition holds all channels. */

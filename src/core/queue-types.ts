@@ -174,6 +174,13 @@ export interface SendOptions {
    * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
    */
   readonly together?: boolean;
+  /** The send lets stored messages go, so it passes a resource alarm while there is room. Default: whether it has `acks`. */
+  readonly isMove?: boolean;
+  /**
+   * For a batch of many publishers. A queue that holds too much memory does not fail the send: if it is not durable, it refuses its own
+   * messages as a full queue does, and otherwise it takes them.
+   */
+  readonly isShared?: boolean;
   /** Makes the send a transfer: its messages take the place of those that `acks` and the positions name, exactly once. */
   readonly transfer?: Transfer | undefined;
 }

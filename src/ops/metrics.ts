@@ -1,8 +1,10 @@
 import { DurationHistogram, type MetricSample } from '../base/duration-histogram.js';
+import type { MemoryAccount } from '../base/memory/account.js';
 import { nextTurn } from '../base/turn.js';
 import type { BrokerStats } from '../core/broker.js';
 import type { Journal, JournalStats } from '../core/ports/journal.js';
 import type { ClusterStatus } from './cluster-status.js';
+import { memoryMetrics } from './memory-report.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
 import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import { QueueMetrics, type QueueSources } from './queue-metrics.js';
@@ -20,6 +22,7 @@ export interface MetricsSources extends QueueSources {
   readonly cluster?: (() => ClusterStatus) | undefined;
   readonly security: () => SecurityStats;
   readonly version: string;
+  readonly memory?: MemoryAccount;
   readonly drops?: ReadonlyMap<string, number>;
 }
 
@@ -38,6 +41,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   // Read once for each scrape, and shared by all metrics.
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
+  if (sources.memory !== undefined) memoryMetrics(metrics, sources.memory);
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );

@@ -11,6 +11,7 @@ import { ClusterPage } from './pages/cluster.js';
 import { ConnectionsPage } from './pages/connections.js';
 import { DeadLettersPage } from './pages/dead-letters.js';
 import { LivePage } from './pages/live.js';
+import { MemoryPage } from './pages/memory.js';
 import { OverviewPage } from './pages/overview.js';
 import { SignIn } from './pages/sign-in.js';
 import { OpenPorts, UsersPage } from './pages/users.js';
@@ -114,6 +115,8 @@ function Page(props: {
       return <UsersPage params={params} />;
     case 'audit':
       return <AuditPage params={params} />;
+    case 'memory':
+      return <MemoryPage />;
     case 'connections':
       return <ConnectionsPage id={params['id'] ?? name} params={params} />;
     default:

@@ -25,6 +25,7 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
     ],
     Broker: [
       ['connections', 'Connections', 'plug'],
+      ['memory', 'Memory', 'memory'],
       ['cluster', 'Cluster', 'cluster'],
       ['users', 'Users', 'key'],
       ['audit', 'Audit log', 'shield'],

@@ -1,3 +1,4 @@
+import type { MemoryAccount } from '../../base/memory/account.js';
 import { ClusterNode } from '../../cluster/node.js';
 import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
@@ -24,7 +25,11 @@ const PARTITION_SIZES = {
 const CHECKPOINT_EVERY_COMMITS = 1_000;
 
 /** Wires up a node of a cluster with several partitions. */
-export function createNode(parts: InstanceParts, membership: Membership, events: MessageEvents): ClusterNode {
+export function createNode(
+  parts: InstanceParts,
+  membership: Membership,
+  { events, memory }: { readonly events: MessageEvents; readonly memory: MemoryAccount },
+): ClusterNode {
   const { config, clock, clusterClock = clock, ids } = parts;
   const { checkpointEveryBytes, backlogShare, ...journalSizes } = PARTITION_SIZES;
   const limits = coreLimits(config);
@@ -46,6 +51,7 @@ export function createNode(parts: InstanceParts, membership: Membership, events:
     monotonicMs: () => performance.now(),
     ids,
     events,
+    memory,
     log: parts.log.child({ component: 'cluster' }),
   });
 }

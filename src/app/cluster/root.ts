@@ -221,7 +221,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       start: async () => {
         const node =
           config.nats.partitions > 1
-            ? (await import('./node.js')).createNode(this.#parts, membership, this.events)
+            ? (await import('./node.js')).createNode(this.#parts, membership, this.#serving)
             : undefined;
         this.#node = node;
         if (node !== undefined) this.#serving.serve(node.broker, node.placement);
@@ -230,7 +230,12 @@ export class ClusterRoot implements Instance, RunningBroker {
           openJournal: (request) => membership.openJournal(request),
           openBroker: (request) =>
             node?.open(request) ??
-            openBroker({ ...request, ...options, limits: { ...coreLimits(config), ...limits } }),
+            openBroker({
+              ...request,
+              ...options,
+              memory: this.#serving.memory,
+              limits: { ...coreLimits(config), ...limits },
+            }),
           startStandby: () => membership.startStandby(),
           lead: (opened) => node?.leadController(opened),
           clock: this.#clock,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { BodyBudget } from '../../base/body-budget.js';
 import type { Clock } from '../../base/clock.js';
+import { MemoryAccount } from '../../base/memory/account.js';
 import { MovableClock } from '../../base/movable-clock.js';
 import { within } from '../../base/within.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
@@ -15,7 +15,6 @@ import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
 import { createApiServer } from '../../ops/api/server.js';
 import { Backups } from '../../ops/backup/backups.js';
 import type { Peers } from '../../ops/peers.js';
-import { AUTOMATIC_REQUEST_MEMORY } from '../../ops/config/requests.js';
 import type { Readiness } from '../../ops/health.js';
 import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
 import { RouteHost } from '../../ops/routes/host.js';
@@ -25,6 +24,7 @@ import type { TestApi } from '../../ops/test-api/test-api.js';
 import { Tracer } from '../../ops/trace/tracer.js';
 import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
+import { memoryLimits } from '../core-limits.js';
 import { startAdministration } from './administration.js';
 import { CHANNELS, enabledConnectors, openResources, protocolCatalog } from './connectors.js';
 import { portGuests } from './port-guests.js';
@@ -32,7 +32,6 @@ import { openConnector } from './open-connectors.js';
 import { DASHBOARD } from '../dashboard.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
-import { withinMemory } from '../process/memory-limit.js';
 import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
 import type { SecuritySource } from '../../ops/api/security.js';
@@ -53,6 +52,7 @@ export class Serving {
   readonly events: MessageEvents;
   readonly traces: Traces;
   readonly backups: Backups;
+  readonly memory: MemoryAccount;
   readonly #routes: RouteHost;
   /** Message time. Only with the test API does it differ from the clock that the broker was given. */
   readonly clock: Clock;
@@ -62,7 +62,6 @@ export class Serving {
   nodes: ClusterNodes | undefined;
   readonly #parts: InstanceParts;
   readonly #lifetime: Lifetime | undefined;
-  readonly #bodies: BodyBudget;
   readonly #bridge: TopicBridge;
   readonly #credentials: ConnectorCredentials;
   /** Connection handlers by listener name. */
@@ -98,10 +97,10 @@ export class Serving {
     const [plan] = enabledConnectors(parts.config).flatMap((one) => one.bridge?.(parts.config) ?? []);
     const [load] = enabledConnectors(parts.config).flatMap((one) => one.loadInboxReader ?? []);
     this.#bridge = { plan, ...(load && { loadReader: () => load(plan) }) };
-    const { bytesMax, part } = AUTOMATIC_REQUEST_MEMORY;
-    this.#bodies = new BodyBudget(
-      parts.config.requests.memoryMaxBytes || withinMemory(bytesMax, part),
+    this.memory = new MemoryAccount(
       parts.clock,
+      memoryLimits(parts.config),
+      parts.log.child({ component: 'memory' }),
     );
   }
 
@@ -147,7 +146,7 @@ export class Serving {
       },
       stop: async () => {
         // This stage is the last to stop, so no port is open any more.
-        this.#bodies.stop();
+        this.memory.stop();
         this.#security?.stop();
       },
     };
@@ -231,13 +230,14 @@ export class Serving {
       guestsOf: (listener: string) =>
         portGuests(config, listener, this.#running, {
           identity,
-          bodies: this.#bodies,
+          bodies: this.memory.requests,
           clock: this.clock,
           log,
           tls,
           version: VERSION,
         }),
-      bodies: this.#bodies,
+      bodies: this.memory.requests,
+      memory: this.memory,
       browserOrigins: config.security.browserAllowedOrigins,
       clock: this.clock,
       ids,
@@ -316,6 +316,7 @@ export class Serving {
       connectors: () => this.connectors,
       routeMetrics: () => this.#routes.metrics(),
       security: () => security.stats(),
+      memory: this.memory,
       drops: this.events.drops,
       clock: this.clock,
       version: VERSION,
@@ -369,7 +370,7 @@ export class Serving {
           identity: security.identity,
           access: this.#securitySource(),
           tls: security.tls,
-          bodies: this.#bodies,
+          memory: this.memory,
           browserOrigins: config.security.browserAllowedOrigins,
           clock,
           ids,

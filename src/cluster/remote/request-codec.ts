@@ -39,6 +39,8 @@ const ALL_OR_NOTHING = 2;
 const TOGETHER = 4;
 const ACKS = 8;
 const APPEND = 16;
+/** A node of an earlier release ignores it. */
+const MOVE = 32;
 
 /**
  * The `early` option is not sent, because early dispatch needs both the sender and the consumer on the leader's node.
@@ -49,6 +51,7 @@ export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOp
     (options.createMissing === true ? CREATE_MISSING : 0) |
       (options.allOrNothing === true ? ALL_OR_NOTHING : 0) |
       (options.together === true ? TOGETHER : 0) |
+      (options.isMove === true ? MOVE : 0) |
       (acks === undefined ? 0 : ACKS) |
       (append === undefined ? 0 : APPEND),
   );
@@ -62,6 +65,7 @@ export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
   if ((flags & CREATE_MISSING) !== 0) options.createMissing = true;
   if ((flags & ALL_OR_NOTHING) !== 0) options.allOrNothing = true;
   if ((flags & TOGETHER) !== 0) options.together = true;
+  if ((flags & MOVE) !== 0) options.isMove = true;
   if ((flags & ACKS) !== 0) options.acks = readTokens(r, names);
   if ((flags & APPEND) !== 0) options.append = readMessages(r, names);
   return options;

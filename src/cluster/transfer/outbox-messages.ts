@@ -120,7 +120,6 @@ class OutboxPort {
       ...knownBy(this.#catalog),
       deliver: (to, batch) => this.#track(() => this.#at(to).acceptOutboxMessages(batch)),
       createOnController: (queues) => this.#track(() => this.#createOnController(queues)),
-      memoryBytes: () => 0,
     };
   }
 

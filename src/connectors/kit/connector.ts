@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { MemoryAccount } from '../../base/memory/account.js';
 import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -112,6 +113,8 @@ export interface ConnectorContext {
   readonly guestsOf?: ((listener: string) => readonly PortGuest[]) | undefined;
   /** Memory for request bodies that are being received, shared by all ports. */
   readonly bodies: BodyBudget;
+  /** The host charges connections to it. A connector adds the state that it keeps outside the core. */
+  readonly memory: MemoryAccount;
   /** Message time, which the test API moves. Use `realTime(clock)` for heartbeats, network timeouts, tokens and signatures. */
   readonly clock: Clock;
   readonly ids: IdSource;

@@ -56,7 +56,7 @@ export function createParts(config: MqttConfig, context: ServerContext): Parts {
     warnedAt.set(message, now);
     log.warn(message, { error });
   };
-  const [retained, recent] = [new Retained(config, clock, writer), new RecentTopics(clock)];
+  const [retained, recent] = [new Retained(config, clock, writer, context.memory), new RecentTopics(clock)];
   const reader = context.faults === undefined ? ownBroker : withFaults(ownBroker, context.faults);
   return {
     config,

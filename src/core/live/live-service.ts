@@ -1,11 +1,13 @@
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
+import { MemoryAccount } from '../../base/memory/account.js';
 import type { Scheduler, Timeouts } from '../../base/scheduler.js';
 import { channelNameProblem, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import type { LivePeers } from '../ports/live-peers.js';
 import { addedUp } from './activities.js';
+import { BufferedMessages } from './buffered-messages.js';
 import { PeerLink } from './peer-link.js';
 import { Requests } from './requests.js';
 import { LiveRouter } from './router.js';
@@ -28,6 +30,7 @@ import { LiveReports } from './live-reports.js';
 
 export interface LiveOptions {
   readonly clock: Clock;
+  readonly memory?: MemoryAccount | undefined;
   readonly ids: IdSource;
   readonly log: Log;
   readonly events?: MessageEvents | undefined;
@@ -52,6 +55,7 @@ export class LiveService implements LiveTraffic {
     this.#router = new LiveRouter({
       clock,
       log,
+      buffered: new BufferedMessages(options.memory ?? new MemoryAccount(clock)),
       reports: new LiveReports(clock, options.events),
       isWanted: (message) => !('replyTo' in message) || this.#requests.isWanted(message),
     });

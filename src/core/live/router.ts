@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../errors.js';
 import { Activities, type Activity } from './activities.js';
+import type { BufferedMessages } from './buffered-messages.js';
 import { Interest } from './interest.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveReports } from './live-reports.js';
@@ -42,6 +43,7 @@ export interface SubscribeParts {
 /** Routes a live message to every subscriber without a group, and to one member of each group. */
 export class LiveRouter implements SubscriberHost<Message> {
   readonly clock: Clock;
+  readonly buffered: BufferedMessages;
   readonly activities = new Activities();
   readonly reports: LiveReports;
   readonly #log: Log;
@@ -59,11 +61,13 @@ export class LiveRouter implements SubscriberHost<Message> {
 
   constructor(options: {
     clock: Clock;
+    buffered: BufferedMessages;
     log: Log;
     reports: LiveReports;
     isWanted: (message: Message) => boolean;
   }) {
     this.clock = options.clock;
+    this.buffered = options.buffered;
     this.#log = options.log;
     this.reports = options.reports;
     this.#isWanted = options.isWanted;

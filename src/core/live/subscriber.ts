@@ -1,10 +1,12 @@
 import { realTime, type Clock } from '../../base/clock.js';
+import type { BufferedMessages } from './buffered-messages.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveMessage, LiveSink } from './types.js';
 
 /** What the subscribers of a router share. */
 export interface SubscriberHost<T> {
   readonly clock: Clock;
+  readonly buffered: BufferedMessages;
   /** False for a request whose caller no longer waits. */
   isWanted(message: T): boolean;
   delivered(message: T, consumer: string | undefined): void;
@@ -56,6 +58,7 @@ export class Subscriber<T extends LiveMessage> {
       return;
     }
     this.#waiting.push(message);
+    this.#host.buffered.add(message);
     this.#bytes += message.body.byteLength;
   }
 
@@ -73,6 +76,7 @@ export class Subscriber<T extends LiveMessage> {
   /** Empties the buffer and returns its messages. */
   takeWaiting(): readonly T[] {
     const waiting = this.#waiting.slice(this.#head);
+    for (const message of waiting) this.#host.buffered.remove(message);
     this.#waiting = [];
     this.#head = 0;
     this.#bytes = 0;
@@ -89,6 +93,7 @@ export class Subscriber<T extends LiveMessage> {
     const { bufferMessages = LIVE_LIMITS.bufferMessages } = this.#sink;
     const { backlog } = this;
     if (backlog > 0 && this.#bytes + message.body.byteLength > waitingBytesMax) return true;
+    if (!this.#host.buffered.hasRoom(this.#sink.consumer, backlog, this.#bytes)) return true;
     if (backlog < bufferMessages) return false;
     return backlog >= waitingMessagesMax || realTime(this.#host.clock).now() - this.#lastReadAt >= graceMs;
   }
@@ -97,6 +102,7 @@ export class Subscriber<T extends LiveMessage> {
     const message = this.#waiting[this.#head];
     if (message === undefined) return undefined;
     this.#head++;
+    this.#host.buffered.remove(message);
     this.#bytes -= message.body.byteLength;
     if (this.#head === this.#waiting.length) {
       this.#waiting = [];

@@ -1,5 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView } from '../message-codec.js';
 import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.js';
@@ -53,6 +54,11 @@ export class FanOut {
       }
       const base = this.#queues.channels.find(target.queue);
       if (base === undefined) this.#core.events.countDrops('target-missing', run.end - run.first);
+      const shortage =
+        append.refusable && base !== undefined
+          ? this.#queues.admission.refusalFor(base.groupedQueue)
+          : undefined;
+      if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
       for (let s = run.first; s < run.end; s++) {
         const queue =
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);

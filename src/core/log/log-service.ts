@@ -268,6 +268,7 @@ export class LogService {
         const { consumer } = request;
         if (consumer !== undefined && isReporting(this.#core)) reportRead(this.#core, log, events, request);
       },
+      memory: () => this.#core.memory.connections.holderFor(request.connection),
       saveCursor: this.#saveCursor.bind(this),
       mayAnswer: () => leadership.held,
       askAgain: (wake) => {

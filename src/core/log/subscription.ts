@@ -1,9 +1,12 @@
+import type { Holder } from '../../base/memory/holder.js';
 import { BrokerError } from '../errors.js';
 import type { EventLog } from './event-log.js';
 import type { LogEvent, LogSubscription } from '../log-types.js';
 
 /** What a subscription needs of the service. */
 export interface SubscriptionHost {
+  /** Who is charged for the events. */
+  memory(): Holder;
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
   /** Called with the events that `next` returns. */
   delivered(events: readonly LogEvent[]): void;
@@ -46,7 +49,11 @@ export class Subscription implements LogSubscription {
       // Skip the events that retention has dropped meanwhile.
       const from = Math.max(this.#next, this.#log.firstSequence);
       const end = this.#log.lastSequence + 1;
-      const events = await this.#host.read(this.#log, from, { max, maxBytes: NEXT_BYTES_MAX });
+      const memory = this.#host.memory();
+      const events = await memory.readWithin(NEXT_BYTES_MAX, (maxBytes) =>
+        this.#host.read(this.#log, from, { max, maxBytes }),
+      );
+      memory.dispatched(events.reduce((bytes, { message }) => bytes + message.body.length, 0));
       // This leader may have been fenced during the read.
       if (!this.#host.mayAnswer()) continue;
       const last = events[events.length - 1];

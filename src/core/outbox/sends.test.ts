@@ -218,10 +218,11 @@ describe('partitions of one cluster', () => {
     const p = await Partitions.open({ limits: { memoryBytesMax: 100_000 } });
     await p.queue('q', 1);
     const own = p.at(1).memoryBytes;
-    p.otherBytes = 100_001 - own;
+    const other = { memoryBytes: 100_001 - own, holdings: () => [] };
+    p.accounts[1]?.stored.add(other);
     await expect(p.at(1).send([message('q', 'm')])).rejects.toMatchObject({ kind: 'unavailable' });
     expect([p.at(1).resourceAlarms(), p.at(1).stats().memoryBytes]).toEqual([['memory'], own]);
-    p.otherBytes--;
+    other.memoryBytes--;
     expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
   });
 });

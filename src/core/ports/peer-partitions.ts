@@ -26,6 +26,4 @@ export interface PeerPartitions {
   deliver(partition: number, outboxMessages: Uint8Array): Promise<void>;
   /** Creates on the controller partition those of these queues that do not exist anywhere. */
   createOnController(queues: readonly ChannelName[]): Promise<void>;
-  /** Memory used by this node's other partitions, because the memory limit applies to their sum. */
-  memoryBytes(): number;
 }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { MemoryAccount } from '../../base/memory/account.js';
 import { Scheduler, Timeouts } from '../../base/scheduler.js';
 import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.js';
 import { LogService } from '../log/log-service.js';
@@ -49,6 +50,7 @@ export function emptyState({ journal, clock, log }: StoppedParts): PartitionStat
     clock,
     log,
     events: new MessageEvents(),
+    memory: new MemoryAccount(clock),
     journal,
     leadership: UNCONTESTED,
     pipeline: new Pipeline(journal, () => undefined),

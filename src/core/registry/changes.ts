@@ -18,8 +18,12 @@ interface Waiting {
 }
 
 /** Whether a change may add state, and so memory. */
-function isAddition({ do: kind }: Change): boolean {
-  return kind === 'put' || kind === 'create-queue' || kind === 'create-log' || kind === 'set-alias';
+function additionOf(changes: readonly Change[]): false | 'entries' | 'channels' {
+  if (
+    changes.some(({ do: kind }) => kind === 'create-queue' || kind === 'create-log' || kind === 'set-alias')
+  )
+    return 'channels';
+  return changes.some(({ do: kind }) => kind === 'put') && 'entries';
 }
 
 /**
@@ -48,7 +52,7 @@ export class Changes {
   }
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    this.#parts.queues.admission.checkChange(changes.some(isAddition));
+    this.#parts.queues.admission.checkChange(additionOf(changes));
     // Count the batch towards the write backlog while it waits, since it is in no entry yet.
     const release = this.#core.pipeline.setAside(JSON.stringify(changes).length);
     const done = new Promise<readonly number[]>((resolve, reject) => {

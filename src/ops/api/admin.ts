@@ -1,6 +1,6 @@
 import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
 import * as v from 'valibot';
-import type { BodyBudget } from '../../base/body-budget.js';
+import type { MemoryAccount } from '../../base/memory/account.js';
 import { FASTIFY_OPTIONS } from '../../transport/api/fastify.js';
 import { nextTurn } from '../../base/turn.js';
 import type { Connector } from '../../connectors/kit/connector.js';
@@ -24,6 +24,7 @@ import type { Connections } from '../connections.js';
 import { HTTP_STATUS } from './errors.js';
 import { EventStreams } from './event-streams.js';
 import { logRoutes } from './logs.js';
+import { memoryRoute } from './memory.js';
 import { readBody } from './message-json.js';
 import { messageRoutes } from './messages.js';
 import { openApiRoute } from './openapi.js';
@@ -56,8 +57,8 @@ export const clusterQuery = v.object({ channel: v.optional(v.string('may be give
 export interface AdminOptions extends ApiAccess {
   readonly clock: Clock;
   readonly ids: IdSource;
-  /** The broker's memory for partly received requests. Absent: no limit. */
-  readonly bodies?: BodyBudget | undefined;
+  /** Absent: memory is neither counted nor limited. */
+  readonly memory?: MemoryAccount | undefined;
   /** Absent on a single node. */
   readonly cluster?: (() => ClusterStatus) | undefined;
   /** Absent when there is only one partition. */
@@ -116,7 +117,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
 
   await nextTurn();
   const clients = new ApiClients(app, options);
-  limitRequestBodies(app, options.bodies);
+  limitRequestBodies(app, options.memory?.requests);
   if (options.events !== undefined) reportRefusedSends(app, clients, { ...options, events: options.events });
 
   app.get('/api/v1/cluster', async (request): Promise<Json<'Cluster'>> => {
@@ -133,6 +134,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
     return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
   });
   app.get('/api/v1/overview', (request) => overviewOf(options.overview, clients.brokerOf(request)));
+  if (options.memory !== undefined) memoryRoute(app, clients, options.memory);
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
   queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);

@@ -13,6 +13,8 @@ export interface Stored {
   readonly storedAt: number;
   readonly message: StoredMessage;
   readonly reRoutedFrom?: string;
+  /** Present if it comes from a queue. */
+  readonly attempt?: number;
 }
 
 /** A message that a route has taken, with the route's bookkeeping beside it. */

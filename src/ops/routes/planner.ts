@@ -153,7 +153,12 @@ export class Planner {
     const { channel, sequence, storedAt } = taken.stored;
     const moveId = (): string =>
       hash('sha256', `${this.#record.id} ${channel} ${sequence} ${storedAt}`).slice(0, 32);
-    const prepared = target.writer.prepare(message, { resource, note, moveId });
+    const prepared = target.writer.prepare(message, {
+      resource,
+      note,
+      moveId,
+      isMove: taken.stored.attempt !== undefined,
+    });
     return prepared instanceof Promise
       ? prepared.then((ready) => this.#moved(taken, resource, ready, omitted))
       : this.#moved(taken, resource, prepared, omitted);

@@ -33,8 +33,9 @@ export class QueueReader implements RouteSource {
     if (deliveries.length === 0) return undefined;
     this.#held = deliveries;
     return {
-      messages: deliveries.map(({ channel, sequence, enqueuedAt: storedAt, message, reRoutedFrom }) =>
-        readTaken(this.#reading, { channel, sequence, storedAt, message, reRoutedFrom }),
+      messages: deliveries.map(
+        ({ channel, sequence, enqueuedAt: storedAt, message, reRoutedFrom, attempt }) =>
+          readTaken(this.#reading, { channel, sequence, storedAt, message, reRoutedFrom, attempt }),
       ),
       finish: (results, store) => this.#finish(results, store),
       release: () => this.#release(),

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { holderOf } from '../../base/memory/holder.js';
 import { readError } from './delivery-state.js';
 import type { Connection, Dialect, Link, OpenAnswer } from './dialect.js';
 import { Handshake } from './endpoints/handshake.js';
@@ -60,6 +61,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   readonly output: Output;
   readonly intake: Intake;
   linkCount = 0;
+  waitingBytes = 0;
   isDraining = false;
   isClosed = false;
   #drainError: ErrorInfo | undefined;
@@ -89,6 +91,9 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#log = log;
     this.output = new Output(stream, (error) => this.close(error));
     this.intake = new Intake(stream, bodies, this);
+    const memory = holderOf(stream);
+    memory.addBuffer(() => this.waitingBytes);
+    memory.sayWhy = (reason) => this.#force(reason);
     this.#dialect = createDialect(this);
     this.#handshake = new Handshake(this.#dialect.sasl, this.output);
     const { handshakeMs } = this.limits;

@@ -1,6 +1,7 @@
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
+import type { MemoryAccount } from '../../base/memory/account.js';
 import { nextTurn } from '../../base/turn.js';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -58,6 +59,7 @@ export interface ApiListenerOptions extends ApiOptions {
   readonly clock: Clock;
   readonly tls?: TlsSource | undefined;
   readonly connectionsMax: number;
+  readonly memory?: MemoryAccount | undefined;
 }
 
 /** The port of the admin API, which belongs to no connector. */

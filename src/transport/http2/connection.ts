@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { holderOf } from '../../base/memory/holder.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -85,6 +86,10 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.limits = limits;
     this.#socket = socket;
     this.output = new FrameBuffer(socket, () => this.#onWritten());
+    const memory = holderOf(socket);
+    // The frames that are being written are in the socket's buffer, which is charged already.
+    memory.addBuffer(() => this.pendingBytes + Math.max(0, this.output.pendingBytes - socket.writableLength));
+    memory.sayWhy = (reason) => this.#close(ErrorCode.enhanceYourCalm, reason);
     this.#parser = new FrameParser(this, limits.frameBytesMax);
     this.#headerBlocks = new HeaderBlocks(limits);
     this.#decoder = new HpackDecoder({

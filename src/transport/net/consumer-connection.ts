@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { holderOf, linkHolder } from '../../base/memory/holder.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import { connectionId, peerAddress } from './client-connection.js';
 import type { Origin } from '../../core/access/resource.js';
@@ -47,6 +48,7 @@ export function connectionOf(socket: Socket, textsOf: () => ClientTexts): Consum
     peerAddress(socket.remoteAddress, socket.remotePort),
     textsOf(),
   );
+  linkHolder(accepted.connection, holderOf(socket));
   // Traces keep a description long after its socket has closed.
   described.set(accepted.connection, new WeakRef(socket));
   return accepted.connection;

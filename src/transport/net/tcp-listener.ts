@@ -4,12 +4,14 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { realTime, type Clock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
+import type { MemoryAccount } from '../../base/memory/account.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { within } from '../../base/within.js';
 import { bind } from './bind.js';
-import { peerAddress, type ClientConnection } from './client-connection.js';
+import { connectionId, peerAddress, type ClientConnection } from './client-connection.js';
 import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.js';
 import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.js';
+import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
@@ -41,6 +43,8 @@ export interface TcpListenerOptions {
   readonly keepAlive?: boolean;
   readonly clock: Clock;
   readonly log: Log;
+  /** Charged for every connection. Absent where sockets are only piped to another node, which charges them. */
+  readonly memory?: MemoryAccount | undefined;
   /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
   readonly tls?: { readonly source: TlsSource; readonly protocols: readonly string[] } | undefined;
   /** Other connectors that take some of the port's connections, behind its TLS. Those count for their limits instead. */
@@ -210,7 +214,11 @@ export class TcpListener {
     }
     const connectedAt = realTime(this.#options.clock).now();
     this.#accepted.set(socket, { id: ++this.acceptedConnections, connectedAt });
-    const { name } = this.#options;
+    const { name, memory } = this.#options;
+    if (memory !== undefined) {
+      const id = name && connectionId(name.listener, this.acceptedConnections, name.node);
+      chargeSocket(socket, memory.connections, id ?? `port ${socket.localPort ?? 0}`);
+    }
     if (name !== undefined) noteAccepted(socket, name, this.acceptedConnections);
     this.#peers.set(socket, this.#options.accept(socket));
     const forget = (): void => {

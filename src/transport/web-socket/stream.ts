@@ -1,6 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { Duplex } from 'node:stream';
 import type { RawData, WebSocket } from 'ws';
+import { holderOf } from '../../base/memory/holder.js';
+import { chargeOutput } from '../net/socket-memory.js';
 
 /** Status of a peer that sends what it must not (RFC 6455, section 7.4.1). */
 const UNSUPPORTED_DATA = 1003;
@@ -17,10 +19,11 @@ export class WebSocketStream extends Duplex {
    * `messages` is for a text protocol: text messages are read too, and each write is one message of that type. A write that is not UTF-8 is
    * always binary.
    */
-  constructor(socket: WebSocket, messages?: 'text' | 'binary') {
+  constructor(socket: WebSocket, transport: Duplex, messages?: 'text' | 'binary') {
     super({ allowHalfOpen: false });
     this.#socket = socket;
     this.#messages = messages;
+    chargeOutput(this, holderOf(transport));
     socket.on('message', (data: RawData, isBinary: boolean) => this.#onMessage(data, isBinary));
     socket.once('close', () => {
       // What came before the close is in memory already, so even a paused reader gets it: each `read` emits `data`.

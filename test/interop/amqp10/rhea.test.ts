@@ -28,7 +28,9 @@ const http = new HttpListener({
   limits: DEFAULT_HTTP_LIMITS,
   handle: (exchange) => {
     const rules = { ...context, subprotocols: ['amqp', 'AMQPWSB10'], messageBytesMax: 2 ** 24 };
-    if (!acceptWebSocket(exchange, rules, (webSocket) => serve(new WebSocketStream(webSocket))))
+    if (
+      !acceptWebSocket(exchange, rules, (webSocket) => serve(new WebSocketStream(webSocket, exchange.socket)))
+    )
       replyUpgradeRequired(exchange, '');
   },
   refuseOversize: (exchange) => exchange.reply(413, [], ''),

@@ -157,7 +157,7 @@ let loading: Promise<void> | undefined;
  */
 function loadOutbox(): Promise<void> {
   return (loading ??= (async () => {
-    const peerPartitions = { partition: 1, memoryBytes: () => 0 } as PeerPartitions;
+    const peerPartitions = { partition: 1 } as PeerPartitions;
     const clock = new ProcessClock(new SimulatedTime());
     await (await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, peerPartitions })).close();
   })());

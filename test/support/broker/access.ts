@@ -1,6 +1,7 @@
 import { CHANNELS, DESCRIPTORS } from '../../../src/app/serving/connectors.js';
 import { BodyBudget } from '../../../src/base/body-budget.js';
 import { SystemClock } from '../../../src/base/clock.js';
+import { MemoryAccount } from '../../../src/base/memory/account.js';
 import { prefixFinder } from '../../../src/connectors/kit/channel-prefixes.js';
 import { createClients } from '../../../src/connectors/kit/access/clients.js';
 import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
@@ -23,6 +24,7 @@ export function openAccess(broker: OwnBroker) {
     events,
     tls: undefined,
     bodies: new BodyBudget(Infinity, new SystemClock()),
+    memory: new MemoryAccount(new SystemClock()),
   };
 }
 

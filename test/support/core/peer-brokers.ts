@@ -1,5 +1,6 @@
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
+import { MemoryAccount } from '../../../src/base/memory/account.js';
 import { nextTurn } from '../../../src/base/turn.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
@@ -45,7 +46,8 @@ export class Partitions {
   readonly logs = new Map<string, { partition: number }>();
   readonly aliases = new Map<string, string>();
   link = WORKING;
-  otherBytes = 0;
+  /** Each partition is on a node of its own. */
+  readonly accounts: MemoryAccount[] = [];
   /** Sees each broker that is opened. */
   opened: (broker: OpenBroker, partition: number) => void = () => undefined;
   readonly #leaders: Leader[] = [];
@@ -125,7 +127,9 @@ export class Partitions {
     const journal = new MemoryJournal({ peekBytesMax, ...(image && { image }) });
     const leadership = { held: true };
     const peerPartitions = this.#peerPartitions(partition);
+    this.accounts[partition] = new MemoryAccount(this.clock);
     const broker = await openBroker({
+      memory: this.accounts[partition],
       journal,
       clock: this.clock,
       events: this.events,
@@ -160,7 +164,6 @@ export class Partitions {
       createOnController: async (names) => {
         for (const name of names) if (!this.queues.has(name)) await this.queue(name, CONTROLLER);
       },
-      memoryBytes: () => this.otherBytes,
     };
   }
 }

@@ -98,7 +98,6 @@ export function cutOff(catalog: Catalog, partition: number): PeerPartitions {
     ...knownBy(catalog),
     deliver: away,
     createOnController: away,
-    memoryBytes: () => 0,
   };
 }
 

@@ -14,6 +14,11 @@ export interface TestBrokerConfig {
         readonly memoryMaxBytes?: number | undefined;
       }
     | undefined;
+  readonly connections?:
+    | {
+        readonly memoryMaxBytes?: number | undefined;
+      }
+    | undefined;
   readonly store?:
     | {
         readonly path?: string | undefined;

@@ -1,3 +1,4 @@
+import type { Holder } from '../../../base/memory/holder.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { Queue } from '../topology/types.js';
@@ -19,6 +20,8 @@ export interface HeldPublish {
   /** Reports the publish as a message event, at the commit. Undefined when events were not observed. */
   readonly report?: (() => void) | undefined;
   readonly bytes: number;
+  /** What it takes until the commit, when its copies still share one body. */
+  readonly memoryBytes: number;
 }
 
 /** A settlement that waits for the commit. */
@@ -35,10 +38,15 @@ interface Held {
 
 /** Counts the body bytes in all open transactions of one connection. */
 export class HeldBytes {
+  readonly #memory: Holder;
   #bytes = 0;
 
+  constructor(memory: Holder) {
+    this.#memory = memory;
+  }
+
   /** Throws 406 if the total would exceed the connection's limit. */
-  take(bytes: number): void {
+  take({ bytes, memoryBytes }: HeldPublish): void {
     const { transactionBytes } = AMQP_LIMITS;
     if (this.#bytes + bytes > transactionBytes) {
       throw new ReplyError(
@@ -47,10 +55,12 @@ export class HeldBytes {
       );
     }
     this.#bytes += bytes;
+    this.#memory.charge('transactions', memoryBytes);
   }
 
-  give(bytes: number): void {
+  give({ bytes, memoryBytes }: HeldPublish): void {
     this.#bytes -= bytes;
+    this.#memory.release('transactions', memoryBytes);
   }
 }
 
@@ -73,7 +83,7 @@ export class Transaction {
         `a transaction may contain at most ${transactionMessages} messages; commit more often`,
       );
     }
-    this.#heldBytes.take(held.bytes);
+    this.#heldBytes.take(held);
     this.#messages += held.messages.length;
     this.#publishes.push(held);
   }
@@ -93,7 +103,7 @@ export class Transaction {
   /** Returns the pending publishes and settlements, and starts a new transaction. */
   take(): Held {
     const held = { publishes: this.#publishes, settlements: this.#settlements };
-    for (const { bytes } of this.#publishes) this.#heldBytes.give(bytes);
+    for (const publish of this.#publishes) this.#heldBytes.give(publish);
     this.#publishes = [];
     this.#settlements = [];
     this.#messages = 0;

@@ -1,4 +1,5 @@
 import { realTime, type Timer } from '../../../base/clock.js';
+import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
@@ -46,6 +47,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   readonly connectionId: number;
   readonly out: Outbound;
   readonly gate: ReadGate;
+  readonly memory: Holder;
   readonly #socket: PeerSocket;
   readonly #secure: boolean;
   readonly #reader: CommandReader;
@@ -81,6 +83,8 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.out = new Outbound(socket);
     this.gate = new ReadGate(socket, context.publishScheduler);
     this.#socket = socket;
+    this.memory = holderOf(transport);
+    this.memory.sayWhy = (reason) => this.closeConnection(new ReplyError(320, reason), undefined);
     this.#ends = endsOf(transport);
     this.#secure = isSecure(transport);
     this.#connectedAt = context.clock.now();

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
+import { linkHolder, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -48,6 +49,7 @@ export interface SessionLine {
   readonly listener?: string;
   /** The client's address and port. */
   readonly address: string;
+  readonly memory: Holder;
   readonly frameMax: number;
   readonly out: Pick<Outbound, 'bufferedBytes' | 'creditDue' | 'flushSoon'> & {
     readonly writer: ClientWriter;
@@ -58,6 +60,8 @@ export interface SessionLine {
    * notifications are sent.
    */
   readonly running: boolean;
+  /** Whether its publishes take the place of messages in this broker's queues, so that they pass a resource alarm. */
+  readonly isMoving?: (() => boolean) | undefined;
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
   onFailure(caught: unknown): void;
 }
@@ -91,7 +95,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly connectionId: number;
   readonly frameMax: number;
   readonly writer: ClientWriter;
-  readonly heldBytes = new HeldBytes();
+  readonly heldBytes: HeldBytes;
   readonly publisher: Publisher;
   readonly channels: Channels;
   readonly #line: SessionLine;
@@ -125,6 +129,9 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.connectionId = line.connectionId;
     const id = connectionId(line.listener ?? 'amqp', line.connectionId, context.placement?.node);
     this.connection = describeConnection(id, line.address, clientTextsOf(session.clientProperties));
+    line.memory.id = id;
+    linkHolder(this.connection, line.memory);
+    this.heldBytes = new HeldBytes(line.memory);
     this.frameMax = line.frameMax;
     this.writer = line.out.writer;
     this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));
@@ -134,6 +141,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
 
   get bufferedBytes(): number {
     return this.#line.out.bufferedBytes;
+  }
+
+  isMoving(): boolean {
+    return this.#line.isMoving?.() === true;
   }
 
   settle(token: LeaseToken, how: SettleHow): void {

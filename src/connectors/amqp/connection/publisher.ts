@@ -1,5 +1,6 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
+import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
 import { BrokerError } from '../../../core/errors.js';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
@@ -29,6 +30,8 @@ import type { SessionBroker } from '../channel/host.js';
 export interface PublisherHost extends RefusalHost {
   /** Set for a client without a connection, whose caller reports what is refused. */
   readonly isInProcess?: boolean;
+  /** See `SessionLine`. */
+  readonly isMoving?: () => boolean;
   readonly broker: SessionBroker;
   readonly grants: Grants;
   readonly ids: IdSource;
@@ -280,6 +283,7 @@ export class Publisher {
       report:
         content.observed && queues.length > 0 ? () => this.#events.report(content, 'queues') : undefined,
       bytes: body.length * Math.max(queues.length, 1),
+      memoryBytes: body.length + read.bytes.length + HELD_MESSAGE_BYTES * (queues.length + 1),
     });
   }
 
@@ -344,6 +348,7 @@ export class Publisher {
 
   /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
   #alarm(): string | undefined {
+    if (this.#host.isMoving?.() === true) return undefined;
     const short = this.#host.broker.resourceAlarms();
     return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
   }
@@ -354,11 +359,12 @@ export class Publisher {
    */
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
     const { grant } = this.#router;
-    if (commit === undefined && events.length === 0) return grant.send(messages, EARLY);
+    const isMove = this.#host.isMoving?.() === true;
+    if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
     return grant.send(
       messages,
-      commit === undefined ? { append } : { append, allOrNothing: true, acks: commit.acks },
+      commit === undefined ? { append, isMove } : { append, allOrNothing: true, acks: commit.acks },
     );
   }
 

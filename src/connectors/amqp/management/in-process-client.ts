@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
+import { Holder } from '../../../base/memory/holder.js';
 import type { Placement } from '../../../core/ports/placement.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { AccessPolicy, Identity } from '../access/access-policy.js';
@@ -70,7 +71,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
   readonly connectionId = 0;
   readonly frameMax = FRAME_MAX;
   readonly capabilities = NO_CAPABILITIES;
-  readonly heldBytes = new HeldBytes();
+  readonly heldBytes = new HeldBytes(new Holder());
   readonly #context: ConnectionContext;
   readonly #publisher: Publisher;
   readonly #channel: AmqpChannel;

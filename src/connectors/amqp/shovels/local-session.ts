@@ -26,6 +26,8 @@ export interface LocalLogin {
   readonly name: string;
   /** Whose access rules apply. Undefined: none do. */
   readonly owner: string | undefined;
+  /** Whether the shovel's source is in this broker too. */
+  readonly isMoving: () => boolean;
 }
 
 const COMMON = { ticket: 0, nowait: false } as const;
@@ -49,7 +51,7 @@ export class LocalSession implements Session {
     return session;
   }
 
-  private constructor(context: ConnectionContext, { vhost, name, owner }: LocalLogin) {
+  private constructor(context: ConnectionContext, { vhost, name, owner, isMoving }: LocalLogin) {
     this.ended = new Promise((resolve) => (this.#end = resolve));
     const fail = (error: ReplyError): void => this.#end(error.replyText);
     this.#connection = new TranslatedConnection(
@@ -64,6 +66,7 @@ export class LocalSession implements Session {
         listener: 'amqp',
         transport: new Socket(),
         heartbeatSeconds: 0,
+        isMoving,
         bufferedBytes: () => 0,
         setReading: (isReading) => void (this.isBlocked = !isReading),
         close: fail,

@@ -174,7 +174,12 @@ export class Shovel {
   async #open({ vhost, remote }: ShovelUri, signal: AbortSignal): Promise<Session> {
     const name = `Shovel ${this.record.name}`;
     if (remote === undefined)
-      return LocalSession.open(this.#context, { vhost, name, owner: this.record.owner });
+      return LocalSession.open(this.#context, {
+        vhost,
+        name,
+        owner: this.record.owner,
+        isMoving: () => this.#source.uri.remote === undefined,
+      });
     const { RemoteSession } = await import('./remote-session.js');
     return RemoteSession.open(
       { remote, vhost, name, allowed: this.#context.config.shovelAllow },

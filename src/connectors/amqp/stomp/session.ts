@@ -34,7 +34,7 @@ export class StompSession {
   readonly channel: TranslatedChannel;
   readonly sends: TranslatedChannel;
   readonly sendCache: SendCache;
-  readonly transactions = new Transactions();
+  readonly transactions: Transactions;
   /** By consumer tag. */
   readonly subscriptions = new Map<string, Subscription>();
   /** As in RabbitMQ, only the first frame for a `/queue/` destination declares it, so later ones need not repeat its arguments. */
@@ -43,6 +43,7 @@ export class StompSession {
   constructor(parts: SessionParts) {
     const { amqp, output, topicExchange, onError } = parts;
     this.parts = parts;
+    this.transactions = new Transactions(amqp.memory);
     this.id = `session-${Buffer.from(amqp.context.ids.bytes(16)).toString('base64url')}`;
     this.version = output.version;
     this.topicExchange = topicExchange;

@@ -1,3 +1,4 @@
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
 import type { SettleHow } from '../channel/host.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { PublishMethod } from '../wire/command-reader.js';
@@ -33,6 +34,11 @@ export class Transactions {
   readonly #open = new Map<string, OpenTransaction>();
   #frames = 0;
   #bytes = 0;
+  readonly #memory: Holder;
+
+  constructor(memory: Holder) {
+    this.#memory = memory;
+  }
 
   begin(frame: Frame): void {
     const id = idOf(frame);
@@ -78,7 +84,9 @@ export class Transactions {
   end(frame: Frame): OpenTransaction {
     const transaction = this.of(frame);
     this.#open.delete(idOf(frame));
-    this.#frames -= transaction.sends.length + transaction.acks.length;
+    const frames = transaction.sends.length + transaction.acks.length;
+    this.#memory.release('transactions', transaction.bytes + (frames + 1) * HELD_MESSAGE_BYTES);
+    this.#frames -= frames;
     this.#bytes -= transaction.bytes;
     return transaction;
   }
@@ -86,6 +94,7 @@ export class Transactions {
   #count(transaction: OpenTransaction, bytes: number): void {
     transaction.bytes += bytes;
     this.#bytes += bytes;
+    this.#memory.charge('transactions', bytes + HELD_MESSAGE_BYTES);
     if (this.#bytes > AMQP_LIMITS.transactionBytes) throw overLimit(`${AMQP_LIMITS.transactionBytes} bytes`);
     if (this.#frames > STOMP_LIMITS.transactionFrames)
       throw overLimit(`${STOMP_LIMITS.transactionFrames} frames`);

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
 import { peerAddress } from '../../../transport/net/client-connection.js';
 import { isSecure } from '../../../transport/net/tls-gate.js';
@@ -24,6 +25,7 @@ export interface ClientLine {
   /** The listener under which the admin API lists the connection. */
   readonly listener: string;
   readonly containerId?: string;
+  readonly isMoving?: SessionLine['isMoving'];
   /** The TCP or TLS socket. */
   readonly transport: Socket;
   readonly heartbeatSeconds: number;
@@ -66,6 +68,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
   readonly out: SessionLine['out'];
   readonly gate: SessionLine['gate'];
   readonly session: OpenSession;
+  readonly memory: Holder;
   running = true;
   readonly #line: ClientLine;
   readonly #ends: ConnectionEnds;
@@ -83,6 +86,8 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     this.context = context;
     this.connectionId = context.nextConnectionId();
     this.#line = line;
+    this.memory = holderOf(line.transport);
+    this.memory.sayWhy ??= (reason) => this.closeConnection(new ReplyError(320, reason));
     this.#ends = endsOf(line.transport);
     this.#connectedAt = context.clock.now();
     this.out = {
@@ -115,6 +120,10 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
 
   get listener(): string {
     return this.#line.listener;
+  }
+
+  get isMoving(): SessionLine['isMoving'] {
+    return this.#line.isMoving;
   }
 
   get address(): string {

@@ -27,7 +27,7 @@ export async function topicWriter(
     needsKey: topic.fifo,
     toleratesRefusals: true,
     holds: (name, value) => name === 'trace-context' || (name === 'subject' && isSubject(value)),
-    prepare(message, { note, moveId }) {
+    prepare(message, { note, moveId, isMove }) {
       const checked = readPublication(call, topic, {
         Message: decodeBody(message),
         Subject: message.properties.subject,
@@ -35,7 +35,7 @@ export async function topicWriter(
         MessageGroupId: groupIdOf(message),
         MessageDeduplicationId: topic.fifo ? moveId() : undefined,
       });
-      const publication = { ...checked, note, traceHeader: message.properties['trace-context'] };
+      const publication = { ...checked, note, isMove, traceHeader: message.properties['trace-context'] };
       return { id: publication.messageId, publish: () => publish(publication) };
     },
   };

@@ -1,4 +1,5 @@
 import { realTime } from '../../../base/clock.js';
+import { holderOf } from '../../../base/memory/holder.js';
 import { nextTurn } from '../../../base/turn.js';
 import type { BatchPage, BatchPosition } from '../../../core/batch-types.js';
 import { wireBatchesOf } from '../records/wire-batches.js';
@@ -113,18 +114,19 @@ async function readUntilEnough(
   const clock = realTime(connection.context.clock);
   const deadline = clock.now() + Math.min(request.maxWaitMs, WAIT_MS_MAX);
   const committedOnly = request.isolationLevel === READ_COMMITTED;
-  const budget = {
-    used: 0,
-    max: Math.min(request.maxBytes, RESPONSE_BYTES_MAX),
-    committedOnly,
-  };
+  const memory = holderOf(connection.socket);
+  const budget = { used: 0, max: 0, committedOnly };
   for (let isLastRound = false; ;) {
-    await readRound(readings, budget, call);
+    await memory.readWithin(Math.min(request.maxBytes, RESPONSE_BYTES_MAX), (maxBytes) => {
+      budget.max = Math.max(maxBytes, budget.used);
+      return readRound(readings, budget, call);
+    });
     const positions = readings.map(({ position }) => position).filter((position) => position !== undefined);
     const waitMs = deadline - clock.now();
     const isCut = readings.some((reading) => reading.isCut);
     const isEnough = budget.used >= request.minBytes || isCut || positions.length < readings.length;
     if (isEnough || isLastRound || waitMs <= 0 || positions.length === 0 || connection.signal.aborted) break;
+    if (budget.used > 0) memory.charge('unsettled', budget.used);
     // The next round reports an error of the wait for the partitions that it concerns.
     isLastRound = await client.broker.batches
       .wait({ positions, committedOnly, waitMs, signal: connection.signal })
@@ -132,6 +134,7 @@ async function readUntilEnough(
         () => false,
         () => true,
       );
+    if (budget.used > 0) memory.release('unsettled', budget.used);
     // New records would have ended the wait earlier, so another round would find none.
     if (!isLastRound && clock.now() >= deadline) break;
   }

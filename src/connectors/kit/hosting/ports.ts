@@ -53,6 +53,7 @@ export class Ports implements HostedPorts {
         keepAlive,
         clock,
         log,
+        memory: context.memory,
         guests: context.guestsOf?.(name),
         accept: (socket) =>
           new HostedConnection(context, { listener: name, socket, checksRequests }, sessionsOf(name)),

@@ -48,7 +48,10 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
     upgrades.set(context.socket, (exchange) => {
       const isAnswered = acceptWebSocket(exchange, rules, (webSocket) => {
         // A write to a broken connection fails, and the socket's close event follows.
-        const stream = new WebSocketStream(webSocket, protocol.messages).on('error', () => undefined);
+        const stream = new WebSocketStream(webSocket, context.socket, protocol.messages).on(
+          'error',
+          () => undefined,
+        );
         upgraded = protocol.open(context, stream);
       });
       if (!isAnswered) replyUpgradeRequired(exchange, protocol.hint);

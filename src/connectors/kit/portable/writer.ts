@@ -48,6 +48,8 @@ export interface Sending {
   readonly note: string;
   /** Unique to the message, and the same in every attempt. */
   readonly moveId: () => string;
+  /** The message leaves a queue, so what a writer stores by itself may pass a resource alarm. */
+  readonly isMove?: boolean;
 }
 
 export interface Prepared {

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { BodyClaim } from '../../../base/body-budget.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
+import { holderOf } from '../../../base/memory/holder.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import type { Session as KitSession, SessionContext } from '../../kit/hosting/protocol.js';
 import { isInternalError, mqttErrorOf } from '../errors.js';
@@ -31,7 +32,7 @@ export class Connection implements KitSession {
   readonly context: SessionContext;
   readonly shared: Shared;
   readonly output: Output;
-  readonly replies = new Replies();
+  readonly replies: Replies;
   /** Undefined until the CONNECT has named one. */
   askedVersion: Version | undefined;
   /** The client's Maximum Packet Size. */
@@ -55,6 +56,9 @@ export class Connection implements KitSession {
     this.shared = shared;
     this.output = new Output(stream, maxBufferedBytes);
     this.#stream = stream;
+    const memory = holderOf(stream);
+    memory.sayWhy = (reason) => this.fail(new MqttError(REASON.quotaExceeded, reason));
+    this.replies = new Replies(memory);
     this.#framer = new Framer(
       Math.min(capabilities.maxPacketSizeBytes, needsLogin ? LOGIN_BYTES_MAX : Infinity),
     );

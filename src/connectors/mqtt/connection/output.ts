@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { holderOf, type Holder } from '../../../base/memory/holder.js';
 
 /** Packets are written when this many bytes have come together, and otherwise at the end of the event loop's turn. */
 const BATCH_BYTES = 64 * 1024;
@@ -15,6 +16,7 @@ function flushAll(): void {
 export class Output {
   readonly #stream: Duplex;
   readonly #bytesMax: number;
+  readonly #memory: Holder;
   #packets: Buffer[] | undefined;
   #bytes = 0;
   #waiters: (() => void)[] | undefined;
@@ -23,6 +25,7 @@ export class Output {
   constructor(stream: Duplex, bytesMax: number) {
     this.#stream = stream;
     this.#bytesMax = bytesMax;
+    this.#memory = holderOf(stream);
   }
 
   /** What the client has yet to read, apart from the operating system's buffer. */
@@ -31,7 +34,7 @@ export class Output {
   }
 
   get isCongested(): boolean {
-    return !this.#isClosed && this.waitingBytes > this.#bytesMax;
+    return !this.#isClosed && this.waitingBytes > this.#memory.bufferBytes(this.#bytesMax);
   }
 
   write(packet: Buffer): void {

@@ -1,3 +1,5 @@
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
+
 /** A connection stops reading while this much of its input is being stored. */
 const PENDING_MAX = { count: 4096, bytes: 16 * 1024 * 1024 };
 
@@ -10,22 +12,29 @@ export interface Reply {
 export class Replies {
   #pending: Reply[] = [];
   #first = 0;
-  #bytes = 0;
   #onEmpty: (() => void) | undefined;
+  readonly #memory: Holder;
+
+  constructor(memory: Holder) {
+    this.#memory = memory;
+  }
 
   get isEmpty(): boolean {
     return this.#first === this.#pending.length;
   }
 
   get isFull(): boolean {
-    return this.#pending.length >= PENDING_MAX.count || this.#bytes >= PENDING_MAX.bytes;
+    return (
+      this.#pending.length >= PENDING_MAX.count ||
+      this.#memory.charges.unstored >= this.#memory.bufferBytes(PENDING_MAX.bytes)
+    );
   }
 
   /** Reserves the next place. `bytes` is the memory that the packet holds until then. */
   begin(bytes: number): Reply {
     const reply = { bytes, send: undefined };
     this.#pending.push(reply);
-    this.#bytes += bytes;
+    this.#memory.charge('unstored', bytes + HELD_MESSAGE_BYTES);
     return reply;
   }
 
@@ -34,7 +43,7 @@ export class Replies {
     reply.send = send;
     for (let next = this.#pending[this.#first]; next?.send !== undefined; next = this.#pending[this.#first]) {
       this.#first++;
-      this.#bytes -= next.bytes;
+      this.#memory.release('unstored', next.bytes + HELD_MESSAGE_BYTES);
       next.send();
     }
     if (this.#first * 2 < this.#pending.length) return;

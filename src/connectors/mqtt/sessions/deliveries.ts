@@ -1,3 +1,4 @@
+import { holderOf } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { BrokerError } from '../../../core/errors.js';
@@ -47,12 +48,13 @@ export class Deliveries {
   consume(key: string, options: SourceOptions, onEnd: (reason: BrokerError) => void): void {
     if (this.isConsuming(key)) return;
     const link = this.#link;
-    const source = new Source(options, (error) => link.fail(error));
+    const connection = link.describeConnection();
+    const source = new Source(options, holderOf(connection), (error) => link.fail(error));
     this.#sources.set(key, source);
     source.consumer = options.broker.consume({
       channel: options.channel,
       consumer: link.clientId,
-      connection: link.describeConnection(),
+      connection,
       dispatchMode: { kind: 'lease', leaseMs: options.leaseMs },
       credit: link.receiveMaximum,
       creditBytes: this.#parts.config.maxBufferedBytes,
@@ -183,6 +185,7 @@ export class Deliveries {
       let copy = copyOf(delivery.message, topic);
       if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
       if (subscription !== undefined && share === undefined) copy = { ...copy, topic, qos: subscription.qos };
+      source.hold(copy);
       this.#waiting[subscription === undefined ? 0 : 1].push({
         source,
         delivery,

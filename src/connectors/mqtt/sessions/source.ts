@@ -1,3 +1,4 @@
+import type { Holder } from '../../../base/memory/holder.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
@@ -36,12 +37,19 @@ export interface Pending {
 export class Source {
   readonly options: SourceOptions;
   readonly #onError: (error: unknown) => void;
+  readonly #memory: Holder;
   consumer: Consumer | undefined;
   #acked: Pending[] = [];
 
-  constructor(options: SourceOptions, onError: (error: unknown) => void) {
+  constructor(options: SourceOptions, memory: Holder, onError: (error: unknown) => void) {
     this.options = options;
+    this.#memory = memory;
     this.#onError = onError;
+  }
+
+  /** Charges a delivery to the connection until `grant`. */
+  hold({ payload }: Copy): void {
+    this.#memory.charge('unsettled', payload.length);
   }
 
   ack(pending: Pending): void {
@@ -71,6 +79,7 @@ export class Source {
   grant(pendings: readonly Pending[]): void {
     let bytes = 0;
     for (const { copy } of pendings) bytes += copy.payload.length;
+    this.#memory.release('unsettled', bytes);
     this.consumer?.grant(pendings.length, bytes);
   }
 

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.js';
+import { MemoryAccount } from '../../../base/memory/account.js';
 import type { MqttConfig } from '../config.js';
 import { Retained, type RetainedMessage } from './retained.js';
 
@@ -7,7 +8,12 @@ const MESSAGE = { bytes: Buffer.alloc(1), message: { expiresAt: 0 } } as unknown
 const TOPICS = Array.from({ length: 2000 }, (_, i) => `d/${i}/s`).sort();
 
 function filled(): Retained {
-  const retained = new Retained({} as MqttConfig, new ManualClock(), { write: () => undefined });
+  const retained = new Retained(
+    {} as MqttConfig,
+    new ManualClock(),
+    { write: () => undefined },
+    new MemoryAccount(new ManualClock()),
+  );
   for (const topic of ['c/1/s', ...TOPICS, 'e/1/s']) retained.set(topic, MESSAGE);
   return retained;
 }

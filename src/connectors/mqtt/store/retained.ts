@@ -1,4 +1,5 @@
 import { periodOf, type Clock, type Timer } from '../../../base/clock.js';
+import type { Holding, MemoryAccount, StoredState } from '../../../base/memory/account.js';
 import { SortedKeys } from '../../../base/sorted-keys.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -13,6 +14,8 @@ export const RETAINED_KEY = 'retained ';
 /** How often expired messages are deleted. None is delivered in the meantime. */
 const SWEEP_MS = 60_000;
 const TOPICS_PER_STEP = 128;
+/** The objects of a retained message, with its entries in the indexes and in the state map. */
+const ENTRY_BYTES = 900;
 
 export type RetainedMessage = Packed<{
   readonly clientId: string;
@@ -28,19 +31,29 @@ export interface RetainedChange {
 }
 
 /** The retained message of each topic. All are in memory, and the state map makes them durable. */
-export class Retained {
+export class Retained implements StoredState {
   readonly #config: MqttConfig;
   readonly #clock: Clock;
+  readonly #memory: MemoryAccount;
   readonly #writer: Pick<Writer, 'write'>;
   readonly #messages = new Map<string, RetainedMessage>();
   #topics = new SortedKeys();
   #sweep: Timer | undefined;
   bytes = 0;
 
-  constructor(config: MqttConfig, clock: Clock, writer: Pick<Writer, 'write'>) {
+  constructor(config: MqttConfig, clock: Clock, writer: Pick<Writer, 'write'>, memory: MemoryAccount) {
+    this.#memory = memory;
     this.#config = config;
     this.#clock = clock;
     this.#writer = writer;
+  }
+
+  get memoryBytes(): number {
+    return this.bytes + this.count * ENTRY_BYTES;
+  }
+
+  holdings(): [Holding] {
+    return [{ kind: 'resource', name: 'MQTT retained messages', bytes: this.memoryBytes }];
   }
 
   get count(): number {
@@ -104,12 +117,14 @@ export class Retained {
       return;
     }
     if (before === undefined) this.#topics.add(topic);
+    this.#memory.stored.add(this);
     this.#messages.set(topic, retained);
     if (retained.message.expiresAt > 0) this.#sweepLater();
   }
 
   clear(): void {
     this.#messages.clear();
+    this.#memory.stored.delete(this);
     this.#topics = new SortedKeys();
     this.bytes = 0;
     this.#sweep?.cancel();
@@ -125,6 +140,8 @@ export class Retained {
     const growth = after.bytes.length - (before?.bytes.length ?? 0);
     if (growth > 0 && this.bytes + growth > maxRetainedBytes)
       throw refusal(`${maxRetainedBytes} retained bytes`, 'CONNECTORS_MQTT_MAX_RETAINED_BYTES');
+    if (growth > 0 && !this.#memory.mayGrow(...this.holdings()))
+      throw refusal('memory for retained messages', 'STORE_MEMORY_MAX_BYTES');
   }
 
   #sweepLater(): void {

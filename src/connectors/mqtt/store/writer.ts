@@ -26,6 +26,14 @@ function contentsOf({ messages, appends }: Write): readonly OutgoingMessage[] {
   return appends === undefined || appends.length === 0 ? messages : [...messages, ...appends];
 }
 
+/** Whether it completes a delivery or only removes state, as PUBREC, PUBREL and PUBCOMP do. */
+function freesSpace(write: Write): boolean {
+  return (
+    (write.acks?.length ?? 0) > 0 ||
+    contentsOf(write).every(({ channel, body }) => channel === STATE_CHANNEL && body.length === 0)
+  );
+}
+
 function bytesOf({ body, origin }: OutgoingMessage): number {
   return body.length + (origin?.bytes.length ?? 0);
 }
@@ -90,7 +98,10 @@ export class Writer {
   #takeBatch(): readonly Write[] {
     const waiting = this.#waiting;
     let [count, messages, bytes] = [0, 0, 0];
+    // An alarm refuses a whole batch, so the writes that may pass it go apart from the others.
+    const passes = this.#broker.resourceAlarms().length > 0 ? freesSpace(waiting[0] as Write) : undefined;
     for (const write of waiting) {
+      if (passes !== undefined && freesSpace(write) !== passes) return waiting.splice(0, count);
       const contents = contentsOf(write);
       messages += contents.length;
       for (const message of contents) bytes += bytesOf(message);
@@ -115,12 +126,13 @@ export class Writer {
     }
     if (hasState) await this.#state.prepare();
     if (messages.length + appends.length === 0) return;
+    const isMove = writes.every(freesSpace);
     let from = 0;
     do {
       const part = partOf(messages, from);
       from += part.length;
       const options = from === messages.length ? this.#lastOptions(acks, appends) : {};
-      this.#check(part, await this.#broker.send(part, options));
+      this.#check(part, await this.#broker.send(part, { ...options, isMove, isShared: true }));
     } while (from < messages.length);
   }
 

@@ -1,7 +1,7 @@
 import { realTime } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { InjectedFault } from '../../../core/ports/faults.js';
-import type { Delivery, Settlement } from '../../../core/queue-types.js';
+import type { Delivery, LeaseToken, Settlement } from '../../../core/queue-types.js';
 import type { DeliveryState } from '../../../transport/amqp10/delivery-state.js';
 import type { OutgoingDelivery, OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
 import { NATIVE_LIMITS } from '../limits.js';
@@ -19,10 +19,10 @@ export class QueueLink {
   readonly #peer: Peer;
   readonly #link: OutgoingLink;
   readonly #channel: ChannelName;
-  readonly #sender: Sender<Delivery> | undefined;
+  readonly #sender: Sender<LeaseToken> | undefined;
   readonly #isSettled: boolean;
   /** The settlements of this tick. */
-  readonly #settling = new Map<Settlement, Delivery[]>();
+  readonly #settling = new Map<Settlement, LeaseToken[]>();
   #wait = new AbortController();
   #isWaiting = false;
   #isPumping = false;
@@ -33,7 +33,7 @@ export class QueueLink {
     this.#link = link;
     this.#channel = channel;
     this.#isSettled = link.request.senderSettleMode === 'settled';
-    this.#sender = link.accept<Delivery>(
+    this.#sender = link.accept<LeaseToken>(
       { senderSettleMode: this.#isSettled ? 'settled' : 'unsettled' },
       {
         flow: () => this.#onFlow(),
@@ -69,7 +69,7 @@ export class QueueLink {
     this.#peer.service.sessions.supervise(pumping);
   }
 
-  async #pump(sender: Sender<Delivery>): Promise<void> {
+  async #pump(sender: Sender<LeaseToken>): Promise<void> {
     const clock = realTime(this.#peer.service.clock);
     while (this.#room > 0 && !sender.isBlocked) {
       const { isDraining } = sender;
@@ -98,7 +98,7 @@ export class QueueLink {
     this.#isPumping = false;
   }
 
-  #send(sender: Sender<Delivery>, deliveries: readonly Delivery[]): void {
+  #send(sender: Sender<LeaseToken>, deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       // The client may have taken credit back, or closed the link, while the receive was under way.
       if (this.#room <= 0) {
@@ -108,7 +108,9 @@ export class QueueLink {
       const message = fromNative(delivery.message, delivery.message.id);
       const deliveryCount = delivery.receiveCount - 1;
       const header = { ...message.header, deliveryCount, firstAcquirer: deliveryCount === 0 };
-      sender.send(encode({ ...message, header }), { context: delivery });
+      // The delivery itself would keep its body in memory until it is settled.
+      const { channel, sequence, attempt } = delivery;
+      sender.send(encode({ ...message, header }), { context: { channel, sequence, attempt } });
       this.#peer.service.counters.messages_delivered++;
       if (this.#isSettled) this.#settle(delivery, ACK);
       else this.#unsettled++;
@@ -116,7 +118,7 @@ export class QueueLink {
   }
 
   /** As in KubeMQ, a rejected message is removed, and so is one that is settled without an outcome. */
-  #onDisposition(delivery: OutgoingDelivery<Delivery>, state: DeliveryState | undefined): void {
+  #onDisposition(delivery: OutgoingDelivery<LeaseToken>, state: DeliveryState | undefined): void {
     if (state?.kind === 'received' && !delivery.isSettled) return;
     const isRemoved = state === undefined || state.kind === 'accepted' || state.kind === 'rejected';
     this.#settle(delivery.context, isRemoved ? ACK : REQUEUE);
@@ -125,7 +127,7 @@ export class QueueLink {
     if (this.#unsettled-- === this.#peer.config.maxUnsettledPerLink) queueMicrotask(() => this.#onFlow());
   }
 
-  #settle(delivery: Delivery, settlement: Settlement): void {
+  #settle(delivery: LeaseToken, settlement: Settlement): void {
     if (this.#settling.size === 0) queueMicrotask(() => this.#flush());
     const tokens = this.#settling.get(settlement) ?? [];
     tokens.push(delivery);

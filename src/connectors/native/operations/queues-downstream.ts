@@ -1,3 +1,4 @@
+import { holderOf } from '../../../base/memory/holder.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
@@ -169,12 +170,15 @@ class DownstreamSession {
     request: QueuesDownstreamRequest,
     deliveries: readonly Delivery[],
   ): QueuesDownstreamResponse {
-    const transaction = new Transaction(id, deliveries);
     const nameOf = channelNamer(this.#service.broker, request.channel);
     const messages = deliveredQueueMessages(deliveries, ({ channel }) => nameOf(channel));
     this.#service.counters.messages_delivered += messages.length;
-    const isComplete = request.autoAck || transaction.isComplete;
-    if (!isComplete) this.#transactions.set(id, transaction);
+    const isComplete = request.autoAck || deliveries.length === 0;
+    if (!isComplete)
+      this.#transactions.set(
+        id,
+        new Transaction(id, deliveries, holderOf(this.#call.metadata.connection?.())),
+      );
     return { messages, transactionComplete: isComplete };
   }
 

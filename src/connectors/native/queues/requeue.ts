@@ -1,12 +1,12 @@
 import { realTime } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import { nativeText } from '../errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import type { NativeService } from '../service.js';
 
 /** Requeues a stream's unsettled messages in the background. Their deliveries count. */
-export function requeueUnsettled(service: NativeService, deliveries: readonly Delivery[]): void {
+export function requeueUnsettled(service: NativeService, deliveries: readonly LeaseToken[]): void {
   service.sessions.supervise(requeueWithRetries(service, deliveries));
 }
 
@@ -15,7 +15,7 @@ export function requeueUnsettled(service: NativeService, deliveries: readonly De
  * only unreachable. The message leases of transactions never expire, so this retries. Tokens that
  * are stale by then are ignored.
  */
-async function requeueWithRetries(service: NativeService, tokens: readonly Delivery[]): Promise<void> {
+async function requeueWithRetries(service: NativeService, tokens: readonly LeaseToken[]): Promise<void> {
   const { ownBroker, placement, clock, log, sessions } = service;
   for (let attempt = 1; ; attempt++) {
     try {

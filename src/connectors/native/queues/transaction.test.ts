@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest';
+import { Holder } from '../../../base/memory/holder.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { Transaction, type Taken } from './transaction.js';
 
 const delivery = (sequence: number): Delivery =>
-  ({ channel: 'q' as ChannelName, sequence, attempt: 1 }) as Delivery;
-const transactionOf = (...sequences: readonly number[]) => new Transaction('t', sequences.map(delivery));
+  ({ channel: 'q' as ChannelName, sequence, attempt: 1, message: { body: new Uint8Array() } }) as Delivery;
+const transactionOf = (...sequences: readonly number[]) =>
+  new Transaction('t', sequences.map(delivery), new Holder());
 const sequencesOf = ({ deliveries }: Taken) => deliveries.map(({ sequence }) => sequence);
 
 describe('a transaction', () => {

@@ -1,3 +1,4 @@
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
 import type { Delivery } from '../../../core/queue-types.js';
 
 const NONE: readonly Delivery[] = [];
@@ -8,11 +9,14 @@ const NONE: readonly Delivery[] = [];
  */
 export class Transaction {
   readonly id: string;
+  readonly #memory: Holder;
   #whole: readonly Delivery[];
   /** Built only when individual messages are settled. Usually all are settled at once. */
   #bySequence: Map<number, Delivery> | undefined;
 
-  constructor(id: string, deliveries: readonly Delivery[]) {
+  constructor(id: string, deliveries: readonly Delivery[], memory: Holder) {
+    this.#memory = memory;
+    memory.charge('unsettled', countBytes(deliveries));
     this.id = id;
     this.#whole = deliveries;
   }
@@ -35,6 +39,7 @@ export class Transaction {
     if (range === undefined && this.#bySequence === undefined) {
       const taken = { deliveries: this.#whole, unknown: [] };
       this.#whole = NONE;
+      this.#memory.release('unsettled', countBytes(taken.deliveries));
       return taken;
     }
     const open = this.#open();
@@ -48,11 +53,13 @@ export class Transaction {
         deliveries.push(delivery);
       }
     }
+    this.#memory.release('unsettled', countBytes(deliveries));
     return { deliveries, unknown };
   }
 
   /** Puts back what could not be settled. */
   putBack({ deliveries }: Taken): void {
+    this.#memory.charge('unsettled', countBytes(deliveries));
     const open = this.#open();
     for (const delivery of deliveries) open.set(delivery.sequence, delivery);
   }
@@ -64,6 +71,10 @@ export class Transaction {
     }
     return this.#bySequence;
   }
+}
+
+function countBytes(deliveries: readonly Delivery[]): number {
+  return deliveries.reduce((bytes, { message }) => bytes + message.body.length + HELD_MESSAGE_BYTES, 0);
 }
 
 export interface Taken {

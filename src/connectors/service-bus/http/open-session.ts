@@ -58,7 +58,11 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
         logIn: context.logIn,
         upgrade: (exchange) => {
           const rules = { ...WEB_SOCKETS, bodies, clock, hasLoggedIn: () => isTrusted };
-          if (!acceptWebSocket(exchange, rules, (webSocket) => serveAmqp(new WebSocketStream(webSocket))))
+          if (
+            !acceptWebSocket(exchange, rules, (webSocket) =>
+              serveAmqp(new WebSocketStream(webSocket, exchange.socket)),
+            )
+          )
             replyUpgradeRequired(exchange, 'This path serves AMQP over WebSockets.');
         },
       });

@@ -1,4 +1,5 @@
 import { realTime, type Timer } from '../../../base/clock.js';
+import { holderOf } from '../../../base/memory/holder.js';
 import { ACCEPTED, type Outcome } from '../../../transport/amqp10/delivery-state.js';
 import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../../transport/amqp10/dialect.js';
 import { readCoordinatorRequest } from '../../../transport/amqp10/transactions.js';
@@ -103,6 +104,7 @@ export class Transactions {
         `The open transactions of a connection can hold ${LIMITS.bytesMax} bytes.`,
       );
     this.#bytes += bytes;
+    holderOf(this.#peer.context.socket).charge('transactions', bytes);
   }
 
   async #discharge({ session }: IncomingLink, bytes: Buffer, fail: boolean): Promise<void> {
@@ -147,5 +149,6 @@ export class Transactions {
   #free(transaction: Transaction): void {
     transaction.end();
     this.#bytes -= transaction.bytes;
+    holderOf(this.#peer.context.socket).release('transactions', transaction.bytes);
   }
 }

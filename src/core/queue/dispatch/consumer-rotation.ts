@@ -15,13 +15,21 @@ export interface ConsumerState {
   creditBytes: number;
   /** True while its bodies are read from disk. It gets nothing else meanwhile, to keep the order. */
   loading: boolean;
+  /** The memory account allows its connection no more for now. */
+  waitsForMemory: boolean;
   cancelled: boolean;
   batch: number[];
 }
 
 /** Whether a consumer can take a message now. */
 export function hungry(consumer: ConsumerState): boolean {
-  return consumer.credit > 0 && consumer.creditBytes > 0 && !consumer.loading && !consumer.cancelled;
+  return (
+    consumer.credit > 0 &&
+    consumer.creditBytes > 0 &&
+    !consumer.loading &&
+    !consumer.waitsForMemory &&
+    !consumer.cancelled
+  );
 }
 
 /** The next consumer to serve: round-robin among those of the highest priority that have credit. */

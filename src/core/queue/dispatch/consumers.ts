@@ -1,3 +1,4 @@
+import type { Holder } from '../../../base/memory/holder.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import type { Bodies } from '../state/bodies.js';
@@ -64,6 +65,7 @@ export class Consumers {
       credit: request.credit,
       creditBytes: request.creditBytes ?? Infinity,
       loading: false,
+      waitsForMemory: false,
       cancelled: false,
       batch: [],
     };
@@ -79,7 +81,7 @@ export class Consumers {
     });
     return {
       get isLoading() {
-        return consumer.loading || selection?.paused !== undefined;
+        return consumer.loading || consumer.waitsForMemory || selection?.paused !== undefined;
       },
       get active() {
         return request.single !== true || groupedQueue.active === consumer;
@@ -117,6 +119,9 @@ export class Consumers {
     const body = this.#bodies.peek(slot);
     const consumer = body === undefined ? undefined : nextConsumer(queue.groupedQueue, store.byName);
     if (body === undefined || consumer === undefined) return undefined;
+    const memory = this.#memoryOf(consumer);
+    if (memory.allowance(body.length) === 0) return undefined;
+    memory.dispatched(body.length);
     const delivery = store.early.begin(slot);
     store.arrivePicked(queue, slot);
     consumer.credit--;
@@ -157,18 +162,36 @@ export class Consumers {
       }
       // Nothing was dispatched, so the rotation must not advance.
       groupedQueue.turn = turn;
+      if (consumer?.waitsForMemory === true) continue;
       if (consumer?.selection === undefined || groupedQueue.ready === 0) return;
       (unmatched ??= new Set()).add(consumer);
     }
   }
 
+  #memoryOf({ request }: ConsumerState): Holder {
+    return this.#core.memory.connections.holderFor(request.connection);
+  }
+
   #feed(groupedQueue: GroupedQueue, consumer: ConsumerState, max: number): boolean {
     const { table } = this.#core.queues;
+    const memory = this.#memoryOf(consumer);
+    const nextBytes = this.#picker.nextBytes(groupedQueue);
+    const allowance = memory.allowance(nextBytes);
+    if (allowance === 0) {
+      consumer.waitsForMemory = true;
+      void memory.whenAllowed(nextBytes).then(() => {
+        consumer.waitsForMemory = false;
+        if (consumer.cancelled) return;
+        this.#core.queues.touch(groupedQueue);
+        this.#serveDirty();
+      });
+      return false;
+    }
     const slots = this.#picker.pick(groupedQueue, {
       only: consumer.only,
       selection: consumer.selection,
       max,
-      maxBytes: consumer.creditBytes,
+      maxBytes: Math.min(consumer.creditBytes, allowance),
       perSubChannelMax: consumer.request.perSubChannelMax ?? Infinity,
       batchRoom:
         consumer.request.groupBatches === true
@@ -177,8 +200,9 @@ export class Consumers {
     });
     if (slots.length === 0) return false;
     consumer.credit -= slots.length;
-    if (consumer.creditBytes !== Infinity)
-      for (const slot of slots) consumer.creditBytes -= table.length(slot);
+    const bytes = table.totalLength(slots);
+    consumer.creditBytes -= bytes;
+    memory.dispatched(bytes);
     if (consumer.batch.length === 0) consumer.batch = slots;
     else consumer.batch.push(...slots);
     return true;
@@ -192,7 +216,9 @@ export class Consumers {
       return;
     }
     consumer.loading = true;
-    this.#bodies.readAll(slots).then(
+    const bytes = this.#core.queues.table.totalLength(slots);
+    const reading = this.#memoryOf(consumer).whileLoading(bytes, this.#bodies.readAll(slots));
+    reading.then(
       (read) => {
         consumer.loading = false;
         if (consumer.cancelled || !this.#core.leadership.held) {

@@ -1,3 +1,4 @@
+import type { Holder } from '../../../base/memory/holder.js';
 import type { ChannelName } from '../../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
@@ -143,6 +144,8 @@ export class Dispatcher {
     const { groupedQueue, only } = place;
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
+    const allowed = this.#waitForMemory(groupedQueue, request);
+    if (allowed !== undefined) return allowed.then(() => this.#searchOn(place, request));
     const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
@@ -156,6 +159,7 @@ export class Dispatcher {
     }
     const bodies = slots.length > 0 ? this.#bodies.peekAll(slots) : undefined;
     if (bodies !== undefined) {
+      this.#memoryOf(request).dispatched(this.#core.queues.table.totalLength(slots));
       const leased = this.#leases.grant(groupedQueue, slots, { bodies, request, holder });
       this.#core.scheduler.poke();
       return Promise.resolve(leased);
@@ -207,6 +211,7 @@ export class Dispatcher {
       let progress = false;
       for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
         const waiter = link.value;
+        if (this.#isHeldBack(groupedQueue, waiter)) continue;
         const slots = this.#picker.pick(
           groupedQueue,
           this.#limitsOf(groupedQueue, waiter.request, waiter.only),
@@ -247,13 +252,16 @@ export class Dispatcher {
 
   #complete(groupedQueue: GroupedQueue, waiter: Waiter, slots: number[]): void {
     const { request, holder } = waiter;
+    const memory = this.#memoryOf(request);
+    const bytes = this.#core.queues.table.totalLength(slots);
     const bodies = this.#bodies.peekAll(slots);
     if (bodies !== undefined) {
+      memory.dispatched(bytes);
       this.#waits.answer(waiter, this.#leases.grant(groupedQueue, slots, { bodies, request, holder }));
       return;
     }
     groupedQueue.reading += slots.length;
-    this.#bodies.readAll(slots).then(
+    memory.whileLoading(bytes, this.#bodies.readAll(slots)).then(
       (read) => {
         groupedQueue.reading -= slots.length;
         if (waiter.cancelled || !this.#core.leadership.held) {
@@ -291,6 +299,30 @@ export class Dispatcher {
     this.serveDirty();
   }
 
+  #memoryOf({ connection }: ReceiveRequest): Holder {
+    return this.#core.memory.connections.holderFor(connection);
+  }
+
+  /** Undefined if the request's connection may get the queue's next message now. */
+  #waitForMemory(groupedQueue: GroupedQueue, request: ReceiveRequest): Promise<void> | undefined {
+    const memory = this.#memoryOf(request);
+    const nextBytes = this.#picker.nextBytes(groupedQueue);
+    return nextBytes > 0 && memory.allowance(nextBytes) === 0 ? memory.whenAllowed(nextBytes) : undefined;
+  }
+
+  #isHeldBack(groupedQueue: GroupedQueue, waiter: Waiter): boolean {
+    if (waiter.waitsForMemory) return true;
+    const allowed = this.#waitForMemory(groupedQueue, waiter.request);
+    waiter.waitsForMemory = allowed !== undefined;
+    void allowed?.then(() => {
+      waiter.waitsForMemory = false;
+      if (waiter.link === undefined) return;
+      this.#core.queues.touch(groupedQueue);
+      this.serveDirty();
+    });
+    return waiter.waitsForMemory;
+  }
+
   #limitsOf(groupedQueue: GroupedQueue, request: ReceiveRequest, only: ChannelName | undefined): PickLimits {
     const { max, inFlightMax } = request;
     const room =
@@ -302,7 +334,7 @@ export class Dispatcher {
       selection: request.selector && this.#selections.of(groupedQueue, request.selector),
       max: room,
       batchRoom: request.groupBatches === true ? room : 0,
-      maxBytes: request.maxBytes ?? Infinity,
+      maxBytes: Math.min(request.maxBytes ?? Infinity, this.#memoryOf(request).allowance()),
       perSubChannelMax: request.perSubChannelMax ?? Infinity,
     };
   }

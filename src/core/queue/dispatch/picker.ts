@@ -32,6 +32,15 @@ export class Picker {
     this.#deadLetters = deadLetters;
   }
 
+  /** The size of the next message, or the average where groups take turns. */
+  nextBytes({ base, bytes, ready, inFlight, delayed }: GroupedQueue): number {
+    if (ready === 0) return 0;
+    const { front } = base;
+    return front >= 0
+      ? this.#core.queues.table.length(front)
+      : bytes / (ready + inFlight.size + delayed.count);
+  }
+
   /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
   pick(groupedQueue: GroupedQueue, limits: PickLimits): number[] {
     const slots: number[] = [];

@@ -19,6 +19,8 @@ export interface Waiter {
   /** Its node in the queue's list of waiters, while it is listed. */
   link: Link<Waiter> | undefined;
   cancelled: boolean;
+  /** The memory account allows its connection no more for now. */
+  waitsForMemory: boolean;
   readonly abort: () => void;
 }
 
@@ -53,6 +55,7 @@ export class Waits {
       timeout: -1,
       link: undefined,
       cancelled: false,
+      waitsForMemory: false,
       abort: () => {
         waiter.cancelled = true;
         if (waiter.link !== undefined) this.end(groupedQueue, waiter);

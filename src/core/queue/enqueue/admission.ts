@@ -1,7 +1,10 @@
+import type { Holding, StoredState } from '../../../base/memory/account.js';
+import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, isBehind } from '../state/backlog.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
 import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
 
@@ -15,11 +18,18 @@ const DEDUP_ID_BYTES = 700;
 
 /** Moves go on during a memory alarm, up to this multiple of the limit. */
 const MOVE_MEMORY_FACTOR = 1.25;
+/** How much the registry may grow during a memory alarm. */
+const ENTRY_ROOM = { part: 1 / 16, bytesMin: 64 * 1024 };
+const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 
 /** Checks sends against size limits and resource alarms. It never blocks settling or consuming. */
-export class Admission {
+export class Admission implements StoredState {
   readonly #core: CoreContext;
   draining = false;
+  /** The node's stored state when `check` last admitted a batch, or 0 for a move, which no queue refuses. */
+  #checkedBytes = 0;
+  /** Set during a memory alarm. */
+  #otherBytesMax: number | undefined;
   /** Memory held outside the queues, by the registry. */
   otherBytes: () => number = () => 0;
 
@@ -44,6 +54,23 @@ export class Admission {
     );
   }
 
+  *holdings(): Iterable<Holding> {
+    yield { kind: 'resource', name: 'Definitions, sessions and log indexes', bytes: this.otherBytes() };
+    for (const queue of this.#core.queues.byId.values())
+      if (!queue.isGroup) yield describeQueue(queue.groupedQueue);
+  }
+
+  /**
+   * For the batch that `check` has just admitted: the refusal if memory is short and this queue is among its largest holders.
+   * `comingBytes` is what the batch's earlier messages add to the memory.
+   */
+  refusalFor(queue: GroupedQueue, comingBytes = 0): string | undefined {
+    const { memory, limits } = this.#core;
+    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, limits.memoryBytesMax);
+    if (shareBytes === Infinity || memory.mayGrow(describeQueue(queue), shareBytes)) return undefined;
+    return `${LOW_MEMORY}, and queue '${queue.base.name}' holds too much of it. Consume or purge that queue`;
+  }
+
   /** The reason for the current resource alarm, or undefined when there is none. */
   resourceAlarm(): string | undefined {
     return this.#core.journal.resourceAlarm ?? this.#ownResourceAlarm();
@@ -58,20 +85,28 @@ export class Admission {
   }
 
   #lacksMemory(factor = 1): boolean {
-    const { peerPartitions, limits } = this.#core;
-    return this.memoryBytes + (peerPartitions?.memoryBytes() ?? 0) > limits.memoryBytesMax * factor;
+    const { memory, limits } = this.#core;
+    return memory.storedBytes > limits.memoryBytesMax * factor;
   }
 
   #ownResourceAlarm(): string | undefined {
-    if (this.#lacksMemory()) return 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
+    if (this.#lacksMemory()) return LOW_MEMORY;
     return isBehind(this.#core) ? BEHIND : undefined;
   }
 
-  /** Throws if the registry or channels may not change now. Unlike sends, changes pass a nearly full disk. */
-  checkChange(adds: boolean): void {
+  /**
+   * Throws if the registry or channels may not change now. Unlike sends, changes pass a nearly full disk. Consumers need registry entries
+   * to join, to commit offsets and to end transactions, so the registry may still grow a little during a memory alarm.
+   */
+  checkChange(adds: false | 'entries' | 'channels'): void {
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
-    const resourceAlarm = adds ? this.#ownResourceAlarm() : isBehind(this.#core) ? BEHIND : undefined;
-    if (resourceAlarm !== undefined) throw new BrokerError('unavailable', resourceAlarm);
+    if (adds !== false && this.#lacksMemory()) {
+      const roomBytes = Math.max(ENTRY_ROOM.bytesMin, this.#core.limits.memoryBytesMax * ENTRY_ROOM.part);
+      this.#otherBytesMax ??= this.otherBytes() + roomBytes;
+      if (adds === 'channels' || this.otherBytes() > this.#otherBytesMax)
+        throw new BrokerError('unavailable', LOW_MEMORY);
+    } else if (adds !== false) this.#otherBytesMax = undefined;
+    if (isBehind(this.#core)) throw new BrokerError('unavailable', BEHIND);
   }
 
   /**
@@ -109,6 +144,7 @@ export class Admission {
     }
     if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
       throw new BrokerError('unavailable', resourceAlarm);
+    this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
     return bytes - sharedBytes;
   }
 
@@ -117,6 +153,18 @@ export class Admission {
     if (isBehind(this.#core) || this.#lacksMemory(MOVE_MEMORY_FACTOR)) return false;
     return journal.resourceAlarm === undefined || bytes < journal.moveRoomBytes;
   }
+}
+
+function describeQueue(queue: GroupedQueue): Holding {
+  const { base, ready, inFlight, delayed, members, dedup, settings } = queue;
+  const messages = ready + inFlight.size + delayed.count + base.arriving;
+  const bytes =
+    messages * SLOT_BYTES +
+    delayed.count * EXTRAS_BYTES +
+    members.size * GROUP_BYTES +
+    dedup.size * DEDUP_ID_BYTES +
+    (settings.durable ? 0 : queue.bytes + messages * KEPT_MESSAGE_BYTES);
+  return { kind: 'queue', name: base.name, bytes };
 }
 
 /** Estimated size. Strings count one byte per character, since the worst case of three would overstate it. */

@@ -52,6 +52,18 @@ export class EnqueueWriter {
     });
   }
 
+  /** Shares the content that slot `original` keeps in memory. */
+  keepCopy(queue: Queue, enqueued: EnqueueRecord, original: number): number {
+    const { queues } = this.#core;
+    const { table } = queues;
+    const slot = queues.allocate(queue, enqueued, -1, {
+      length: table.length(original),
+      bodyBytes: table.bodyBytes(original),
+    });
+    table.shareMemory(slot, original);
+    return slot;
+  }
+
   /** Keeps the message in memory, without journaling it. */
   keep(queue: Queue, enqueued: EnqueueRecord, message: OutgoingMessage): number {
     const { queues } = this.#core;

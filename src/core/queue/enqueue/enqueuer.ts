@@ -55,7 +55,7 @@ export class Enqueuer {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
-    const bytes = this.#admission.check(messages, (options.acks?.length ?? 0) > 0);
+    const bytes = this.#admission.check(messages, isMove(options));
     const outcomes = new Array<SendOutcome>(messages.length);
     const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
     this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);
@@ -209,7 +209,7 @@ export class Enqueuer {
         acks.length > 0
           ? new AcksAlong(this.#core, acks, transfer)
           : transfer && this.logsAlong?.positions(transfer.positions),
-      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer, acks.length > 0),
+      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer, isMove(options)),
       isTransfer,
     };
   }
@@ -241,6 +241,8 @@ export class Enqueuer {
     let duplicates = false;
     let last: Queue | undefined;
     let lastName: string | undefined;
+    let keptBytes = 0;
+    let shortage: string | undefined;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
       // Messages for other partitions already have an outcome.
@@ -254,11 +256,20 @@ export class Enqueuer {
           last = this.#channels.forEnqueue(message.channel, options.createMissing === true);
           lastName = message.channel;
         }
+        const { durable } = last.groupedQueue.settings;
+        if (!durable || options.isShared !== true) {
+          shortage = this.#admission.refusalFor(last.groupedQueue, keptBytes);
+          if (shortage !== undefined) throw new BrokerError('limit', shortage);
+          if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
+        }
         this.#checkRoom(last, message);
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) duplicates = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
+        // The whole send fails, so that no topic confirms a message that one of its queues lacks.
+        if (shortage !== undefined && options.isShared !== true)
+          throw new BrokerError('unavailable', shortage);
         refused = BrokerError.from(caught);
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
         if (refused.kind === 'limit' && isTapName(message.channel))
@@ -303,6 +314,8 @@ export class Enqueuer {
     const { outboxPort } = this.#channels;
     let original: Acceptance | undefined;
     let stored: OutgoingMessage | undefined;
+    let kept: OutgoingMessage | undefined;
+    let keptSlot = -1;
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
       if (!(outcome instanceof Acceptance)) {
@@ -336,8 +349,11 @@ export class Enqueuer {
           original = outcome;
           stored = message;
         }
+      } else if (sharesContent(message, kept)) {
+        outcome.slot = this.#writer.keepCopy(queue, enqueued, keptSlot);
       } else {
-        outcome.slot = this.#writer.keep(queue, enqueued, message);
+        outcome.slot = keptSlot = this.#writer.keep(queue, enqueued, message);
+        kept = message;
       }
       setExtras(this.#core, outcome.slot, enqueued);
       if (outboxMessage === undefined) this.#accept(outcome, message);
@@ -388,6 +404,10 @@ export class Enqueuer {
 }
 
 const NOBODY: readonly Acceptance[] = [];
+
+function isMove(options: SendOptions): boolean {
+  return options.isMove ?? (options.acks?.length ?? 0) > 0;
+}
 
 function duplicateOf(known: DedupEntry): SendResult {
   const { id, channel, sequence, enqueuedAt, expiresAt, delayedTo } = known;

@@ -100,6 +100,8 @@ export class MessageTable {
   /** The bytes of non-durable messages, by slot. */
   readonly memory = new NumberMap<Uint8Array>();
   memoryBytes = 0;
+  /** For bytes that several slots share: how many do, besides the first. */
+  readonly #copies = new Map<Uint8Array, number>();
   #freeHead = NO_SLOT;
   #fresh = 0;
   #used = 0;
@@ -190,11 +192,20 @@ export class MessageTable {
     this.memoryBytes += bytes.length;
   }
 
+  shareMemory(slot: number, original: number): void {
+    const bytes = this.memory.get(original) as Uint8Array;
+    this.memory.set(slot, bytes);
+    this.#copies.set(bytes, (this.#copies.get(bytes) ?? 0) + 1);
+  }
+
   forgetMemory(slot: number): void {
     const bytes = this.memory.get(slot);
     if (bytes === undefined) return;
     this.memory.delete(slot);
-    this.memoryBytes -= bytes.length;
+    const copies = this.#copies.size > 0 ? this.#copies.get(bytes) : undefined;
+    if (copies === undefined) this.memoryBytes -= bytes.length;
+    else if (copies === 1) this.#copies.delete(bytes);
+    else this.#copies.set(bytes, copies - 1);
   }
 
   sequence(slot: number): number {
@@ -207,6 +218,12 @@ export class MessageTable {
 
   length(slot: number): number {
     return this.chunk(slot).length[slot & MASK] as number;
+  }
+
+  totalLength(slots: readonly number[]): number {
+    let bytes = 0;
+    for (const slot of slots) bytes += this.length(slot);
+    return bytes;
   }
 
   bodyBytes(slot: number): number {

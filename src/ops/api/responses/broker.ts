@@ -44,6 +44,29 @@ export const Overview = object({
   refuses: v.optional(text('During a resource alarm: why sends are rejected.')),
 });
 
+const HOLDING = {
+  kind: choice(['connection', 'queue', 'resource']),
+  name: text("A connection's id, a queue's channel, or a description."),
+  peer: v.optional(text("A connection's client address.")),
+  bytes: integer('A body that several holders share counts for each.'),
+};
+
+export const Memory = object({
+  residentBytes: integer(),
+  parts: list(
+    object({
+      part: choice(['stored', 'connections', 'requests']),
+      usedBytes: integer(),
+      limitBytes: v.optional(integer()),
+    }),
+  ),
+  holders: list(object(HOLDING), 'The 20 largest, in order.'),
+  actions: list(
+    object({ ...HOLDING, action: choice(['paused', 'closed', 'refused']), at: time() }),
+    'The last 50, newest first.',
+  ),
+});
+
 const LAG = integer('Journal messages that the node has not read yet.');
 
 export const Cluster = object({

@@ -110,7 +110,7 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
     if (tag.length > TAG_BYTES_MAX) throw new RangeError(`A delivery tag has at most ${TAG_BYTES_MAX} bytes`);
     const delivery = new Delivery(this, Buffer.isBuffer(payload) ? [payload] : payload, tag, options);
     delivery.isSettled = options.isSettled ?? this.#sendsSettled;
-    this.waitingBytes += delivery.leftBytes;
+    this.#countWaiting(delivery.leftBytes);
     if (this.#waiting.size > 0 || !this.#write(delivery)) this.#waiting.add(delivery);
     this.#endDrainIfDue();
     return delivery;
@@ -152,7 +152,7 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
     if (delivery.isSent) connection.output.settle(channel, false, delivery.id, state);
     else if (delivery.id === NOT_BEGUN) {
       this.#waiting.delete(delivery);
-      this.waitingBytes -= delivery.leftBytes;
+      this.#countWaiting(-delivery.leftBytes);
       this.#endDrainIfDue();
       this.#notify();
     }
@@ -181,7 +181,7 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
     for (const { id } of this.#unsettled) this.session.unsettled.delete(id);
     this.#unsettled.clear();
     this.#waiting.clear();
-    this.waitingBytes = 0;
+    this.#countWaiting(-this.waitingBytes);
     this.session.forget(this);
     if (deliveries.length > 0) this.#handler?.abandoned?.(deliveries);
   }
@@ -199,9 +199,9 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
         session.unsettled.set(delivery.id, delivery);
       }
     }
-    this.waitingBytes -= delivery.leftBytes;
+    this.#countWaiting(-delivery.leftBytes);
     delivery.isSent = session.write(this, delivery);
-    this.waitingBytes += delivery.leftBytes;
+    this.#countWaiting(delivery.leftBytes);
     if (delivery.isSent) delivery.pieces = [];
     else session.wait(this);
     return delivery.isSent;
@@ -232,6 +232,11 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
   }
 
   /** The dialect hears once of all the flows in one read. */
+  #countWaiting(bytes: number): void {
+    this.waitingBytes += bytes;
+    this.session.connection.waitingBytes += bytes;
+  }
+
   #notify(): void {
     if (this.#isNotifying) return;
     this.#isNotifying = true;

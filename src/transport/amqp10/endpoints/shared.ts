@@ -14,6 +14,8 @@ export interface ConnectionState {
   /** During a graceful stop, credit is not renewed. */
   readonly isDraining: boolean;
   linkCount: number;
+  /** Of the messages on all links that wait for credit or for the socket. */
+  waitingBytes: number;
   /** Passes a new link to the dialect. */
   offer(link: Link): void | Promise<void>;
   /** What the client is told of an exception. It logs those that are not meant for the client. */

@@ -300,6 +300,28 @@ export type LogStats = {
   readonly bytes: number;
   /** Current readers. */ readonly subscriptions: number;
 };
+export type Memory = {
+  readonly residentBytes: number;
+  readonly parts: ReadonlyArray<{
+    readonly part: "stored" | "connections" | "requests";
+    readonly usedBytes: number;
+    readonly limitBytes?: number;
+  }>;
+  /** The 20 largest, in order. */ readonly holders: ReadonlyArray<{
+    readonly kind: "connection" | "queue" | "resource";
+    /** A connection's id, a queue's channel, or a description. */ readonly name: string;
+    /** A connection's client address. */ readonly peer?: string;
+    /** A body that several holders share counts for each. */ readonly bytes: number;
+  }>;
+  /** The last 50, newest first. */ readonly actions: ReadonlyArray<{
+    readonly kind: "connection" | "queue" | "resource";
+    /** A connection's id, a queue's channel, or a description. */ readonly name: string;
+    /** A connection's client address. */ readonly peer?: string;
+    /** A body that several holders share counts for each. */ readonly bytes: number;
+    readonly action: "paused" | "closed" | "refused";
+    /** Unix time in milliseconds. */ readonly at: number;
+  }>;
+};
 export type Message = {
   /** Identifies the message while it stays in its place. */ readonly ref: string;
   /** The id that the protocol's clients see. */ readonly messageId: string;

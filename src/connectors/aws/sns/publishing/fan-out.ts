@@ -156,6 +156,7 @@ async function deliverInOrder(
   const outcomes = await grant.send([...notes, ...copies.map(({ message }) => message)], {
     append,
     together: true,
+    isMove: publications.every(({ isMove }) => isMove === true),
   });
   await handleRefused(services, grant, copies, outcomes.slice(notes.length));
   return notes.map((_, i) => {

@@ -48,6 +48,8 @@ export interface Publication extends Omit<Content, 'text'> {
   /** The combined size of the message and its attributes. */
   readonly bytes: number;
   readonly values: FilterValues;
+  /** See `SendOptions`. */
+  readonly isMove?: boolean | undefined;
   /** Assigned when a FIFO topic accepts the message. */
   sequenceNumber: string | undefined;
 }

@@ -1,0 +1,114 @@
+import { BodyBudget } from '../body-budget.js';
+import { realTime, type Clock } from '../clock.js';
+import type { Log } from '../log.js';
+import { ConnectionPool } from './connection-pool.js';
+import type { Holder } from './holder.js';
+import { storedShareBytes } from './stored-share.js';
+
+const RECENT_ACTIONS_MAX = 50;
+/** Refusals for one resource are reported once in this time, and no more actions are logged in it than are kept. */
+const REPORT_EVERY_MS = 60_000;
+
+const LOG_LINES = {
+  paused:
+    'Paused deliveries to a connection that does not read or settle, because memory is short (CONNECTIONS_MEMORY_MAX_BYTES)',
+  closed: 'Closed the stalled connection that held the most memory (CONNECTIONS_MEMORY_MAX_BYTES)',
+  refused: 'Refusing messages for a resource that holds too much of the memory (STORE_MEMORY_MAX_BYTES)',
+} as const;
+
+export type MemoryLimits = Readonly<Record<'stored' | 'connections' | 'requests', number>>;
+
+export interface Holding {
+  readonly kind: 'connection' | 'queue' | 'resource';
+  /** A connection's id, a queue's channel, or a description. */
+  readonly name: string;
+  readonly peer?: string;
+  readonly bytes: number;
+}
+
+interface MemoryAction extends Holding {
+  readonly action: keyof typeof LOG_LINES;
+  /** Unix ms. */
+  readonly at: number;
+}
+
+/** Something that keeps state in memory: a partition, or a connector. */
+export interface StoredState {
+  readonly memoryBytes: number;
+  holdings(): Iterable<Holding>;
+}
+
+const NO_LIMITS: MemoryLimits = { stored: Infinity, connections: Infinity, requests: Infinity };
+
+/** The memory of one node: who holds it, and what was done about that (ADR-0064). */
+export class MemoryAccount {
+  readonly limits: MemoryLimits;
+  readonly requests: BodyBudget;
+  readonly connections: ConnectionPool;
+  readonly stored = new Set<StoredState>();
+  /** Oldest first. */
+  readonly recentActions: MemoryAction[] = [];
+  readonly actionCounts = { paused: 0, closed: 0, refused: 0 };
+  readonly #clock: Clock;
+  readonly #log: Log | undefined;
+  readonly #refused = new Set<string>();
+  #periodEndsAt = 0;
+  #logLinesLeft = 0;
+
+  constructor(clock: Clock, limits = NO_LIMITS, log?: Log) {
+    this.limits = limits;
+    this.#clock = realTime(clock);
+    this.#log = log;
+    this.requests = new BodyBudget(limits.requests, this.#clock);
+    this.connections = new ConnectionPool(limits.connections, this.#clock, (action, holder) =>
+      this.#report(action, describeHolder(holder)),
+    );
+  }
+
+  get storedBytes(): number {
+    let bytes = 0;
+    for (const state of this.stored) bytes += state.memoryBytes;
+    return bytes;
+  }
+
+  /** Whether a resource may hold more. If not, that is reported, and the caller must refuse the message. */
+  mayGrow(holding: Holding, shareBytes = storedShareBytes(this.storedBytes, this.limits.stored)): boolean {
+    if (holding.bytes <= shareBytes) return true;
+    this.#renewPeriod();
+    if (!this.#refused.has(holding.name)) this.#report('refused', holding);
+    this.#refused.add(holding.name);
+    return false;
+  }
+
+  *holdings(): Iterable<Holding> {
+    for (const holder of [...this.connections.holders])
+      if (holder.line !== undefined) yield describeHolder(holder);
+    for (const state of this.stored) yield* state.holdings();
+  }
+
+  stop(): void {
+    this.requests.stop();
+    this.connections.stop();
+  }
+
+  #renewPeriod(): void {
+    const now = this.#clock.now();
+    if (now < this.#periodEndsAt) return;
+    this.#periodEndsAt = now + REPORT_EVERY_MS;
+    this.#logLinesLeft = RECENT_ACTIONS_MAX;
+    this.#refused.clear();
+  }
+
+  #report(action: MemoryAction['action'], holding: Holding): void {
+    const { kind, name, ...details } = holding;
+    this.actionCounts[action]++;
+    this.recentActions.push({ ...holding, action, at: this.#clock.now() });
+    if (this.recentActions.length > RECENT_ACTIONS_MAX) this.recentActions.shift();
+    this.#renewPeriod();
+    if (this.#logLinesLeft-- > 0) this.#log?.warn(LOG_LINES[action], { [kind]: name, ...details });
+  }
+}
+
+function describeHolder({ id, line, bytes }: Holder): Holding {
+  return { kind: 'connection', name: id, peer: line?.peer ?? '', bytes };
+}

@@ -1,0 +1,49 @@
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { findHolder, Holder, linkHolder, type Pool } from '../../base/memory/holder.js';
+import { peerAddress } from './client-connection.js';
+
+/** Node's handle of a TCP socket. That of a TLS socket has it as its parent. */
+interface Handle {
+  readonly _parent?: Handle | null;
+  readonly bytesWritten: number;
+  readonly writeQueueSize: number;
+}
+
+/** Enters a socket in the memory account until it closes. One that another listener has handed over only gets its new id. */
+export function chargeSocket(socket: Socket, pool: Pool, id: string): void {
+  (findHolder(socket) ?? openHolder(socket, pool)).id = id;
+}
+
+function openHolder(socket: Socket, pool: Pool): Holder {
+  const holder = new Holder(pool, {
+    get peer() {
+      return peerAddress(socket.remoteAddress, socket.remotePort);
+    },
+    sentBytes: () => countSentBytes(socket),
+    destroy: () => void socket.destroy(),
+  });
+  chargeOutput(socket, holder);
+  socket.once('close', () => holder.close());
+  return holder;
+}
+
+/** Charges a stream's unsent output, whoever writes it. A stream has no event for a write, so this wraps the method. */
+export function chargeOutput(stream: Duplex, holder: Holder): void {
+  const write = stream.write.bind(stream) as (chunk: unknown, encoding: unknown, done: unknown) => boolean;
+  linkHolder(stream, holder);
+  holder.addBuffer(() => stream.writableLength);
+  stream.on('drain', () => holder.measureOutput());
+  stream.write = (chunk: unknown, encoding?: unknown, done?: unknown) => {
+    const hasRoom = write(chunk, encoding, done);
+    holder.measureOutput();
+    return hasRoom;
+  };
+}
+
+/** Only the handle shows progress within one large write. A forwarded socket has none, and counts what it has passed on. */
+function countSentBytes(socket: Socket): number {
+  const outer = (socket as { _handle?: Handle | null })._handle;
+  const handle = outer?._parent ?? outer;
+  return handle ? handle.bytesWritten - handle.writeQueueSize : socket.bytesWritten;
+}
