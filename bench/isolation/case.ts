@@ -13,7 +13,14 @@ export type Protocol =
   | 'cloudevents';
 
 export type Kind =
-  'stops-reading' | 'never-settles' | 'floods' | 'open-transactions' | 'reconnects' | 'churns' | 'costly';
+  | 'stops-reading'
+  | 'never-settles'
+  | 'floods'
+  | 'open-transactions'
+  | 'reconnects'
+  | 'churns'
+  | 'costly'
+  | 'mix';
 
 /** What a case may use while it runs. */
 export interface Scene {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BystanderReport } from './bystander.js';
 import type { Case, Scene } from './case.js';
-import { KEPT_BYTES_MAX, memoryLimitBytes, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN_MS_MAX } from './limits.js';
+import { COUNTED_BYTES_MAX, KEPT_BYTES_MAX, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN_MS_MAX } from './limits.js';
 import type { ProbeReport, Rig } from './rig.js';
 
 const REPEAT_MS = 3000;
@@ -48,7 +48,7 @@ export async function measure(rig: Rig, { run }: Case): Promise<Result> {
   let stepName = 'start';
   let peakCountedBytes = 0;
   const sample = async (): Promise<number> => {
-    const bytes = await rig.metric('memory_bytes');
+    const bytes = await rig.metric('memory_used_bytes');
     peakCountedBytes = Math.max(peakCountedBytes, bytes);
     return bytes;
   };
@@ -100,7 +100,7 @@ export function missedLimits(result: Result, isSmall: boolean): string[] {
     if (value > limit) missed.push(`${what} is ${value.toFixed(1)} ${unit}, above ${limit}`);
   };
   if (bystander.received === 0) missed.push('the bystander received nothing');
-  check('counted memory', peakCountedBytes / MIB, memoryLimitBytes(isSmall) / MIB, 'MiB');
+  check('counted memory', peakCountedBytes / MIB, COUNTED_BYTES_MAX / MIB, 'MiB');
   check('counted memory that was not released', keptBytes / MIB, KEPT_BYTES_MAX / MIB, 'MiB');
   if (isSmall) return missed;
   check("the bystander's p99", bystander.p99Ms, P99_MS_MAX, 'ms');

@@ -46,4 +46,6 @@ function watch() {
   process.on('disconnect', () => process.exit());
 }
 
+// The broker chooses its defaults as in a container of this size.
+process.constrainedMemory = () => Number(process.env.PROBE_CONTAINER_BYTES);
 if (isMainThread && process.send !== undefined) watch();

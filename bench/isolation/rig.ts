@@ -16,7 +16,7 @@ import type { Ports } from '../server/server.js';
 import type { BystanderOptions, BystanderReport } from './bystander.js';
 import type { Protocol } from './case.js';
 import { AnsweringChild } from './child.js';
-import { memoryLimitBytes } from './limits.js';
+import { MIB, RSS_BYTES_MAX } from './limits.js';
 
 const POLL_MS = 20;
 
@@ -51,13 +51,19 @@ export class Rig {
     this.options = options;
     this.broker = new AnsweringChild('broker', productMain(options.build), SERVE_ALL, {
       cwd: this.#folder,
-      execArgv: [...PRODUCT_FLAGS, '--import', new URL('probe.js', import.meta.url).href],
+      // In a container, Node.js gives its heap half of the limit.
+      execArgv: [
+        ...PRODUCT_FLAGS,
+        `--max-old-space-size=${RSS_BYTES_MAX / MIB / 2}`,
+        '--import',
+        new URL('probe.js', import.meta.url).href,
+      ],
       env: {
         ...LOOPBACK_SETTINGS,
         ...KAFKA_SETTINGS,
         CONNECTORS_AMQP_MANAGEMENT_ENABLE: 'true',
         CONNECTORS_PUB_SUB_KEEP_ACKED: 'false',
-        STORE_MEMORY_MAX_BYTES: String(memoryLimitBytes(options.isSmall)),
+        PROBE_CONTAINER_BYTES: String(RSS_BYTES_MAX),
       },
     });
   }

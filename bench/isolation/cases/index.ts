@@ -1,5 +1,6 @@
 import type { Case } from '../case.js';
 import { CHURNS } from './churns.js';
+import { HOARDS } from './hoards.js';
 import { RECONNECTS } from './reconnects.js';
 
-export const CASES: readonly Case[] = [RECONNECTS, CHURNS].flat();
+export const CASES: readonly Case[] = [RECONNECTS, CHURNS, HOARDS].flat();
