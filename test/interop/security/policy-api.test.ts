@@ -131,7 +131,7 @@ const ROWS: readonly PolicyCase[] = [
     name: 'new',
   }),
   row('GET /api/v1/connections', ADMINISTRATOR, '/api/v1/connections'),
-  row('GET /api/v1/memory', ADMINISTRATOR, '/api/v1/connections'),
+  row('GET /api/v1/memory', ADMINISTRATOR, '/api/v1/memory'),
   {
     ...row('DELETE /api/v1/connections/:id', ADMINISTRATOR, ''),
     run: () =>

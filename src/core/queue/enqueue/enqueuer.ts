@@ -259,6 +259,7 @@ export class Enqueuer {
         const { durable } = last.groupedQueue.settings;
         if (!durable || options.isShared !== true) {
           shortage = this.#admission.refusalFor(last.groupedQueue, keptBytes);
+          if (shortage !== undefined && options.isShared === true) this.#deadLetters.refuse(last, message);
           if (shortage !== undefined) throw new BrokerError('limit', shortage);
           if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
         }
