@@ -44,6 +44,8 @@ export interface Case {
   readonly kind: Kind;
   /** Tells apart the cases of one protocol and kind. */
   readonly variant?: string;
+  /** The case of the kind `mix` runs it too, so the test does not run it alone. */
+  readonly isInMix?: true;
   /** Rejects if the broker does not treat the misbehaving clients as it should. */
   readonly run: (scene: Scene) => Promise<unknown>;
 }

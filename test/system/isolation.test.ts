@@ -12,7 +12,10 @@ describe('a bystander on every protocol sees no error, and counted memory is bou
   });
   afterAll(() => rig.stop());
 
-  it.each(CASES.map((each) => [caseName(each), each] as const))('%s', async (_name, each) => {
-    expect(missedLimits(await measure(rig, each), true)).toEqual([]);
-  });
+  it.each(CASES.filter(({ isInMix }) => isInMix !== true).map((each) => [caseName(each), each] as const))(
+    '%s',
+    async (_name, each) => {
+      expect(missedLimits(await measure(rig, each), true)).toEqual([]);
+    },
+  );
 });

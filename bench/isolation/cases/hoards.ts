@@ -28,7 +28,7 @@ function consumes(readBytes: number): Hoard {
       await Promise.all(times(scene.size(24, 2), async () => consume?.(relayed, name)));
       if (isLive) await fill();
       await waitUntil(() => relayed.mostBytesRead() > READ_BYTES);
-      await sleep(scene.size(3000, 0));
+      await sleep(scene.size(4000, 0));
     };
   };
 }
@@ -41,7 +41,7 @@ function sends(opener: 'openSender' | 'openTransaction', width: number): Hoard {
     let isOver = false;
     let taken = 0;
     const keepSending = async (send: Send | undefined): Promise<void> => {
-      for (let left = scene.size(480, 16) / width; left > 0 && !isOver; left--, taken++) await send?.();
+      for (let left = scene.size(480, 32) / width; left > 0 && !isOver; left--, taken++) await send?.();
     };
     return async () => {
       const loops = senders.flatMap((send) => times(width, () => keepSending(send).catch(ignore)));
@@ -88,6 +88,7 @@ export const HOARDS: readonly Case[] = [
     return {
       protocol,
       kind: plan.kind,
+      isInMix: true,
       ...(variant !== undefined && { variant }),
       run: (scene) => runTogether(scene, [plan]),
     };
