@@ -16,6 +16,7 @@ import { Lifecycle, type Stage } from './serving/lifecycle.js';
 import { withReleasedNames, type PublicBroker } from './released-names.js';
 import { Serving, type ApiSources } from './serving/serving.js';
 import type { Config } from './settings.js';
+import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
 
 /** The composition root for a store on disk or in memory: one broker on one journal. */
 export class SingleNodeRoot implements Instance, RunningBroker {
@@ -63,6 +64,10 @@ export class SingleNodeRoot implements Instance, RunningBroker {
 
   get events(): MessageEvents {
     return this.#serving.events;
+  }
+
+  openResources(): Promise<ResourceManager> {
+    return this.#serving.openResources();
   }
 
   get traces(): Traces {

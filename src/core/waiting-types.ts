@@ -80,9 +80,9 @@ export interface Wait extends NamedConsumer {
   readonly hasSelector?: boolean | undefined;
   /** When the wait ends by itself. */
   readonly until?: number | undefined;
-  /** The cause of a pause, a fault or a dead letter's wait, as a sentence fragment. For `group-locked`, the group. */
+  /** The cause of a pause, a fault or a dead letter's wait, as a sentence fragment. For `group-locked` and `no-consumer`, the group. */
   readonly detail?: string | undefined;
-  /** For `prefetch-limit` and `paused`, the number of consumers. For `in-flight-limit`, the messages in flight. */
+  /** For `prefetch-limit` and `paused`, the number of consumers. For `in-flight-limit`, the messages in flight. For `no-consumer`, the locked groups. */
   readonly count?: number | undefined;
   /** The consumer's prefetch, if it has been reached. */
   readonly prefetch?: number | undefined;

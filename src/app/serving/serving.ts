@@ -184,7 +184,7 @@ export class Serving {
           connectors,
           tracer: this.traces.tracer,
           routes: this.#routes,
-          openResources: () => this.#openResources(),
+          openResources: () => this.openResources(),
           setAliases: () => this.setAliases(),
         });
       },
@@ -345,7 +345,7 @@ export class Serving {
         const sources = this.#withOwnSources(sourcesOf());
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
-        const open = () => this.#openResources();
+        const open = () => this.openResources();
         this.traces.decodeWith(async () => (await open()).decoders);
         const protocols = protocolCatalog(config);
         const administration = startAdministration({
@@ -410,7 +410,7 @@ export class Serving {
   };
 
   /** The resources of the connectors, and the routes between them. */
-  async #openResources(): Promise<ResourceManager> {
+  async openResources(): Promise<ResourceManager> {
     const { broker } = this.#serves();
     const [manager, { routeResources }] = await Promise.all([
       openResources(this.#serves(), this.#parts.config, this.#running),

@@ -53,7 +53,11 @@ export async function startHostedBroker(options: unknown) {
       expectNoMessage: (input: unknown) => api.expectNoMessage(input),
       waitUntilIdle: (input: unknown) => api.waitUntilIdle(input),
       trace: async (query: unknown) =>
-        (await import('./trace-query.js')).traceOf(query, root.broker, root.traces),
+        (await import('./trace-query.js')).traceOf(query, root.broker, {
+          traces: root.traces,
+          resources: { open: () => root.openResources() },
+          clock: { now: () => api.now().now },
+        }),
       advance: (input: unknown) => api.advance(input).then(() => undefined),
       now: () => api.now().now,
       addFault: (input: unknown) => api.faults.addChecked(input),

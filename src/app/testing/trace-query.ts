@@ -5,9 +5,8 @@ import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import { readBody } from '../../ops/api/message-json.js';
 import type { Json } from '../../ops/api/responses/json.js';
-import { journeyJson, realName, searchJson } from '../../ops/api/trace.js';
+import { journeyJson, realName, searchJson, type TraceParts } from '../../ops/api/trace.js';
 import { hasConditions } from '../../ops/trace/search/matches.js';
-import type { Traces } from '../../ops/trace/traces.js';
 
 /** Most messages that a search returns. */
 const FOUND_MAX = 100;
@@ -26,14 +25,18 @@ const searchShape = structure({
 });
 
 /** The test kit's `trace`. Like `polymq trace`, it takes a text for an id if a message has that id. */
-export async function traceOf(query: unknown, broker: Broker, traces: Traces): Promise<object> {
+export async function traceOf(
+  query: unknown,
+  broker: Broker,
+  parts: Omit<TraceParts, 'gate'>,
+): Promise<object> {
   if (query === '' || (typeof query !== 'string' && (typeof query !== 'object' || query === null)))
     throw new TypeError(
       'trace needs the id of a message or a word from it, as a string, or the conditions of a search.',
     );
   const gate = new OpenGate(broker);
   const client = gate.clientOf('');
-  const journey = typeof query === 'string' ? await journeyJson(query, client, traces) : undefined;
+  const journey = typeof query === 'string' ? await journeyJson(query, client, parts.traces) : undefined;
   if (journey !== undefined && journey.events.length > 0) return resultOf(journey);
   const { problems, channel, ...filter } = readBody(
     searchShape,
@@ -51,8 +54,12 @@ export async function traceOf(query: unknown, broker: Broker, traces: Traces): P
     max: FOUND_MAX,
     channel: channel && realName(channel, client),
   };
-  const found = await searchJson(wanted, client, { traces, gate });
-  return resultOf(found.messages?.length === 0 && journey?.warnings !== undefined ? journey : found);
+  const found = await searchJson(wanted, client, { ...parts, gate });
+  if (found.messages?.length !== 0) return resultOf(found);
+  return resultOf({
+    ...found,
+    warnings: [...new Set([...(found.warnings ?? []), ...(journey?.warnings ?? [])])],
+  });
 }
 
 function resultOf({ events, waiting, messages = [], truncated, warnings: own = [] }: Json<'Trace'>): object {

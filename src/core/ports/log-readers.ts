@@ -7,7 +7,12 @@ import type { WaitCode } from '../waiting-types.js';
  */
 export interface LogReaders {
   /** Why the readers have not got past these messages of a resource. A message may have a reason for each reader, or none. */
-  explain(request: { readonly resource: ChannelName; readonly ids: readonly string[] }): Promise<LogWait[]>;
+  explain(request: {
+    readonly resource: ChannelName;
+    readonly ids: readonly string[];
+    /** How often each message was delivered to each consumer, as far as the trace knows. */
+    readonly deliveries?: ReadonlyMap<string, ReadonlyMap<string, number>>;
+  }): Promise<LogWait[]>;
   /** For the test API: the running readers that have messages left, in the resources that `isResource` accepts. */
   lags(isResource: (resource: ChannelName) => boolean): Promise<readonly ReaderLag[]>;
 }

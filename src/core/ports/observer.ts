@@ -187,6 +187,8 @@ export interface ProtocolView extends ProtocolTerms {
   readonly decodedNameOf?: (channel: ChannelName) => string;
   /** A message group as clients name it, from the part of its channel after the separator. Absent: that part itself. */
   readonly groupIdOf?: (encoded: string) => string;
+  /** Its clients receive from a message group only with the group's lock. */
+  readonly needsGroupLock?: boolean;
   idOf(message: StoredMessage): string;
   contentOf(message: StoredMessage): MessageContent;
   /** The properties of `contentOf` that a text search skips, such as times and counts, because they would match by accident. */

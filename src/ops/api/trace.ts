@@ -26,6 +26,9 @@ import type { ApiClients } from './clients.js';
 import { readBody, wholeInQuery } from './message-json.js';
 import { withWarnings } from './resources.js';
 import type { Json } from './responses/json.js';
+import type { ResourceSource } from './resources.js';
+import { plannedMatches } from '../trace/search/planned.js';
+import { SharedSlices } from '../../base/shared-slices.js';
 
 /** Most patterns in one rule. */
 const PATTERNS_MAX = 100;
@@ -57,9 +60,10 @@ export const newRule = structure({
   content: v.optional(v.boolean()),
 });
 
-interface TraceParts {
+export interface TraceParts {
+  readonly resources?: Pick<ResourceSource, 'open'> | undefined;
   readonly traces: Traces;
-  readonly clock: Clock;
+  readonly clock: Pick<Clock, 'now'>;
   readonly gate: Gatekeeper;
 }
 
@@ -152,7 +156,7 @@ export async function journeyJson(messageId: string, client: Client, traces: Tra
 export async function searchJson(
   wanted: SearchRequest,
   client: Client,
-  { traces, gate }: Pick<TraceParts, 'traces' | 'gate'>,
+  { traces, gate, resources, clock }: TraceParts,
 ): Promise<Json<'Trace'>> {
   const search = new TraceSearch(traces, wanted, {
     mayRead: gate.enabled ? (place) => mayRead(client, place) : undefined,
@@ -160,6 +164,10 @@ export async function searchJson(
     waitingOf: (events) => allWaitingOf(events, client, traces),
   });
   const { found, truncated } = await search.run();
+  const isMissing = found.length === 0 && !wanted.onlyProblems && resources !== undefined;
+  const planned = isMissing
+    ? await new SharedSlices().run(plannedMatches(await resources.open(), wanted, client, clock.now()))
+    : [];
   const only = found.length === 1 && !truncated ? found[0] : undefined;
   return withWarnings(
     {
@@ -169,7 +177,7 @@ export async function searchJson(
       truncated,
       forgotten: search.gaps.forgotten,
     },
-    search.gaps.warnings(traces.tracer, hasConditions(wanted.filter)),
+    [...planned, ...search.gaps.warnings(traces.tracer, hasConditions(wanted.filter))],
   );
 }
 

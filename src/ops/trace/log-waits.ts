@@ -9,7 +9,7 @@ import type { Tracer } from './tracer.js';
 /** Most logs that one call asks about. The messages in further ones get the code `unknown`. */
 const LOGS_MAX = 200;
 
-type Event = Pick<MessageEvent, 'event' | 'resource' | 'resourceKind' | 'messageId'>;
+type Event = Pick<MessageEvent, 'event' | 'resource' | 'resourceKind' | 'messageId' | 'consumer'>;
 
 /** Like `waitingOf`, for the logs whose connector knows the positions of their readers. */
 export async function waitingInLogs(
@@ -20,7 +20,8 @@ export async function waitingInLogs(
   const waiting: Json<'Waiting'>[] = [];
   let logsLeft = LOGS_MAX;
   const mayRead = (channel: ChannelName): boolean => client.may({ kind: 'log', access: 'read', channel });
-  for (const [resource, all] of idsByLog(events)) {
+  for (const [resource, deliveries] of deliveriesByLog(events)) {
+    const all = [...deliveries.keys()];
     const { readers } = tracer.viewOf(resource);
     if (readers === undefined || !mayRead(resource)) continue;
     const doubt = (ids: readonly string[], why: string): void => {
@@ -29,16 +30,13 @@ export async function waitingInLogs(
         waiting.push({ resource, messageId, code: 'unknown', sentence, isStuck: false });
     };
     if (logsLeft-- <= 0) {
-      doubt([...all], `only ${LOGS_MAX} logs are examined at a time`);
+      doubt(all, `only ${LOGS_MAX} logs are examined at a time`);
       continue;
     }
-    const ids = [...all].slice(-INSPECTED_MAX);
-    doubt(
-      [...all].slice(0, -INSPECTED_MAX),
-      `only ${INSPECTED_MAX} messages of a log are examined at a time`,
-    );
+    const ids = all.slice(-INSPECTED_MAX);
+    doubt(all.slice(0, -INSPECTED_MAX), `only ${INSPECTED_MAX} messages of a log are examined at a time`);
     try {
-      for (const { similar, ...wait } of await readers.explain({ resource, ids })) {
+      for (const { similar, ...wait } of await readers.explain({ resource, ids, deliveries })) {
         const hint =
           similar !== undefined && mayRead(similar) ? `; ${similar} has a similar name and a consumer` : '';
         waiting.push({ resource, ...wait, sentence: wait.sentence + hint });
@@ -50,10 +48,16 @@ export async function waitingInLogs(
   return waiting;
 }
 
-function idsByLog(events: readonly Event[]): Map<ChannelName, Set<string>> {
-  const logs = new Map<ChannelName, Set<string>>();
-  for (const { event, resource, resourceKind, messageId } of events)
-    if (resourceKind === 'log' && messageId !== '' && event !== 'refused')
-      logs.set(resource, (logs.get(resource) ?? new Set<string>()).add(messageId));
+/** The messages of each log, with the number of their deliveries to each consumer since its last acknowledgement. */
+function deliveriesByLog(events: readonly Event[]): Map<ChannelName, Map<string, Map<string, number>>> {
+  const logs = new Map<ChannelName, Map<string, Map<string, number>>>();
+  for (const { event, resource, resourceKind, messageId, consumer = '' } of events) {
+    if (resourceKind !== 'log' || messageId === '' || event === 'refused') continue;
+    const messages = logs.get(resource) ?? new Map<string, Map<string, number>>();
+    const counts = messages.get(messageId) ?? new Map<string, number>();
+    logs.set(resource, messages.set(messageId, counts));
+    if (event === 'delivered') counts.set(consumer, (counts.get(consumer) ?? 0) + 1);
+    else if (event === 'acked') counts.delete(consumer);
+  }
   return logs;
 }

@@ -62,6 +62,8 @@ function causeOf(wait: Wait, moment: Moment): string {
     case 'dead-letter-held':
       return `it became a dead letter ${ago}, and waits here ${detail === undefined ? 'until its target exists and has room' : `because ${detail}`}`;
     case 'no-consumer':
+      if (detail !== undefined)
+        return `no receiver has accepted its ${terms.groupTerm} ${detail}${count === 0 ? '' : `; receivers hold ${count} ${count === 1 ? 'other' : 'others'}`}`;
       return since === undefined
         ? 'there is no consumer, and nobody has polled for messages since the broker started'
         : `there is no consumer; the last one, ${who}, left ${ago}`;

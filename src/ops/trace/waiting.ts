@@ -84,8 +84,8 @@ export function reasonOf(whole: Wait, inspection: Inspection, client: Client): J
   };
 }
 
-function isNeverConsumed({ code, since }: Wait): boolean {
-  return code === 'no-consumer' && since === undefined;
+function isNeverConsumed({ code, since, count }: Wait): boolean {
+  return code === 'no-consumer' && since === undefined && count === undefined;
 }
 
 /** Each `queue id` that was enqueued more than once. */

@@ -99,7 +99,9 @@ describe("a record's trace", () => {
       return transaction;
     };
     const aborted = await begin('never');
-    expect(await mq.reasons(FIRST)).toEqual([expect.stringMatching(/^open-transaction: .* offset 0 /)]);
+    expect(await mq.reasons(FIRST)).toEqual([
+      expect.stringMatching(/^open-transaction: .* 'tx' .* offset 0 /),
+    ]);
     await aborted.abort();
     await (await begin('kept')).commit();
     await (await begin('never')).abort();
@@ -169,6 +171,34 @@ describe('a record that nobody has committed', () => {
     ]);
     expect((await mq.trace({ problems: true })).messages).toMatchObject([
       { messageId: FIRST, outcome: { state: 'stuck' } },
+    ]);
+  });
+
+  it('is a problem if its group keeps fetching it, and none if a reader without a group has it', async () => {
+    const mq = await startKafkaKit();
+    const consumer = await connected(
+      mq.client.consumer({
+        groupId: 'billing',
+        maxWaitTimeInMs: 10,
+        retry: { retries: 10_000, initialRetryTime: 20, maxRetryTime: 50 },
+      }),
+    );
+    await consumer.subscribe({ topic: 'orders', fromBeginning: true });
+    await consumer.run({ eachMessage: () => Promise.reject(new Error('Cannot parse it')) });
+    await (
+      await mq.producer()
+    )('poison');
+    await (
+      await mq.producer({}, 'audit')
+    )('healthy');
+    await fetchFrom(await mq.wire('reader'), 'audit', 0);
+    await mq.waitForMessage({ channel: ORDERS, event: 'delivered', count: 5, ...PATIENT });
+    await mq.advance({ advanceMs: 60_000 });
+    expect((await mq.trace({ problems: true })).messages).toMatchObject([
+      {
+        messageId: FIRST,
+        outcome: { reason: expect.stringMatching(/^group billing has fetched it \d+ times/) },
+      },
     ]);
   });
 

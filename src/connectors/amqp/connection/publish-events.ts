@@ -113,7 +113,10 @@ export class PublishEvents {
         reached === 'slow-subscriber'
           ? 'the requester of this direct reply does not read'
           : this.#whyUnroutable(published);
-      const reason = isReturned ? `${why}; returned to the publisher (mandatory)` : why;
+      const reason =
+        isReturned && (publish.isTranslated !== true || publish.isKept === true)
+          ? `${why}; returned to the publisher (mandatory)`
+          : why;
       return shared && { ...shared, reason, suggestion: this.#queueMeant(publish) };
     };
     if (isReturned && publish.isKept === true) {

@@ -63,7 +63,7 @@ export function eventResources(registry: RegistryView, config: AwsConfig): Conne
   return {
     collections: [
       { kind: 'eventbridge-bus', description: EVENT_BUS, ...buses },
-      { kind: 'eventbridge-rule', description: EVENT_RULE, ...rules },
+      { kind: 'eventbridge-rule', description: EVENT_RULE, hasSchedules: true, ...rules },
       { kind: 'eventbridge-archive', description: EVENT_ARCHIVE, ...archives },
       { kind: 'eventbridge-destination', description: API_DESTINATION, ...destinations },
     ],
@@ -136,7 +136,10 @@ function rule(config: AwsConfig, key: string, record: RuleRecord): Resource {
     role: 'route',
     usesLog: false,
     routing,
-    ...(schedule !== undefined && { nextTimes: (now) => nextTimesOf(timetableOfRule(record), now) }),
+    ...(schedule !== undefined && {
+      plan: { inputs: targets.map(({ Input = '' }) => Input), timeZone: 'UTC' },
+      nextTimes: (now) => nextTimesOf(timetableOfRule(record), now),
+    }),
     describe: () => ({
       definition: {
         bus: busKey,

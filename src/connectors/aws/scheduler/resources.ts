@@ -54,7 +54,7 @@ export function schedulerCollections(
   };
   return [
     { kind: 'scheduler-group', description: SCHEDULE_GROUP, ...groups, get },
-    { kind: 'scheduler-schedule', description: SCHEDULE, ...schedules },
+    { kind: 'scheduler-schedule', description: SCHEDULE, hasSchedules: true, ...schedules },
   ];
 }
 
@@ -126,6 +126,7 @@ function schedule(config: AwsConfig, key: string, record: ScheduleRecord): Resou
     role: 'route',
     usesLog: false,
     routing,
+    plan: { inputs: [settings.Target.Input ?? ''], timeZone: settings.ScheduleExpressionTimezone },
     nextTimes: (now) => nextTimesOf(timetableOfSchedule(record), now),
     describe: () => ({
       definition: {

@@ -13,6 +13,8 @@ import type { GroupStarts } from './group-starts.js';
 import { groupNameOf } from './record-events.js';
 import { RecordPlaces, type RecordPlace } from './record-places.js';
 import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
+import { producersOf } from '../transactions/markers.js';
+import { transactionalIdOf } from '../transactions/transaction.js';
 
 /** Most groups that the reasons of one record name. */
 const GROUPS_NAMED_MAX = 5;
@@ -21,7 +23,18 @@ const SKIPPED_PAGES_MAX = 64;
 /** Most topics whose names are compared with that of a topic which no group reads. */
 const SIMILAR_NAMES_MAX = 200;
 
+/** Rebalances and restarts repeat a fetch too, but not this often. */
+const FAILING_FETCHES_MIN = 5;
+
 type Reason = Omit<LogWait, 'messageId'>;
+
+interface Circumstances {
+  readonly fault: string | undefined;
+  /** How often each consumer has fetched the record. */
+  readonly fetches: ReadonlyMap<string, number>;
+  /** The transactional id that holds its partition back. */
+  readonly transaction: string | undefined;
+}
 
 /** A group that subscribes to a partition or has an offset in it. */
 interface Position {
@@ -52,7 +65,7 @@ export class GroupProgress implements LogReaders {
     this.#starts = starts;
   }
 
-  async explain({ resource, ids }: Parameters<LogReaders['explain']>[0]): Promise<LogWait[]> {
+  async explain({ resource, ids, deliveries }: Parameters<LogReaders['explain']>[0]): Promise<LogWait[]> {
     const topic = findTopic(this.#broker.registry, topicOfChannel(resource).topic);
     if (topic === undefined) return [];
     const places = new RecordPlaces(this.#broker.batches, topic);
@@ -61,9 +74,14 @@ export class GroupProgress implements LogReaders {
     const fault = this.#faults?.refusalOfReceives(resource);
     const positions: Position[][] = [];
     const similar = this.#similarConsumed(topic, groups);
+    const transactions = await this.#blockingTransactions(topic, places.found.values());
     const waits: LogWait[] = [...places.found].flatMap(([messageId, place]) => {
       const all = (positions[place.partition] ??= this.#positions(groups, topic, place.partition));
-      const reasons = reasonsOf(place, all, fault);
+      const reasons = reasonsOf(place, all, {
+        fault,
+        fetches: deliveries?.get(messageId) ?? new Map(),
+        transaction: transactions.get(place.partition),
+      });
       // A consumer may be about to start.
       const isEarly =
         this.#clock.now() - place.storedAt < STUCK_AFTER_MS &&
@@ -98,6 +116,21 @@ export class GroupProgress implements LogReaders {
         }
     }
     return lags;
+  }
+
+  /** For each partition in which one of these records is held back, the id of its oldest open transaction. */
+  async #blockingTransactions(
+    { name: topic }: Topic,
+    places: Iterable<RecordPlace>,
+  ): Promise<Map<number, string | undefined>> {
+    const ids = new Map<number, string | undefined>();
+    for (const { partition, offset, stable } of places) {
+      if (offset < stable || ids.has(partition)) continue;
+      const producers = await producersOf(this.#broker, { topic, partition });
+      const producer = producers?.find(({ transactionStart }) => transactionStart === stable);
+      ids.set(partition, producer && transactionalIdOf(this.#broker.registry, producer.id));
+    }
+    return ids;
   }
 
   /** A producer creates the topic whose name it mistypes, so no error points at its mistake. */
@@ -139,15 +172,25 @@ export class GroupProgress implements LogReaders {
   }
 }
 
-/** Once one group has committed a record, it is not stuck, and only the groups that are running have a reason. */
-function reasonsOf(place: RecordPlace, positions: readonly Position[], fault: string | undefined): Reason[] {
+/** Once one group has committed a record, only the groups that are running have a reason, and only one that fails on it is stuck. */
+function reasonsOf(
+  place: RecordPlace,
+  positions: readonly Position[],
+  { fault, fetches, transaction }: Circumstances,
+): Reason[] {
   const { offset, stable } = place;
   const others = positions.filter(({ committed = 0, start = 0 }) => committed <= offset || offset < start);
   const isDone = others.length < positions.length;
   if (offset >= stable && !isDone) {
-    const sentence = `the open transaction that began at offset ${stable} holds it back from read_committed consumers`;
+    const id = transaction === undefined ? '' : ` '${transaction}'`;
+    const sentence = `the open transaction${id} that began at offset ${stable} holds it back from read_committed consumers`;
     return [{ code: 'open-transaction', sentence, isStuck: false }];
   }
+  const failing = others.flatMap((position) => failureOf(place, position, fetches) ?? []);
+  if (failing.length > 0) return failing.slice(0, GROUPS_NAMED_MAX);
+  // A reader without a group never commits.
+  if (positions.length === 0 && [...fetches.keys()].some((name) => !name.startsWith(groupNameOf(''))))
+    return [];
   if (positions.length === 0)
     return [{ code: 'no-consumer', sentence: 'no consumer group subscribes to the topic', isStuck: true }];
   const reasons = others
@@ -161,6 +204,20 @@ function reasonsOf(place: RecordPlace, positions: readonly Position[], fault: st
     .sort((a, b) => Number(a.isStuck) - Number(b.isStuck))
     .slice(0, GROUPS_NAMED_MAX)
     .map((reason) => ({ ...reason, isStuck }));
+}
+
+function failureOf(
+  { offset }: RecordPlace,
+  { group, committed, start }: Position,
+  fetches: Circumstances['fetches'],
+): Reason | undefined {
+  const consumer = groupNameOf(group.groupId);
+  const count = fetches.get(consumer) ?? 0;
+  if (count < FAILING_FETCHES_MIN) return undefined;
+  const from = committed ?? start ?? offset;
+  const culprit = from < offset ? `the record at offset ${from}` : 'it';
+  const sentence = `${consumer} has fetched it ${count} times without committing it, so its handler probably fails on ${culprit}`;
+  return { code: 'in-line', consumer, sentence, ahead: Math.max(0, offset - from), isStuck: true };
 }
 
 function reasonOf({ partition, offset }: RecordPlace, position: Position, fault: string | undefined): Reason {

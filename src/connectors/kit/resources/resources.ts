@@ -55,6 +55,8 @@ export interface ResourceCollection {
   readonly preview?: Preview | undefined;
   /** The resources that their clients know by this name. Absent: at most the one whose channel is its prefix and the name. */
   readonly named?: (name: string) => Iterable<Resource>;
+  /** Whether its resources can have a `plan`. */
+  readonly hasSchedules?: boolean;
   /** Whether `publish` reads `delayMs`. */
   readonly takesDelay?: boolean;
   /** How its queues show and redrive messages. Absent: as native queues do. */
@@ -102,6 +104,8 @@ export interface Resource {
   };
   /** Of a resource that sends by itself at set times: the next few after `now`, in Unix ms. */
   readonly nextTimes?: (now: number) => readonly number[];
+  /** Of the same: the texts that it sends, and the zone of its times. */
+  readonly plan?: { readonly inputs: readonly string[]; readonly timeZone: string };
   /** Of a topic whose subscriptions can each have several routes. Absent: its routes are counted. */
   readonly subscriptionCount?: (() => number) | undefined;
   /** Of a topic: its messages can carry the native API's metadata. */

@@ -20,6 +20,7 @@ import type { Writer } from '../store/writer.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
+import { NearFilters } from './near-filters.js';
 
 export interface Publication {
   readonly message: Message;
@@ -54,6 +55,7 @@ const NOT_CONNECTED: Drop = {
 
 /** Passes messages to the subscriptions that match them. */
 export class Publisher {
+  #nearFilters: NearFilters | undefined;
   readonly #parts: Parts;
   readonly #slices = new SharedSlices();
 
@@ -106,7 +108,7 @@ export class Publisher {
       publication.done(BrokerError.from(caught), false);
       return;
     }
-    trace?.published(clientId);
+    trace?.published(clientId, this.#currentFilters());
     recent.note(message.topic, now);
     const { queued, direct, isSubscribed } = this.#match(publication, source, trace);
     const isMatched = isSubscribed || bridged !== undefined;
@@ -127,6 +129,12 @@ export class Publisher {
     if (change !== undefined) messages.push(change.record);
     if (state !== undefined) messages.push(state);
     writer.write({ messages, appends: bridged?.appends, acks: queued && fromInbox && [fromInbox], done });
+  }
+
+  #currentFilters(): NearFilters {
+    const { tree } = this.#parts;
+    if (this.#nearFilters?.version !== tree.version) this.#nearFilters = new NearFilters(tree);
+    return this.#nearFilters;
   }
 
   #reportUnmatched(trace: PublishTrace | undefined, isStored: boolean): void {

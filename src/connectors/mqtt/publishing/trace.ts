@@ -1,6 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Provenance } from '../../../core/message.js';
-import type { DropEvent, MessageEvent, MessageEvents } from '../../../core/ports/observer.js';
+import type { DropEvent, MessageEvent, MessageEvents, MissedRoutes } from '../../../core/ports/observer.js';
 import type { Message } from '../messages/message.js';
 import { contentOf } from '../messages/view.js';
 import { topicChannel } from '../topics/names.js';
@@ -31,11 +31,13 @@ export class PublishTrace {
     this.#common = { at, resource, messageId: id, publication };
   }
 
-  published(client: string): void {
+  published(client: string, missed?: MissedRoutes): void {
     this.#events.report({
       ...this.#common,
       event: 'published',
       client,
+      missed,
+      routingKey: missed && this.#message.topic,
       content: () => contentOf(this.#message),
     });
   }

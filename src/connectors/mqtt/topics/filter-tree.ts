@@ -20,6 +20,8 @@ export class FilterTree<Owner, Value> {
   readonly #root = new Level<FilterEntries<Owner, Value>>();
   /** The number of values. */
   size = 0;
+  /** Rises when a filter gets its first value or loses its last. */
+  version = 0;
   /** Called when a filter gets its first value or loses its last. */
   onFiltersChange: (() => void) | undefined;
 
@@ -43,6 +45,7 @@ export class FilterTree<Owner, Value> {
     this.size--;
     if (values.size > 0) return;
     this.#byFilter.delete(filter);
+    this.version++;
     this.onFiltersChange?.();
     if (hasWildcards(filter)) prune(this.#root, filter.split('/'), 0);
   }
@@ -58,6 +61,7 @@ export class FilterTree<Owner, Value> {
   #open(filter: string): FilterEntries<Owner, Value> {
     const entries = { filter, values: new Map<Owner, Value>() };
     this.#byFilter.set(filter, entries);
+    this.version++;
     this.onFiltersChange?.();
     if (!hasWildcards(filter)) return entries;
     let level = this.#root;

@@ -49,6 +49,7 @@ export function viewOf(registry: RegistryView): ProtocolView {
     unsearchedProperties: [],
     leaseTerm: 'lock',
     deliveryLimitTerm: 'MaxDeliveryCount',
+    needsGroupLock: true,
     groupTerm: 'session',
     parkedTerm: 'deferred',
     prefetchTerm: 'link credit',

@@ -173,6 +173,9 @@ class Inspector {
   #queueWaitOf(member: Queue): Wait {
     const wait = this.#queueWaits.get(member) ?? queueWaitOf(this.#core, member, this.#leases);
     this.#queueWaits.set(member, wait);
-    return wait;
+    const needsLock = this.#view.needsGroupLock === true && member !== this.#queue.base;
+    // The queue's pollers hold other groups, so they say nothing about this one.
+    if (!needsLock || !['in-line', 'not-polled', 'no-consumer'].includes(wait.code)) return wait;
+    return { code: 'no-consumer', detail: this.#idOf(member), count: this.#queue.locks?.held.size };
   }
 }

@@ -99,7 +99,9 @@ export class TraceSearch {
     const { answers, gaps } = await this.#traces.search({ ...question, places: this.#places });
     this.gaps.note(answers, gaps);
     return {
-      hits: answers.flatMap(({ hits = [] }) => hits).sort((a, b) => b.at - a.at),
+      hits: answers
+        .flatMap(({ hits = [] }) => hits)
+        .sort((a, b) => (a.rank ?? 0) - (b.rank ?? 0) || b.at - a.at),
       hasMore: answers.some(({ hasMore }) => hasMore === true),
     };
   }

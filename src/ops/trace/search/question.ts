@@ -39,6 +39,8 @@ export interface Hit {
   readonly at: number;
   readonly sequence: number;
   readonly preview?: Preview | undefined;
+  /** Of a suspect: how many of its channel come before it. The channels take turns, so that a noisy one cannot hide the others. */
+  readonly rank?: number | undefined;
 }
 
 export interface Findings {
