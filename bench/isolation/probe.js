@@ -37,6 +37,8 @@ function watch() {
       profiler = new Session();
       profiler.connect();
       profiler.post('Profiler.enable');
+      // While one profile stays open, starting another does not scan the heap again.
+      console.profile();
     }
     profiler?.post('Profiler.start');
     process.send({ ...longest, peakRssBytes: process.resourceUsage().maxRSS * 1024, profile });

@@ -28,7 +28,7 @@ import { withWarnings } from './resources.js';
 import type { Json } from './responses/json.js';
 import type { ResourceSource } from './resources.js';
 import { plannedMatches } from '../trace/search/planned.js';
-import { SharedSlices } from '../../base/shared-slices.js';
+import { runInSlices } from '../../base/slices.js';
 
 /** Most patterns in one rule. */
 const PATTERNS_MAX = 100;
@@ -166,7 +166,7 @@ export async function searchJson(
   const { found, truncated } = await search.run();
   const isMissing = found.length === 0 && !wanted.onlyProblems && resources !== undefined;
   const planned = isMissing
-    ? await new SharedSlices().run(plannedMatches(await resources.open(), wanted, client, clock.now()))
+    ? await runInSlices(plannedMatches(await resources.open(), wanted, client, clock.now()))
     : [];
   const only = found.length === 1 && !truncated ? found[0] : undefined;
   return withWarnings(

@@ -1,5 +1,6 @@
 import { StringDecoder } from 'node:string_decoder';
 import * as v from 'valibot';
+import type { Steps } from '../../base/slices.js';
 import { bufferOf } from '../../base/bytes.js';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder } from '../../base/text-search.js';
@@ -8,7 +9,7 @@ import type { ShownMessage } from '../../connectors/kit/resources/message-format
 import { structure, tableOf } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
 import { decodeBody, type DecodedBody } from './decode/decode-body.js';
-import { findJsonValue, isJsonString, type Pausable } from './json-scan.js';
+import { findJsonValue, isJsonString } from './json-scan.js';
 
 /** Longest search text, field path or value. */
 const TEXT_LENGTH_MAX = 1024 * 1024;
@@ -32,7 +33,7 @@ export type Filter = v.InferOutput<typeof filterShape>;
 /** A message as it is stored, or one of its decoded layers. */
 type View = EncodedBody & { readonly isGuess?: boolean };
 
-type Test = (view: View, message: ShownMessage) => Pausable<boolean>;
+type Test = (view: View, message: ShownMessage) => Steps<boolean>;
 
 /**
  * A message matches when all parts of the filter do. Each part may match the stored message or any of its decoded layers.
@@ -43,7 +44,7 @@ export function matcherOf(
   { text = '', fields, attributes }: Filter,
   decoders: readonly BodyDecoder[] = [],
   onCut?: () => void,
-): (message: ShownMessage) => Pausable<boolean> {
+): (message: ShownMessage) => Steps<boolean> {
   const paths = Object.keys(fields);
   if (paths.length > FIELDS_MAX || paths.join('').length > TEXT_LENGTH_MAX)
     throw new BrokerError(
@@ -69,11 +70,7 @@ export function matcherOf(
   };
 }
 
-function* matchesLayer(
-  { layers, isGuess }: DecodedBody,
-  test: Test,
-  message: ShownMessage,
-): Pausable<boolean> {
+function* matchesLayer({ layers, isGuess }: DecodedBody, test: Test, message: ShownMessage): Steps<boolean> {
   for (const layer of layers)
     if (yield* test({ ...layer, isGuess: isGuess && layer === layers.at(-1) }, message)) return true;
   return false;
@@ -93,7 +90,7 @@ function textTest(text: string): Test {
   const find = textFinder(needle);
   // Pieces overlap by the needle's length. They are at least as long, so that the overlap at most doubles the work.
   const pieceBytes = Math.max(PIECE_BYTES, needle.length);
-  function* isIn(bytes: Buffer): Pausable<boolean> {
+  function* isIn(bytes: Buffer): Steps<boolean> {
     const decoder = new StringDecoder();
     let overlap = '';
     for (let at = 0; at < bytes.length; at += pieceBytes) {
@@ -152,7 +149,7 @@ function isValue(value: Buffer, wanted: string, number: number): boolean {
   return typeof found === 'number' ? found === number : stringifyExactJson(found) === wanted;
 }
 
-function* valueAt(json: Buffer, steps: readonly string[]): Pausable<Buffer | undefined> {
+function* valueAt(json: Buffer, steps: readonly string[]): Steps<Buffer | undefined> {
   const span = yield* findJsonValue(json, steps);
   return span && json.subarray(span.start, span.end);
 }

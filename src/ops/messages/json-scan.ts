@@ -1,3 +1,5 @@
+import type { Steps } from '../../base/slices.js';
+
 /** The bytes of one JSON value. */
 export interface JsonSpan {
   readonly start: number;
@@ -5,9 +7,6 @@ export interface JsonSpan {
   /** The number of items or members, for an array or an object. */
   readonly items: number;
 }
-
-/** Work that yields wherever it can be paused, and returns its result. */
-export type Pausable<T> = Generator<void, T>;
 
 /** The scanner yields after this many bytes, which take about a millisecond. */
 const BYTES_PER_STEP = 64 * 1024;
@@ -38,7 +37,7 @@ interface Container {
  * Finds the value at a path of member names and array indexes. Returns undefined if there is none, or if the bytes are not JSON. Of
  * members with the same name, the last one counts. Unlike `JSON.parse`, it builds no values and can be paused.
  */
-export function* findJsonValue(bytes: Buffer, path: readonly string[]): Pausable<JsonSpan | undefined> {
+export function* findJsonValue(bytes: Buffer, path: readonly string[]): Steps<JsonSpan | undefined> {
   const scanner = new Scanner(bytes, path);
   while (scanner.step()) yield;
   return scanner.result;

@@ -1,3 +1,4 @@
+import { runInSlices, type Steps } from '../../base/slices.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import {
   PLAIN_FORMAT,
@@ -17,8 +18,6 @@ import type {
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Resources } from '../api/resources.js';
 import { matcherOf, type Filter } from './filter.js';
-import type { Pausable } from './json-scan.js';
-import { withPauses } from './pauses.js';
 import { cursorText, type Cursor } from './refs.js';
 import type { Json } from '../api/responses/json.js';
 import { blockedAmong } from './blocked.js';
@@ -119,7 +118,7 @@ export class QueueReader {
     const messages: ReadMessage[] = [];
     let examined = 0;
     const show = (browsed: BrowsedMessage): ReadMessage => this.#shown(browsed);
-    function* examine(): Pausable<void> {
+    function* examine(): Steps {
       for (const browsed of page.messages) {
         if (messages.length >= max) return;
         examined++;
@@ -129,7 +128,7 @@ export class QueueReader {
         if (yield* matches(message.shown)) messages.push(message);
       }
     }
-    await withPauses(examine());
+    await runInSlices(examine());
     const last = examined < page.messages.length ? page.messages[examined - 1]?.sequence : page.last;
     return {
       messages,

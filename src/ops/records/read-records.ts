@@ -1,4 +1,5 @@
 // Reads the committed records of a topic's partitions as one list. Each partition keeps its order, and timestamps interleave them.
+import { runInSlices } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../../core/errors.js';
 import { ANSWER_BYTES_MAX } from '../api/limits.js';
@@ -6,7 +7,6 @@ import type { Json } from '../api/responses/json.js';
 import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
 import { matcherOf, type Filter } from '../messages/filter.js';
-import { withPauses } from '../messages/pauses.js';
 import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.js';
 import { NO_VALUE, recordJson, textOf } from './record-json.js';
 import { offsetAt, partitionsOf, type Partition, type PartitionedTopic } from './topic.js';
@@ -98,7 +98,7 @@ function testOf(
       searchTexts: [keyText],
       deadLetter: undefined,
     };
-    return matcher === undefined || withPauses(matcher(shown));
+    return matcher === undefined || runInSlices(matcher(shown));
   };
 }
 

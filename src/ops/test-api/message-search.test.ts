@@ -1,12 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { nextTurn } from '../../base/turn.js';
 import { channelName } from '../../core/channel-name.js';
 import { PLAIN_VIEW } from '../../core/ports/observer.js';
 import { TraceStore } from '../trace/store.js';
 import { ChannelPattern, type Naming } from './channel-pattern.js';
 import { MessageSearch } from './message-search.js';
 import { readQuery, waitRequest } from './requests.js';
-import { SharedSlices } from '../../base/shared-slices.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -60,24 +58,4 @@ describe('a search', () => {
     late.step(store.next);
     expect([prompt.doubts, late.doubts]).toEqual([[], [expect.stringContaining('forgotten')]]);
   });
-});
-
-it('all jobs share one slice of time, take turns in it, and finish in later turns', async () => {
-  let now = 0;
-  vi.spyOn(performance, 'now').mockImplementation(() => now);
-  const slices = new SharedSlices();
-  const steps: string[] = [];
-  function* job(name: string): Generator<void> {
-    for (let i = 0; i < 3; i++) {
-      now += 6;
-      steps.push(name);
-      yield;
-    }
-  }
-  const done = ['a', 'b', 'c'].map((name) => slices.run(job(name)));
-  expect(steps.join('')).toBe('aa');
-  await nextTurn();
-  expect(steps.join('')).toBe('aaab');
-  await Promise.all(done);
-  expect(steps.join('')).toBe('aaabcbcbc');
 });

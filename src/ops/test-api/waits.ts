@@ -1,3 +1,4 @@
+import { runInSlices, type Steps } from '../../base/slices.js';
 import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
@@ -15,7 +16,6 @@ import { ExpectationFailed } from './expectation-failed.js';
 import { MessageSearch, type FoundMessage } from './message-search.js';
 import { nearestTo, nearLines, refusalLines } from './nearest.js';
 import { TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
-import { SharedSlices } from '../../base/shared-slices.js';
 import type { RouteHost } from '../routes/host.js';
 import { withRoutes } from './busy-routes.js';
 
@@ -39,7 +39,6 @@ export class Waits {
   readonly #clock: Clock;
   readonly #backlog: Backlog;
   readonly #naming: Naming;
-  readonly #slices = new SharedSlices();
   /** Each running wait is aborted with the error that it ends with. */
   readonly #running = new Set<AbortController>();
   /** Told where each event happens. */
@@ -63,7 +62,7 @@ export class Waits {
     const { store } = this.#parts.tracer;
     const search = await this.#search(query, signal);
     if (search.found !== undefined) return search.found;
-    const nearest = await this.#slices.run(nearestTo(search, store));
+    const nearest = await runInSlices(nearestTo(search, store));
     const channels = await this.#channels();
     const meant = channels.suggestionFor(search.pattern.text, search.isChannel);
     const impossible = whyImpossible(search, channels);
@@ -152,20 +151,21 @@ export class Waits {
       return new Promise((resolve, reject) => {
         let end = Infinity;
         let hasDecoders = false;
-        const job = (): boolean => {
-          try {
-            if (ended.aborted || !hasDecoders) return false;
-            if (search.step(Math.min(end, store.next))) return true;
-            if (search.found !== undefined || end < Infinity) resolve(search);
-          } catch (error) {
-            reject(BrokerError.from(error));
-          }
-          return false;
+        let isSearching = false;
+        function* steps(): Steps {
+          while (!ended.aborted && search.step(Math.min(end, store.next))) yield;
+          isSearching = false;
+          if (!ended.aborted && (search.found !== undefined || end < Infinity)) resolve(search);
+        }
+        const wake = (): void => {
+          if (isSearching || !hasDecoders) return;
+          isSearching = true;
+          runInSlices(steps()).catch((error: unknown) => reject(BrokerError.from(error)));
         };
-        const unfollow = store.follow(() => this.#slices.wake(job));
+        const unfollow = store.follow(wake);
         const timer = this.#clock.after(query.timeoutMs, () => {
           end = store.next;
-          this.#slices.wake(job);
+          wake();
         });
         ended.addEventListener('abort', () => {
           unfollow();
@@ -174,7 +174,7 @@ export class Waits {
         this.#manager().then(({ decoders }) => {
           search.decoders = decoders;
           hasDecoders = true;
-          this.#slices.wake(job);
+          wake();
         }, reject);
       });
     });
@@ -265,7 +265,7 @@ export class Waits {
 
   async #channels(): Promise<ChannelMap> {
     const manager = await this.#manager();
-    return this.#slices.run(ChannelMap.read({ ...this.#parts, manager }));
+    return runInSlices(ChannelMap.read({ ...this.#parts, manager }));
   }
 
   #doubts(search: MessageSearch, channels: ChannelMap): readonly string[] {

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { Slice } from '../../base/slices.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -78,6 +79,9 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   /** The dialect is deciding about the login or the `open`. */
   #isWaiting = false;
   #hasHeard = false;
+  readonly #slice = new Slice();
+  /** Set while frames that have been read wait for the slice. */
+  #nextSlice: Promise<void> | undefined;
 
   constructor(
     stream: Duplex,
@@ -104,7 +108,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
       this.intake.set('backlog', false);
       this.output.onDrain();
     });
-    stream.on('end', () => this.#finish(undefined));
+    stream.on('end', () => this.#afterInput(() => this.#finish(undefined)));
     stream.on('error', () => this.destroy());
     stream.on('close', () => this.destroy());
     if (stream.destroyed) queueMicrotask(() => this.destroy());
@@ -128,8 +132,16 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
 
   destroy(): void {
     this.#stream.destroy();
-    this.#finish(undefined);
-    this.#setTimers([]);
+    this.#afterInput(() => {
+      this.#finish(undefined);
+      this.#setTimers([]);
+    });
+  }
+
+  /** A client may close its connection right behind its last frames. */
+  #afterInput(last: () => void): void {
+    if (this.#nextSlice === undefined) last();
+    else void this.#nextSlice.then(() => this.#afterInput(last));
   }
 
   onAllSettled(): void {
@@ -164,13 +176,14 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     if (this.isClosed) return;
     this.#hasHeard = true;
     this.#reader.push(chunk);
+    if (this.#nextSlice !== undefined) this.intake.set('slice', true);
     this.#read();
   }
 
-  /** A read is always worked off completely. Limits only keep the next one from happening. */
+  /** A read is always worked off completely, in as many turns as it takes. Limits only keep the next one from happening. */
   #read(): void {
     try {
-      while (!this.isClosed && !this.#isWaiting) {
+      while (!this.isClosed && !this.#isWaiting && this.#hasTime()) {
         const step = this.#handshake.isDone
           ? this.#readFrame()
           : this.#handshake.step(this.#reader, this.limits.frameBytesMax);
@@ -180,8 +193,19 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     } catch (error) {
       this.#closeFor(error);
     }
+    if (this.#nextSlice !== undefined) return;
+    this.intake.set('slice', false);
     this.intake.hold(this.#reader.partialBytes);
     this.intake.set('backlog', this.output.hasBacklog);
+  }
+
+  #hasTime(): boolean {
+    if (this.#nextSlice === undefined && !this.#slice.isSpent()) return true;
+    this.#nextSlice ??= this.#slice.next().then(() => {
+      this.#nextSlice = undefined;
+      this.#read();
+    });
+    return false;
   }
 
   #waitFor(decision: Promise<void>): void {

@@ -16,6 +16,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   readonly #dataListeners: ((request: unknown) => void)[] = [];
   #isPaused = false;
   #isInflating = false;
+  #isAwaitingSlice = false;
   /** The messages of one frame that the handler has not taken yet, and the size of the first if it was inflated. */
   #waiting: (Buffer | Compressed)[] = [];
   #inflatedBytes = 0;
@@ -34,7 +35,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   }
 
   override get isPaused(): boolean {
-    return this.#isPaused || this.#isInflating;
+    return this.#isPaused || this.#isInflating || this.#isAwaitingSlice;
   }
 
   on(event: StreamCallEvent | 'data', listener: ((request: unknown) => void) | (() => void)): void {
@@ -119,7 +120,7 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   #deliverWaiting(): void {
     const waiting = this.#waiting;
     let taken = 0;
-    for (; taken < waiting.length && !this.isPaused && !this.isEnded; taken++) {
+    for (; taken < waiting.length && !this.isPaused && !this.isEnded && this.#hasTime(); taken++) {
       const next = waiting[taken] as Buffer | Compressed;
       const bytes = 'compressed' in next ? this.#inflated(next.compressed) : next;
       if (bytes === undefined) continue;
@@ -128,6 +129,18 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
       for (const listener of this.#dataListeners) listener(request);
     }
     if (taken > 0 && !this.isEnded) this.#waiting = waiting.slice(taken);
+  }
+
+  /** If the connection's slice is spent, the stream is paused until the next. */
+  #hasTime(): boolean {
+    const { slice } = this.stream;
+    if (!slice.isSpent()) return true;
+    this.#isAwaitingSlice = true;
+    void slice.next().then(() => {
+      this.#isAwaitingSlice = false;
+      this.#deliver();
+    });
+    return false;
   }
 
   /** Returns undefined if inflating is asynchronous. The stream is then paused, so that its messages stay in order. */

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { Slice } from '../../base/slices.js';
 import type { Clock } from '../../base/clock.js';
 import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.js';
 import { HttpExchange } from './exchange.js';
@@ -34,6 +35,7 @@ export interface ConnectionHost {
  * responses of one event-loop tick are sent in one write.
  */
 export class Http1Connection implements ExchangeConnection, BodySender {
+  readonly slice = new Slice();
   readonly #socket: Socket;
   readonly #host: ConnectionHost;
   readonly #parser: RequestParser;
@@ -46,6 +48,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   #incoming: HttpExchange | undefined;
   /** The head step has not finished for `#incoming`. */
   #isChecking = false;
+  #isAwaitingSlice = false;
   #open = 0;
   #openBytes = 0;
   #flushScheduled = false;
@@ -131,7 +134,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   drain(): void {
     this.#draining = true;
     // A detached socket is closed by its new user.
-    if (this.#detached || this.#parser.phase !== 'idle') return;
+    if (this.#detached || this.#isAwaitingSlice || this.#parser.phase !== 'idle') return;
     this.#closing = true;
     if (this.#open === 0) this.#end();
   }
@@ -219,9 +222,9 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     try {
       while (!this.#closing) {
         if (this.#isFull()) return true;
-        if (!this.#takeRequest()) break;
+        if (!this.#hasTime() || !this.#takeRequest()) break;
       }
-      if (!this.#isChecking && this.#parser.takeAwaitsContinue()) this.#continueDue = true;
+      if (!this.#isInputWaiting && this.#parser.takeAwaitsContinue()) this.#continueDue = true;
     } catch (error) {
       if (!(error instanceof HttpRefusal)) throw error;
       this.#refuse(error.status);
@@ -229,6 +232,22 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#advancing = false;
     }
     return false;
+  }
+
+  /** If the slice is spent, the input waits for the next. */
+  #hasTime(): boolean {
+    if (this.#isAwaitingSlice) return false;
+    if (this.#parser.heldBytes === 0 || !this.slice.isSpent()) return true;
+    this.#isAwaitingSlice = true;
+    void this.slice.next().then(() => {
+      this.#isAwaitingSlice = false;
+      if (!this.#ended && !this.closed) this.#advance();
+    });
+    return false;
+  }
+
+  get #isInputWaiting(): boolean {
+    return this.#isChecking || this.#isAwaitingSlice;
   }
 
   /** Continues parsing the next request. Returns true if it is complete. */
@@ -352,7 +371,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#output.add(heads.write({ status, headers: [], contentLength: 0, keepAlive: false }));
     }
     if (this.#output.flush() && isIdle) this.#since = clock.now();
-    if (isIdle && (this.#closing || (this.#peerEnded && !this.#isChecking))) {
+    if (isIdle && (this.#closing || (this.#peerEnded && !this.#isInputWaiting))) {
       this.#end();
       return;
     }
@@ -360,7 +379,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#blocked = true;
       this.#since = clock.now();
     }
-    this.#setReading(!((this.#isChecking || this.#isFull()) && this.#parser.heldBytes > 0));
+    this.#setReading(!((this.#isInputWaiting || this.#isFull()) && this.#parser.heldBytes > 0));
   }
 
   #setReading(on: boolean): void {
@@ -394,7 +413,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   #onEnd(): void {
     this.#peerEnded = true;
     this.#notifyPeerGone();
-    if (this.#open === 0 && !this.#isChecking) this.#end();
+    if (this.#open === 0 && !this.#isInputWaiting) this.#end();
   }
 
   #onClose(): void {

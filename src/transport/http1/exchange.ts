@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Slice } from '../../base/slices.js';
 import type { WholeRequest } from '../http/whole-request.js';
 import { Pieces } from './pieces.js';
 import type { RequestHead } from './request-head.js';
@@ -7,6 +8,7 @@ import type { RequestHead } from './request-head.js';
 /** What an exchange needs from its connection. */
 export interface ExchangeConnection {
   readonly socket: Socket;
+  readonly slice: Slice;
   /** The peer left, or closed its side. */
   readonly peerGone: boolean;
   /** The socket is closed, so responses are dropped. */
@@ -52,6 +54,10 @@ export class HttpExchange implements WholeRequest {
     this.#connection = connection;
     this.#head = head;
     this.keepAlive = keepAlive;
+  }
+
+  get slice(): Slice {
+    return this.#connection.slice;
   }
 
   get method(): string {

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { holderOf } from '../../base/memory/holder.js';
+import { SlicedInput } from '../net/sliced-input.js';
 import { NumberMap } from '../../base/number-map.js';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -70,6 +71,11 @@ export class Http2Connection implements FrameSink, StreamPort {
   readonly #controls: FloodGuard;
   readonly #resets: FloodGuard;
   readonly #keepAlive: KeepAlive;
+  readonly #input = new SlicedInput({
+    parse: (chunk) => this.#parse(chunk),
+    onFullChanged: () => this.#updateReading(),
+  });
+  readonly slice = this.#input.slice;
   #lastList: HeaderList | undefined;
   #lastHead: RequestHead | undefined;
   #lastStreamId = 0;
@@ -117,19 +123,32 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   /** Processes bytes read from the socket. Never throws. */
   read(chunk: Buffer): void {
-    if (this.#isClosing) return;
+    this.#input.push(chunk);
+  }
+
+  #parse(chunk: Buffer): number {
+    if (this.#isClosing) return chunk.length;
     this.#keepAlive.onActivity();
     try {
-      this.#parser.push(chunk);
+      const taken = this.#parser.push(chunk, this.slice);
+      this.#updateReading();
+      return taken;
     } catch (caught) {
       if (!(caught instanceof ConnectionError)) {
         this.#options.log.error('HTTP/2 connection failed', { error: String(caught) });
       }
       const isKnown = caught instanceof ConnectionError;
       this.#close(isKnown ? caught.code : ErrorCode.internalError, isKnown ? caught.message : '');
-      return;
+      return chunk.length;
     }
-    if (this.output.pendingBytes > this.limits.socketPendingBytesMax) this.#socket.pause();
+  }
+
+  #updateReading(): void {
+    if (this.#isClosing) return;
+    const { pendingBytes } = this.output;
+    const { socketPendingBytesMax } = this.limits;
+    if (this.#input.isFull || pendingBytes > socketPendingBytesMax) this.#socket.pause();
+    else if (this.#socket.isPaused() && pendingBytes * 2 <= socketPendingBytesMax) this.#socket.resume();
   }
 
   /** Checks the keep-alive and handshake timeouts. Call it about once a second. */
@@ -162,8 +181,12 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#drainTimer = this.#options.clock.after(drainRoundTripMs, () => this.#endDrain());
   }
 
-  /** Aborts every stream. Call it when the socket has closed. */
+  /** Aborts every stream, after the frames that have been read. Call it when the socket has closed. */
   gone(): void {
+    this.#input.end(() => this.#abortStreams());
+  }
+
+  #abortStreams(): void {
     this.#isClosing = true;
     this.#drainTimer?.cancel();
     for (const stream of this.#streams.values()) stream.abort(ErrorCode.cancel);
@@ -425,9 +448,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     // A completed write counts as a sign of life.
     this.#keepAlive.onActivity();
     this.#pump();
-    if (this.#socket.isPaused() && this.output.pendingBytes * 2 <= this.limits.socketPendingBytesMax) {
-      this.#socket.resume();
-    }
+    this.#updateReading();
   }
 
   #endDrain(): void {
@@ -442,7 +463,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     if (this.#isClosing) return;
     this.output.append(encodeGoaway(this.#lastStreamId, code, debug));
     this.#end();
-    this.gone();
+    this.#abortStreams();
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Slice } from '../../base/slices.js';
 import { ConnectionError, ErrorCode, Flag, FRAME_HEAD_BYTES, FrameType } from './protocol.js';
 
 /** Receives the parsed frames in order. An exception from a method propagates out of `push`. */
@@ -37,13 +38,15 @@ export class FrameParser {
     this.#frameBytesMax = frameBytesMax;
   }
 
-  push(chunk: Buffer): void {
+  /** Returns how many bytes it has taken. That is all of them, unless the slice has no time for the next frame. */
+  push(chunk: Buffer, slice?: Slice): number {
     let at = 0;
-    while (at < chunk.length) {
+    while (at < chunk.length && slice?.mustQueue() !== true) {
       if (this.#dataLeft > 0) at = this.#takeData(chunk, at);
       else if (this.#payload !== undefined) at = this.#takePayload(chunk, at, this.#payload);
       else at = this.#takeHead(chunk, at);
     }
+    return at;
   }
 
   #takeHead(chunk: Buffer, start: number): number {

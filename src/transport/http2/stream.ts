@@ -1,3 +1,4 @@
+import type { Slice } from '../../base/slices.js';
 import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.js';
 import { withTableSizeUpdate } from './hpack-encoder.js';
 import type { Http2Limits } from './limits.js';
@@ -28,6 +29,7 @@ export interface StreamServer {
 
 /** What streams of one connection share. */
 export interface StreamPort {
+  readonly slice: Slice;
   readonly limits: Http2Limits;
   readonly output: FrameBuffer;
   /** The peer's initial window for streams, and the remaining send window of the connection. */
@@ -53,6 +55,8 @@ interface Waiting {
 /** One request and its answer. */
 export class Http2Stream {
   readonly id: number;
+  /** The connection's. No further frame is read while a call waits for it. */
+  readonly slice: Slice;
   readonly #port: StreamPort;
   server: StreamServer | undefined;
   /** The peer has sent its last byte. */
@@ -73,6 +77,7 @@ export class Http2Stream {
 
   constructor(id: number, port: StreamPort) {
     this.id = id;
+    this.slice = port.slice;
     this.#port = port;
     this.#receiveWindow = port.limits.streamWindowBytes;
   }

@@ -1,3 +1,4 @@
+import type { Slice } from '../../../base/slices.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import type { Command } from '../channel/command-queue.js';
 import { CommandQueue } from '../channel/command-queue.js';
@@ -15,6 +16,8 @@ import { reportRefusedPublish, type RefusalHost } from './refused-publishes.js';
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
   readonly channelMax: number;
+  /** That of the connection's input, so that no later frame is read while commands wait for time. */
+  readonly slice?: Slice | undefined;
   /** Closes the connection. `culprit` is the method that caused the error. */
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
   /**
@@ -264,16 +267,21 @@ export class Channels {
       .then(() => {
         open.queue.busy = false;
         this.#slow.delete(open.queue);
-        let next = open.queue.next();
-        while (next !== undefined) {
-          this.#carryOut(open, next);
-          next = open.queue.next();
-        }
+        this.#runQueued(open, name);
         this.#host.onWaitingChanged();
         this.#host.endOfTick();
       })
       .catch((caught: unknown) => this.#host.closeConnection(replyErrorOf(caught), name));
     this.#slow.set(open.queue, ended);
+  }
+
+  #runQueued(open: OpenChannel, after: MethodName): void {
+    const { queue } = open;
+    const { slice } = this.#host;
+    while (!queue.busy && queue.length > 0) {
+      if (slice?.isSpent() === true) this.#wait(open, slice.next(), after);
+      else this.#carryOut(open, queue.next() as Command);
+    }
   }
 
   #refuse(open: OpenChannel, caught: unknown, culprit: MethodName | undefined): void {

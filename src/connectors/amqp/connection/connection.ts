@@ -1,3 +1,5 @@
+import type { Slice } from '../../../base/slices.js';
+import { SlicedInput } from '../../../transport/net/sliced-input.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import { logRefusal } from '../../../base/refusal-log.js';
@@ -54,6 +56,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   readonly #parser: FrameParser;
   readonly #handshake: Handshake;
   readonly #header = new ProtocolHeader();
+  readonly #input: SlicedInput = new SlicedInput({
+    parse: (chunk) => this.#parse(chunk),
+    onFullChanged: () => this.gate.setBehind(this.#input.isFull),
+  });
   #session: OpenSession | undefined;
   #login: LoginLease | undefined;
   #phase: Phase = 'header';
@@ -109,10 +115,14 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       },
     });
     loginDeadline.start();
-    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+    socket.on('data', (chunk: Buffer) => this.#input.push(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.#onSocketClosed());
+    socket.once('close', () => this.#input.end(() => this.#onSocketClosed()));
+  }
+
+  get slice(): Slice {
+    return this.#input.slice;
   }
 
   get running(): boolean {
@@ -174,7 +184,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   get paused(): boolean {
-    return !this.gate.open;
+    return !this.gate.open || this.#input.isFull;
   }
 
   sendHeartbeat(): void {
@@ -246,11 +256,12 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   // Reading
 
-  #onData(chunk: Buffer): void {
+  #parse(chunk: Buffer): number {
+    let left = 0;
     try {
       const rest = this.#phase === 'header' ? this.#onHeaderBytes(chunk) : chunk;
       if (rest !== undefined && rest.length > 0 && !this.#discardsInput)
-        this.gate.putBack(rest, this.#parser.push(rest));
+        left = rest.length - this.#parser.push(rest, this.#input.slice);
     } catch (caught) {
       // After a framing error, the start of the next frame cannot be found.
       this.#discardsInput = true;
@@ -262,6 +273,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       this.#session.endOfTick();
       this.#session.updateReading();
     }
+    return chunk.length - left;
   }
 
   /** Closes the connection for an error that no channel handled. */

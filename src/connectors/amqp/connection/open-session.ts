@@ -1,3 +1,4 @@
+import type { Slice } from '../../../base/slices.js';
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import { linkHolder, type Holder } from '../../../base/memory/holder.js';
@@ -54,6 +55,7 @@ export interface SessionLine {
   readonly out: Pick<Outbound, 'bufferedBytes' | 'creditDue' | 'flushSoon'> & {
     readonly writer: ClientWriter;
   };
+  readonly slice?: Slice;
   readonly gate: Pick<ReadGate, 'open' | 'set'>;
   /**
    * False once the connection is closing. The socket is then read to its end, and no more
@@ -137,6 +139,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.#settlements = new Settlements(context, (caught) => line.onFailure(caught));
     this.publisher = this.faults === undefined ? new Publisher(this) : new FaultyPublisher(this, this.faults);
     this.channels = new Channels(this);
+  }
+
+  get slice(): Slice | undefined {
+    return this.#line.slice;
   }
 
   get bufferedBytes(): number {

@@ -16,6 +16,7 @@ export class ReadGate {
   #hasBudget = true;
   #isOverQuota = false;
   #isWaiting = false;
+  #isBehind = false;
   #isReading = true;
   /** The bytes that the client has published in one iteration of the event loop. */
   #publishedBytes = 0;
@@ -52,9 +53,10 @@ export class ReadGate {
     this.#apply();
   }
 
-  /** The rest of a chunk is read again when the gate opens. */
-  putBack(chunk: Buffer, taken: number): void {
-    if (taken < chunk.length) this.#socket.unshift(chunk.subarray(taken));
+  /** Whether enough input is waiting for the connection's slice. */
+  setBehind(isBehind: boolean): void {
+    this.#isBehind = isBehind;
+    this.#apply();
   }
 
   /** Counts a complete publish. Acknowledgements and the parts of a large body are read without waiting. */
@@ -74,7 +76,7 @@ export class ReadGate {
   }
 
   #apply(): void {
-    const reads = this.open && !this.#isWaiting;
+    const reads = this.open && !this.#isWaiting && !this.#isBehind;
     if (reads === this.#isReading) return;
     this.#isReading = reads;
     if (reads) this.#socket.resume();

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { Slice } from '../../../base/slices.js';
 import type { BodyClaim } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
@@ -40,6 +41,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   readonly #parser = new FrameParser({ ...STOMP_LIMITS, bodyBytes: STOMP_LIMITS.anonymousBodyBytes });
   readonly #budget: ContentBudget;
   readonly #claim: BodyClaim;
+  readonly #slice = new Slice();
   #amqp: TranslatedConnection | undefined;
   #session: StompSession | undefined;
   #timer: Timer | undefined;
@@ -100,6 +102,10 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #runFrames(): void {
     while (!this.#isBusy && !this.#isClosing) {
+      if (this.#parser.pendingBytes > 0 && this.#slice.isSpent()) {
+        this.#waitFor(this.#slice.next());
+        break;
+      }
       let frame: Frame | undefined;
       try {
         frame = this.#parser.next();
@@ -119,7 +125,10 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   #run(frame: Frame): void {
     const running = this.#session === undefined ? this.#connect(frame) : this.#runPaced(this.#session, frame);
-    if (running === undefined) return;
+    if (running !== undefined) this.#waitFor(running, frame);
+  }
+
+  #waitFor(running: Promise<unknown>, frame?: Frame): void {
     this.#isBusy = true;
     this.#context.amqp.supervise(
       running

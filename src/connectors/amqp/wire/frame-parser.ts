@@ -1,3 +1,4 @@
+import type { Slice } from '../../../base/slices.js';
 import { erlangBinary } from './erlang-terms.js';
 import {
   CONTENT_HEADER_FIXED_BYTES,
@@ -66,13 +67,15 @@ export class FrameParser {
     this.#isInterrupted = true;
   }
 
-  /** Returns the number of bytes that it has taken, which is all of them unless it is interrupted. */
-  push(chunk: Buffer): number {
+  /** Returns how many bytes it has taken. That is all of them, unless it is interrupted or the slice has no time for the next command. */
+  push(chunk: Buffer, slice?: Slice): number {
+    if (slice?.mustQueue() === true) return 0;
     let at = 0;
     if (this.#headFilled > 0 || this.#partial !== undefined || this.#inBody) at = this.#resume(chunk);
     const end = chunk.length;
     while (end - at >= FRAME_HEADER_BYTES && !this.#isInterrupted) {
       const type = chunk.readUInt8(at);
+      if (type === FRAME_METHOD && at > 0 && slice?.mustQueue() === true) return at;
       const channel = chunk.readUInt16BE(at + 1);
       const size = chunk.readUInt32BE(at + 3);
       const next = at + size + FRAME_OVERHEAD;

@@ -1,3 +1,4 @@
+import { Slice } from '../../../base/slices.js';
 import { LinkedList } from '../../../base/linked-list.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
 import { logRefusal } from '../../../base/refusal-log.js';
@@ -91,6 +92,7 @@ export class AwsEndpoint implements CallHost {
   readonly #requestIdPrefix: string;
   #requests = 0;
   readonly durations = new OperationDurations();
+  readonly #forwardedSlice = new Slice();
   readonly #lockstep = new Lockstep();
   /** The services with each client's broker in place of the connector's. */
   readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
@@ -154,7 +156,9 @@ export class AwsEndpoint implements CallHost {
 
   /** Serves a request for a service that is loaded on first use. It runs on the node that received it. */
   async #serveLazy(exchange: Exchange, { name, api }: Claim): Promise<void> {
+    const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
+    if (slice.mustQueue()) await slice.next();
     const requestId = this.#requestIdOf(exchange);
     const { clients, lazy, log, counters } = this.#services;
     const config = callerConfig(this.#services.config, { exchange });
@@ -162,6 +166,7 @@ export class AwsEndpoint implements CallHost {
     try {
       if (this.#isChecked(exchange)) await this.#authenticate(exchange, api.name);
       const service: RunningService = await lazy.get(name);
+      if (slice.mustQueue()) await slice.next();
       if (service.read === undefined) throw new TypeError(`The service '${name}' reads no requests`);
       const { operation, input } = service.read(exchange);
       operationName = operation.name;
@@ -190,6 +195,11 @@ export class AwsEndpoint implements CallHost {
       counters.faults++;
       replyServiceError(exchange, api, error, requestId);
     }
+  }
+
+  /** Each stage of a request asks for time, because all requests of a turn are read before the first one runs. */
+  #sliceOf(exchange: Exchange): Slice {
+    return 'slice' in exchange ? exchange.slice : this.#forwardedSlice;
   }
 
   /** The services with a caller's configuration. The last result is kept, because most requests have the same region. */
@@ -247,13 +257,16 @@ export class AwsEndpoint implements CallHost {
   }
 
   async #json(exchange: Exchange, target: string): Promise<void> {
+    const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
+    if (slice.mustQueue()) await slice.next();
     const requestId = this.#requestIdOf(exchange);
     const { service, operation: name } = jsonRequest(target);
     let send: SendRequest | undefined;
     try {
       if (this.#isChecked(exchange)) await this.#authenticate(exchange, 'sqs');
       await this.#lockstep.step();
+      if (slice.mustQueue()) await slice.next();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
       if (operation === undefined) {
         throw new AwsError(
@@ -268,6 +281,7 @@ export class AwsEndpoint implements CallHost {
       }
       send &&= { ...send, input: request.input };
       await this.#lockstep.step();
+      if (slice.mustQueue()) await slice.next();
       const call = this.#call(exchange, { service: 'sqs', operation }, request);
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);
@@ -288,7 +302,9 @@ export class AwsEndpoint implements CallHost {
   }
 
   async #query(exchange: Exchange): Promise<void> {
+    const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
+    if (slice.mustQueue()) await slice.next();
     const isVerifiedFirst = !isSmallForm(exchange);
     try {
       if (isVerifiedFirst && this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
@@ -317,11 +333,13 @@ export class AwsEndpoint implements CallHost {
       if (this.#isChecked(exchange) && (isVerifiedFirst || !mayComeUnsigned(request, exchange)))
         await this.#authenticate(exchange, service, isVerifiedFirst);
       await this.#lockstep.step();
+      if (slice.mustQueue()) await slice.next();
       const operation = findOperation(request, exchange);
       send = this.#observedSend(exchange, service, name, request.parameters);
       const input = readQuery(request.parameters, operation.input);
       send &&= { ...send, input };
       await this.#lockstep.step();
+      if (slice.mustQueue()) await slice.next();
       const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);

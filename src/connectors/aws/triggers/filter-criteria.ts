@@ -1,9 +1,9 @@
+import { Slice } from '../../../base/slices.js';
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
-import { nextTurn } from '../../../base/turn.js';
 import { AttributeError } from '../sns/attribute-error.js';
 import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
 import { compileFilter, type FilterPolicy } from '../sns/filters/filter-policy.js';
-import { FILTER_STEPS_PER_TURN, FilterValues } from '../sns/filters/filter-values.js';
+import { FilterValues } from '../sns/filters/filter-values.js';
 import { AwsError } from '../wire/error.js';
 import type { TriggerSettings } from './schema.js';
 import type { SqsRecord } from './sqs-event.js';
@@ -17,12 +17,9 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
     compile(pattern, `${place}: filterCriteria.filters[${i}].pattern`),
   );
   if (policies === undefined) return undefined;
-  let steps = 0;
+  const slice = new Slice();
   return async (record) => {
-    if (steps >= FILTER_STEPS_PER_TURN) {
-      steps = 0;
-      await nextTurn();
-    }
+    if (slice.mustQueue()) await slice.next();
     const text = JSON.stringify({ ...record, body: tryParseBoundedObject(record.body) ?? record.body });
     const values = new FilterValues([]);
     try {
@@ -31,8 +28,6 @@ export function recordFilter({ filterCriteria }: TriggerSettings, place: string)
       // The message is too costly to match. It goes to the handler, because a message that does not match is deleted.
       if (error instanceof AwsError) return true;
       throw error;
-    } finally {
-      steps += text.length + values.stepsSpent;
     }
   };
 }

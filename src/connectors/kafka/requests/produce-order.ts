@@ -1,20 +1,15 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { Connection } from '../session/connection.js';
 import type { Handler } from '../session/handler.js';
-import { ProduceGate } from '../session/produce-gate.js';
 import { AT, BATCH_HEADER_BYTES } from '../wire/batch/header.js';
 import { ErrorCode } from '../wire/errors.js';
 import type { ProduceRequest, ProduceResponse } from '../wire/gen/messages.js';
-
-const gates = new WeakMap<Connection, ProduceGate>();
 
 /** Sends a connection's requests through its `ProduceGate`. One that the gate refuses closes the connection, so the client retries. */
 export function inOrder(produce: Handler<'Produce'>): Handler<'Produce'> {
   return {
     ...produce,
     handle(request, call) {
-      const gate = gates.get(call.connection) ?? new ProduceGate();
-      gates.set(call.connection, gate);
+      const gate = call.connection.produceGate;
       return gate.pass(call.shared.current, () => {
         const response = Promise.resolve(produce.handle(request, call));
         if (hasFirstBatch(request)) gate.holdFor(response.then(requireNoRetry));

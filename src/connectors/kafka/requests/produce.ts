@@ -1,3 +1,4 @@
+import type { Steps } from '../../../base/slices.js';
 import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
@@ -44,16 +45,11 @@ export const produce: Handler<'Produce'> = {
   versions: [0, 11],
   isPipelined: true,
   async handle(request, anyCall) {
-    const call = { ...anyCall, budget: budgetOf(request, anyCall.connection) };
-    const responses = await Promise.all(
-      request.topicData.map(async ({ name, partitionData }) => ({
-        name,
-        partitionResponses: await Promise.all(
-          partitionData.map((data) => produceTo(name, data, request, call)),
-        ),
-      })),
-    );
-    if (request.acks !== 0) return { responses, throttleTimeMs: call.connection.throttleTimeMs };
+    const call = { ...anyCall, budget: budgetOf(request) };
+    const started = call.connection.slice.run(startBatches(request, call));
+    if (started instanceof Promise) call.connection.produceGate.holdFor(started);
+    const responses = await Promise.all(started instanceof Promise ? await started : started);
+    if (request.acks !== 0) return { responses };
     // Closing the connection is the only way to tell such a producer that something is wrong.
     if (
       responses.some(({ partitionResponses }) =>
@@ -65,6 +61,27 @@ export const produce: Handler<'Produce'> = {
   },
 };
 
+/** Checks the batches and begins to store them, in order. */
+function* startBatches(
+  request: ProduceRequest,
+  call: ProduceCall,
+): Steps<Promise<{ name: string; partitionResponses: ProduceResponsePartition[] }>[]> {
+  const topics = [];
+  let count = 0;
+  for (const { name, partitionData } of request.topicData) {
+    const partitions = [];
+    for (const data of partitionData) {
+      if (count++ > 0) yield;
+      partitions.push(produceTo(name, data, request, call));
+    }
+    const topic = Promise.all(partitions).then((partitionResponses) => ({ name, partitionResponses }));
+    // The caller sees a rejection only after the last step.
+    topic.catch(() => undefined);
+    topics.push(topic);
+  }
+  return topics;
+}
+
 async function produceTo(
   name: string,
   { index, records }: PartitionData,
@@ -74,6 +91,8 @@ async function produceTo(
   const { client, shared, connection } = call;
   try {
     requireSupported(request, call.version);
+    if (connection.hasFailedBatch)
+      throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
     const topic = requireTopic(client, 'write', name);
     const channel = partitionLog(topic, index);
     const rules = topicRulesOf(topic.configs, shared.config);
@@ -87,7 +106,10 @@ async function produceTo(
     reportRefusedBatch(call, caught, { name, index, records });
     const failure = failureOf(caught, call, CODES);
     // The client will send this batch again, and the later ones that it has sent meanwhile must not overtake it.
-    if (failure.errorCode === CODES.unavailable) connection.isClosing = true;
+    if (failure.errorCode === CODES.unavailable) {
+      connection.isClosing = true;
+      connection.hasFailedBatch = true;
+    }
     const recordErrors = caught instanceof RecordError ? caught.recordErrors : [];
     return { index, baseOffset: -1, recordErrors, ...failure };
   }

@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net';
+import { ProduceGate } from './produce-gate.js';
+import { Slice } from '../../../base/slices.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { Login } from './login.js';
 import type { Logins } from '../../kit/access/logins.js';
@@ -18,8 +20,10 @@ export class Connection {
   consumes: readonly string[] = [];
   /** Further requests are not read, and the socket closes once the running ones are answered. */
   isClosing = false;
-  /** The bytes that its requests have decompressed since the other connections last had their turn. */
-  workBytes = 0;
+  readonly slice = new Slice();
+  readonly produceGate = new ProduceGate(this.slice);
+  /** The client will send a batch again, so none that it has sent since may be stored. */
+  hasFailedBatch = false;
   /** The real time before which no request starts, because the user is over the quota. */
   #mutedUntil = 0;
   readonly #over = new AbortController();

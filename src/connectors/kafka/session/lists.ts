@@ -1,20 +1,21 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Slice } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 
 /** The items of a request that are worked on at once. */
-const SLICE = 100;
+const ITEMS_AT_ONCE = 100;
 
 /** Like `Promise.all` over `map`, for a list that a client has sent. Other connections are served between its slices. */
 export async function mapInSlices<Item, Result>(
   items: readonly Item[],
   resultOf: (item: Item) => Result | Promise<Result>,
-  slice = SLICE,
+  atOnce = ITEMS_AT_ONCE,
 ): Promise<Result[]> {
+  const slice = new Slice();
   const results: Result[] = [];
-  for (let start = 0; start < items.length; start += slice) {
-    if (start > 0) await nextTurn();
+  for (let start = 0; start < items.length; start += atOnce) {
+    if (start > 0) await slice.next();
     results.push(
-      ...(await Promise.all(items.slice(start, start + slice).map(async (item) => resultOf(item)))),
+      ...(await Promise.all(items.slice(start, start + atOnce).map(async (item) => resultOf(item)))),
     );
   }
   return results;
@@ -33,13 +34,14 @@ export async function mapPartitions<Topic extends { readonly partitions: readonl
 
 /** Runs costly steps of one request one after another, and serves other connections between them. None begins after `signal` has fired. */
 export function oneAtATime(signal: AbortSignal): <Result>(step: () => Promise<Result>) => Promise<Result> {
+  const slice = new Slice();
   let last: Promise<unknown> = Promise.resolve();
   return (step) => {
     const result = last.then(() => {
       if (signal.aborted) throw new BrokerError('unavailable', 'The connection is closing');
       return step();
     });
-    last = result.catch(() => undefined).then(() => nextTurn());
+    last = result.catch(() => undefined).then(() => slice.next());
     return result;
   };
 }

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { Slice } from '../../../base/slices.js';
 import { deferred } from '../../../base/deferred.js';
 import { nextTurn } from '../../../base/turn.js';
 import { ProduceGate } from './produce-gate.js';
 
 function rig() {
-  const gate = new ProduceGate();
+  const gate = new ProduceGate(new Slice());
   const started: string[] = [];
   const registry: { lag?: Promise<void> | undefined } = {};
   const send = (name: string, stored?: Promise<void>): Promise<string> =>

@@ -1,15 +1,21 @@
-import { nextTurn } from '../../../base/turn.js';
+import type { Slice } from '../../../base/slices.js';
 
 /**
- * Starts the Produce requests of one connection in order, and holds them back in two cases:
+ * Starts the Produce requests of one connection in order, and holds them back in three cases:
+ * - An earlier request takes several turns of the event loop.
  * - This node's registry may lack a new topic or transaction.
  * - A producer's first batch for a partition is not stored yet. A log lets an unknown producer start at any sequence, so if the first
  *   batch failed and the second were stored, the first could never be stored before it.
  */
 export class ProduceGate {
+  readonly #slice: Slice;
   readonly #firstBatches = new Set<Promise<unknown>>();
   /** Resolves when the last request that is held has started. Once one has been refused, all later ones are. */
   #lastHeld: Promise<unknown> | undefined;
+
+  constructor(slice: Slice) {
+    this.#slice = slice;
+  }
 
   /** Rejects without calling `start` if what the request has waited for has failed. */
   pass<T>(current: () => Promise<void> | undefined, start: () => Promise<T>): Promise<T> {
@@ -17,8 +23,7 @@ export class ProduceGate {
     if (isOpen) return start();
     const started = Promise.resolve(this.#lastHeld).then(async () => {
       await Promise.all(this.#firstBatches);
-      // Other connections are served between the requests that were held.
-      await nextTurn();
+      await this.#slice.next();
       await current();
       if (this.#lastHeld === started) this.#lastHeld = undefined;
       return { result: start() };

@@ -23,8 +23,6 @@ const IDLE_MS = 10 * 60_000;
 const LINGER_MS = 30_000;
 /** What is read ahead while no request can start. More would hold the budget for as long as the client likes. */
 const READ_AHEAD_BYTES_MAX = 256 * 1024;
-/** After this much decompression, or one request that runs alone, other connections get their turn. */
-const TURN_WORK_BYTES = 4 * 2 ** 20;
 
 interface Running {
   readonly request: Incoming;
@@ -68,7 +66,6 @@ export class KafkaSession implements Session {
     this.#idleTimer = this.#watchIdle();
     socket.on('data', (chunk: Buffer) => {
       if (!this.#connection.isClosing) this.#frames.push(chunk);
-      if (!this.#isAwaitingTurn) this.#connection.workBytes = 0;
       this.#advance();
     });
     socket.on('drain', () => this.#advance());
@@ -141,14 +138,17 @@ export class KafkaSession implements Session {
     socket.end(() => socket.destroy());
   }
 
-  #awaitTurn(): void {
-    if (this.#isAwaitingTurn) return;
+  /** If the slice is spent, the next request waits for a later turn. */
+  #hasTime(): boolean {
+    if (this.#isAwaitingTurn) return false;
+    const hasRequest = this.#next !== undefined || this.#frames.hasFrame(this.#requestBytesMax);
+    if (!hasRequest || !this.#connection.slice.isSpent()) return true;
     this.#isAwaitingTurn = true;
-    setImmediate(() => {
+    void this.#connection.slice.next().then(() => {
       this.#isAwaitingTurn = false;
-      this.#connection.workBytes = 0;
       this.#advance();
     });
+    return false;
   }
 
   /** As in KIP-219, a producer over its quota gets its response at once, and its next request waits. */
@@ -166,10 +166,7 @@ export class KafkaSession implements Session {
       // A request that runs alone may be a login, which changes how the next one is read.
       if (this.#running[0]?.request.isPipelined === false) return;
       if (this.#waitWhileMuted()) return;
-      if (connection.workBytes >= TURN_WORK_BYTES) {
-        if (this.#next !== undefined || this.#frames.hasFrame(this.#requestBytesMax)) this.#awaitTurn();
-        return;
-      }
+      if (!this.#hasTime()) return;
       if (this.#next === undefined) {
         const frame = this.#frames.next(this.#requestBytesMax);
         if (frame === undefined) return;
@@ -188,7 +185,6 @@ export class KafkaSession implements Session {
     this.#running.push(running);
     this.#runningBytes += request.bytes;
     this.#wasActive = true;
-    if (!request.isPipelined) this.#connection.workBytes += TURN_WORK_BYTES;
     const finish = (response?: Uint8Array[]): void => {
       running.isDone = true;
       running.response = response;

@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { Slice } from '../../../base/slices.js';
 import type { BodyClaim } from '../../../base/body-budget.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
@@ -33,6 +34,7 @@ export class Connection implements KitSession {
   readonly shared: Shared;
   readonly output: Output;
   readonly replies: Replies;
+  readonly slice = new Slice();
   /** Undefined until the CONNECT has named one. */
   askedVersion: Version | undefined;
   /** The client's Maximum Packet Size. */
@@ -171,6 +173,10 @@ export class Connection implements KitSession {
     const framer = this.#framer;
     try {
       while (this.#state === 'open' || this.#state === 'gone') {
+        if (framer.heldBytes > 0 && this.slice.isSpent()) {
+          this.#holdUntil(this.slice.next());
+          return;
+        }
         const fields = framer.next();
         if (fields === undefined) {
           this.#waitForInput();
@@ -202,7 +208,6 @@ export class Connection implements KitSession {
       .catch((error: unknown) => this.end(error))
       .then(() => {
         this.#isHeld = false;
-        this.#stream.resume();
         this.#read();
       });
   }
@@ -212,6 +217,7 @@ export class Connection implements KitSession {
       this.fail(undefined);
       return;
     }
+    if (this.#stream.isPaused()) this.#stream.resume();
     const { heldBytes } = this.#framer;
     if (heldBytes <= SMALL_BYTES) return this.#claim?.release();
     const evict = (): void => this.end(new MqttError(REASON.serverBusy, OVER_BUDGET_TEXT));

@@ -1,4 +1,4 @@
-import { SharedSlices } from '../../../base/shared-slices.js';
+import { runInSlices } from '../../../base/slices.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -57,7 +57,6 @@ const NOT_CONNECTED: Drop = {
 export class Publisher {
   #nearFilters: NearFilters | undefined;
   readonly #parts: Parts;
-  readonly #slices = new SharedSlices();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -214,8 +213,7 @@ export class Publisher {
   /** Sends a new subscription its retained messages, no faster than the client reads them. */
   async sendRetained(subscription: Subscription, link: Link): Promise<void> {
     const topics = this.#parts.retained.topicsMatching(subscription.filter);
-    while (await this.#slices.run(this.#sendRetainedSteps(topics, subscription, link)))
-      await link.whenWritable();
+    while (await runInSlices(this.#sendRetainedSteps(topics, subscription, link))) await link.whenWritable();
     await this.#parts.writer.whenIdle();
   }
 

@@ -1,9 +1,8 @@
 import { isUtf8 } from 'node:buffer';
+import { runInSlices, type Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import type { MessageContent } from '../../../core/ports/observer.js';
 import type { Json } from '../../api/responses/json.js';
-import type { Pausable } from '../json-scan.js';
-import { withPauses } from '../pauses.js';
 import { decodeBody, DECODING_LIMITS } from './decode-body.js';
 
 /** A body in a list is cut to this size. */
@@ -62,7 +61,7 @@ export function decodeAll(
   decoders: readonly BodyDecoder[],
   shownBytesMax: number,
 ): Promise<readonly (DecodedJson | undefined)[]> {
-  function* decodeEach(): Pausable<(DecodedJson | undefined)[]> {
+  function* decodeEach(): Steps<(DecodedJson | undefined)[]> {
     const all = [];
     for (const content of contents) {
       all.push(decodedJson(content, decoders, shownBytesMax));
@@ -70,5 +69,5 @@ export function decodeAll(
     }
     return all;
   }
-  return withPauses(decodeEach());
+  return runInSlices(decodeEach());
 }

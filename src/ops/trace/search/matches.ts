@@ -1,8 +1,8 @@
+import type { Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import type { MessageEventKind } from '../../../core/ports/observer.js';
 import { decodeBody } from '../../messages/decode/decode-body.js';
 import { matcherOf, type Filter } from '../../messages/filter.js';
-import type { Pausable } from '../../messages/json-scan.js';
 import { isSend } from '../shared-ids.js';
 import { NO_EVENT } from '../slot.js';
 import type { OwnContent, TraceEntry } from '../store.js';
@@ -52,7 +52,7 @@ export class Matches {
     this.#matchesRest = hasConditions(rest) ? matcherOf(rest) : undefined;
   }
 
-  *findIn(scan: Scan): Pausable<Findings> {
+  *findIn(scan: Scan): Steps<Findings> {
     const { ids, max } = this.#question;
     const wanted = ids && new Set(ids);
     yield* scan.each((entry) =>
@@ -69,7 +69,7 @@ export class Matches {
     };
   }
 
-  #visit(entry: TraceEntry): Pausable<boolean> | undefined {
+  #visit(entry: TraceEntry): Steps<boolean> | undefined {
     const { event, messageId, at, resource, sequence, contentAt } = entry;
     // The later events of a shared id do not name their publish, and would each count as a message.
     if (this.#families.isShared(messageId) && !isSend(entry) && event !== 'enqueued') return undefined;
@@ -99,7 +99,7 @@ export class Matches {
     { family, event, resource }: Pick<TraceEntry, 'event' | 'resource'> & { readonly family: string },
     content: OwnContent,
     matches: ReturnType<typeof matcherOf> | undefined,
-  ): Pausable<boolean> {
+  ): Steps<boolean> {
     const { body, bodyBytes, attributes, properties } = content;
     const { unsearchedProperties = [] } = this.#tracer.viewOf(resource);
     const searchTexts = Object.keys(properties)
@@ -134,7 +134,7 @@ export class Matches {
   }
 }
 
-function withoutPauses<T>(steps: Pausable<T>): T {
+function withoutPauses<T>(steps: Steps<T>): T {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;

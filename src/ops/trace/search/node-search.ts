@@ -1,6 +1,5 @@
-import { SharedSlices } from '../../../base/shared-slices.js';
+import { runInSlices, type Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import type { Pausable } from '../../messages/json-scan.js';
 import type { Tracer } from '../tracer.js';
 import { Families } from './families.js';
 import { Matches } from './matches.js';
@@ -12,7 +11,6 @@ import { suspectsIn } from './suspects.js';
 export class NodeSearch {
   readonly #tracer: Tracer;
   readonly #decoders: readonly BodyDecoder[];
-  readonly #slices = new SharedSlices();
 
   constructor(tracer: Tracer, decoders: readonly BodyDecoder[]) {
     this.#decoders = decoders;
@@ -23,11 +21,11 @@ export class NodeSearch {
     const { store } = this.#tracer;
     const deadline = performance.now() + timeMaxMs;
     const scan = new Scan(store, question, () => performance.now() >= deadline);
-    const findings = await this.#slices.run(this.#find(question, scan));
+    const findings = await runInSlices(this.#find(question, scan));
     return { ...findings, forgotten: store.forgotten, unreadUntil: scan.unreadUntil };
   }
 
-  *#find(question: SearchQuestion, scan: Scan): Pausable<Findings> {
+  *#find(question: SearchQuestion, scan: Scan): Steps<Findings> {
     if (question.find === 'places') return { places: yield* placesIn(scan) };
     const families = new Families();
     yield* scan.each((entry) => {
@@ -40,7 +38,7 @@ export class NodeSearch {
   }
 }
 
-function* placesIn(scan: Scan): Pausable<readonly Place[]> {
+function* placesIn(scan: Scan): Steps<readonly Place[]> {
   const places = new Map<string, Place>();
   yield* scan.each((entry) => {
     const key = placeKey(entry);

@@ -1,4 +1,4 @@
-import type { Pausable } from '../../messages/json-scan.js';
+import type { Steps } from '../../../base/slices.js';
 import type { Tracer } from '../tracer.js';
 import type { Families } from './families.js';
 import { isAside, isFailure, leavesInQueue } from './outcome.js';
@@ -16,7 +16,7 @@ export function* suspectsIn(
   families: Families,
   max: number,
   tracer: Pick<Tracer, 'viewOf'>,
-): Pausable<Findings> {
+): Steps<Findings> {
   const failed = new Map<string, Suspect>();
   const filtered = new Map<string, Suspect>();
   const waiting = new Map<string, Suspect>();

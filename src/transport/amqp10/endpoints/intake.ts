@@ -8,7 +8,7 @@ const UNCOUNTED_BYTES = 64 * 1024;
 /** What an unsettled delivery counts for besides its bytes, so that very many empty ones reach the limit too. */
 const DELIVERY_OVERHEAD_BYTES = 256;
 
-type Reason = 'dialect' | 'unsettled' | 'budget' | 'backlog';
+type Reason = 'dialect' | 'slice' | 'unsettled' | 'budget' | 'backlog';
 
 export interface IntakeOwner {
   readonly limits: Limits;

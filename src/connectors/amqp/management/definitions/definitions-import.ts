@@ -1,5 +1,5 @@
-import { setImmediate } from 'node:timers/promises';
 import * as v from 'valibot';
+import { Slice } from '../../../../base/slices.js';
 import { withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
@@ -26,8 +26,6 @@ import { TOPIC_PATTERNS } from '../routes/topic-permissions.js';
 import { userOf } from '../routes/users.js';
 import { aboutOf, PATTERNS } from '../routes/vhosts.js';
 
-/** A dry run never waits for the store, so it lets other work run after this many entries. */
-const ENTRIES_PER_TICK = 200;
 const LOGGED_ENTRIES_MAX = 100;
 
 /** An entry of a definitions file, or a part of one, that was not imported. */
@@ -83,9 +81,10 @@ class Import {
 
   /** `outcome` ends the message of an error. */
   async run(outcome: string): Promise<readonly Skipped[]> {
+    const slice = new Slice();
     for (const [section, importOne] of this.#steps()) {
       for (const [index, item] of entriesOf(this.#file, section).entries()) {
-        if (index % ENTRIES_PER_TICK === ENTRIES_PER_TICK - 1) await setImmediate();
+        if (slice.isSpent()) await slice.next();
         try {
           await importOne(item, index);
         } catch (caught) {

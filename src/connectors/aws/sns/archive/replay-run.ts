@@ -1,5 +1,5 @@
+import { Slice } from '../../../../base/slices.js';
 import { StepBudget } from '../../../../base/step-budget.js';
-import { nextTurn } from '../../../../base/turn.js';
 import { within } from '../../../../base/within.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { retryOnConflict } from '../../../../core/registry/conflicts.js';
@@ -9,7 +9,7 @@ import { archiveChannel, replayChannel } from '../../names.js';
 import { AwsError } from '../../wire/error.js';
 import { archivedContent } from './archive.js';
 import { copyOrDeadLetter } from '../publishing/fan-out.js';
-import { FilterValues, FILTER_STEPS_MAX, FILTER_STEPS_PER_TURN } from '../filters/filter-values.js';
+import { FilterValues, FILTER_STEPS_MAX } from '../filters/filter-values.js';
 import { isUnderWay, replaySpan } from './replay-policy.js';
 import type { ReplayStatus } from './replay-policy.js';
 import { replayChanges } from './replay-progress.js';
@@ -162,12 +162,9 @@ export class ReplayRun {
   ): Promise<OutgoingMessage[] | undefined> {
     const { from, until = Infinity } = this.#span(subscription);
     const copies: OutgoingMessage[] = [];
-    let steps = 0;
+    const slice = new Slice();
     for (const { message } of events) {
-      if (steps >= FILTER_STEPS_PER_TURN) {
-        steps = 0;
-        await nextTurn();
-      }
+      if (slice.isSpent()) await slice.next();
       const content = archivedContent(message);
       if (content === undefined || content.timestamp < from || content.timestamp > until) continue;
       const { filter } = subscription;
@@ -182,8 +179,6 @@ export class ReplayRun {
           message: error.message,
         });
         return undefined;
-      } finally {
-        steps += values.stepsSpent;
       }
       const copy = copyOrDeadLetter(this.#services, subscription, content);
       if (copy !== undefined) copies.push(copy);

@@ -12,8 +12,6 @@ const STEPS_BASE = 300_000;
 const STEPS_PER_CHAR = 10;
 /** However large the message is, so that matching holds the event loop for at most about 0.2 seconds. */
 export const FILTER_STEPS_MAX = 3_000_000;
-/** A loop that filters many messages lets other work run after this many steps. */
-export const FILTER_STEPS_PER_TURN = 500_000;
 /** Steps to visit one array element, or one key of an object. */
 const VISIT_STEPS = 3;
 
@@ -32,11 +30,6 @@ export class FilterValues {
   constructor(attributes: readonly MessageAttribute[], budget?: StepBudget) {
     this.#budget = budget;
     this.#attributes = attributes;
-  }
-
-  /** The steps that matching has taken so far. */
-  get stepsSpent(): number {
-    return this.#budget?.spent ?? 0;
   }
 
   /** Whether the message with body `text` matches. Throws InvalidParameter if the step budget runs out. */

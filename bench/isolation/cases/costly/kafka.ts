@@ -1,0 +1,77 @@
+import { gzipSync } from 'node:zlib';
+import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
+import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.js';
+import { KafkaWireClient } from '../../../../test/support/clients/kafka-wire.js';
+import { withPayload } from '../../../../test/support/kafka/batches.js';
+import type { Scene } from '../../case.js';
+import { inParallel, requireKafkaSuccess, times } from '../../clients.js';
+import { costly } from './costly.js';
+
+async function connect({ port, defer }: Scene): Promise<KafkaWireClient> {
+  const client = await KafkaWireClient.connect(port('kafka'));
+  defer(() => client.close());
+  return client;
+}
+
+async function createTopics(
+  scene: Scene,
+  topicNames: string[],
+  numPartitions: number,
+): Promise<KafkaWireClient> {
+  const client = await connect(scene);
+  const topics = topicNames.map((name) => ({ name, numPartitions, replicationFactor: 1 }));
+  requireKafkaSuccess((await client.call('CreateTopics', 5, { topics })).topics);
+  scene.defer(() => client.call('DeleteTopics', 4, { topicNames }));
+  await scene.step('Produce');
+  return client;
+}
+
+async function produce(
+  client: KafkaWireClient,
+  names: string[],
+  partitions: number,
+  records: Buffer,
+): Promise<void> {
+  const topicData = names.map((name) => ({
+    name,
+    partitionData: times(partitions, (index) => ({ index, records })),
+  }));
+  const { responses } = await client.call('Produce', 9, { acks: -1, topicData });
+  requireKafkaSuccess(responses.flatMap(({ partitionResponses }) => partitionResponses));
+}
+
+export const COSTLY_KAFKA = costly('kafka', {
+  async partitions(scene) {
+    const names = times(scene.size(20, 2), (index) => `wide-${index}`);
+    const count = scene.size(1000, 20);
+    const client = await createTopics(scene, names, count);
+    await produce(client, names, count, buildBatch([{ value: Buffer.from('m'), timestamp: Date.now() }]));
+    const topicsOf = <T>(make: (index: number) => T) =>
+      names.map((name) => ({ name, topic: name, partitions: times(count, make) }));
+    await scene.step('Metadata');
+    await inParallel(10, 10, async () => (await connect(scene)).call('Metadata', 9, { topics: null }));
+    await scene.step('ListOffsets');
+    await client.call('ListOffsets', 6, {
+      topics: topicsOf((partitionIndex) => ({ partitionIndex, timestamp: 1 })),
+    });
+    await scene.step('Fetch');
+    await client.call('Fetch', 12, {
+      topics: topicsOf((partition) => ({ partition, partitionMaxBytes: 1000 })),
+    });
+    await scene.step('OffsetCommit');
+    const { topics } = await client.call('OffsetCommit', 8, {
+      groupId: 'wide',
+      topics: topicsOf((partitionIndex) => ({ partitionIndex, committedOffset: 1 })),
+    });
+    requireKafkaSuccess(topics.flatMap(({ partitions }) => partitions));
+    await scene.step('OffsetFetch');
+    await client.call('OffsetFetch', 7, { groupId: 'wide', topics: null });
+  },
+  async compressed(scene) {
+    await createTopics(scene, ['compressed'], 2);
+    const headers = times(10_000, () => ({ name: '', value: null }));
+    const plain = buildBatch(times(scene.size(3000, 10), () => ({ headers, timestamp: Date.now() })));
+    const batch = withPayload(plain, 'gzip', gzipSync(plain.subarray(BATCH_HEADER_BYTES)));
+    await inParallel(3, 3, async () => produce(await connect(scene), ['compressed'], 2, batch));
+  },
+});

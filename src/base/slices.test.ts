@@ -1,0 +1,71 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { runInSlices, Slice, type Steps } from './slices.js';
+import { nextTurn } from './turn.js';
+
+let now = 0;
+beforeEach(async () => {
+  await nextTurn();
+  now = Math.ceil(performance.now());
+  vi.spyOn(performance, 'now').mockImplementation(() => now);
+  return nextTurn;
+});
+
+function* work(count: number, stepMs: number): Steps<string> {
+  for (let i = 0; i < count; i++) {
+    now += stepMs;
+    yield;
+  }
+  return 'done';
+}
+
+describe('slices', () => {
+  it('run short work without a pause', () => {
+    expect(new Slice().run(work(4, 1))).toBe('done');
+  });
+
+  it('keep every turn short, however many jobs there are', async () => {
+    const end = now + 500 * 10;
+    const turns: number[] = [];
+    let last = now;
+    const jobs = Array.from({ length: 500 }, () => runInSlices(work(10, 1)));
+    for (; last < end; await nextTurn()) {
+      turns.push(now - last);
+      last = now;
+    }
+    await Promise.all(jobs);
+    expect(Math.max(...turns)).toBe(15);
+  });
+
+  it('let a light user overtake those that have used much', async () => {
+    const heavy = Array.from({ length: 10 }, () => runInSlices(work(10, 20)));
+    for (let turns = 0; turns < 30; turns++) await nextTurn();
+    const askedAt = now;
+    await new Slice().next();
+    expect(now - askedAt).toBeLessThanOrEqual(20);
+    await Promise.all(heavy);
+  });
+
+  it('keep the order of the steps that queue for one slice', async () => {
+    const slice = new Slice();
+    const order: number[] = [];
+    const step = async (index: number): Promise<void> => {
+      if (slice.mustQueue()) await slice.next();
+      now += 3;
+      order.push(index);
+    };
+    const early = [0, 1, 2, 3, 4, 5].map(step);
+    await nextTurn();
+    await Promise.all([...early, step(6)]);
+    expect(order).toEqual([0, 1, 2, 3, 4, 5, 6]);
+  });
+
+  it('reject with the error of a step that had waited, and go on with the others', async () => {
+    function* failing(): Steps {
+      yield* work(3, 6);
+      throw new Error('failed');
+    }
+    const other = runInSlices(work(9, 6));
+    await expect(runInSlices(failing())).rejects.toThrow('failed');
+    expect(await other).toBe('done');
+  });
+});

@@ -1,0 +1,63 @@
+import { Slice } from '../../base/slices.js';
+
+/** This much is still read while input waits, so that a client's last frames are not lost if it then resets the connection. */
+const READ_AHEAD_BYTES = 64 * 1024;
+
+export interface InputReader {
+  /** Handles frames until `slice.mustQueue()`, and returns how many bytes it has taken. It must not throw. */
+  parse(chunk: Buffer): number;
+  /** Called when `isFull` has changed. */
+  onFullChanged(): void;
+}
+
+/** Passes a connection's input to its parser, and keeps what the connection's slice has no time for. */
+export class SlicedInput {
+  readonly slice = new Slice();
+  /** The socket should be paused. */
+  isFull = false;
+  readonly #reader: InputReader;
+  readonly #held: Buffer[] = [];
+  #heldBytes = 0;
+  #last: (() => void) | undefined;
+
+  constructor(reader: InputReader) {
+    this.#reader = reader;
+  }
+
+  push(chunk: Buffer): void {
+    const taken = this.#held.length === 0 ? this.#reader.parse(chunk) : 0;
+    if (taken === chunk.length) return;
+    this.#count(chunk.length - taken);
+    if (this.#held.push(chunk.subarray(taken)) === 1) void this.#parseHeld();
+  }
+
+  /** Calls `last` once all input has been handled. A client may close its connection right behind its last frames. */
+  end(last: () => void): void {
+    if (this.#held.length > 0) this.#last = last;
+    else if (this.slice.mustQueue()) void this.slice.next().then(() => this.end(last));
+    else last();
+  }
+
+  async #parseHeld(): Promise<void> {
+    const held = this.#held;
+    await this.slice.next();
+    for (let chunk = held[0]; chunk !== undefined; chunk = held[0]) {
+      const taken = this.#reader.parse(chunk);
+      this.#count(-taken);
+      if (taken === chunk.length) held.shift();
+      else {
+        held[0] = chunk.subarray(taken);
+        await this.slice.next();
+      }
+    }
+    if (this.#last !== undefined) this.end(this.#last);
+  }
+
+  #count(bytes: number): void {
+    this.#heldBytes += bytes;
+    const isFull = this.#heldBytes > READ_AHEAD_BYTES;
+    if (isFull === this.isFull) return;
+    this.isFull = isFull;
+    this.#reader.onFullChanged();
+  }
+}
