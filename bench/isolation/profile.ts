@@ -17,13 +17,15 @@ export function formatCallTree(profile: Profiler.Profile, fromMicros: number, to
       counts.set(id, (counts.get(id) ?? 0) + 1);
   }
   const root = profile.nodes[0]?.id ?? 0;
-  const format = (id: number, indent: string): string[] => {
+  const format = (id: number, indent: string, caller?: string): string[] => {
     const node = nodes.get(id);
     const share = (counts.get(id) ?? 0) / (counts.get(root) ?? 1);
     if (node === undefined || share < SHARE_MIN) return [];
     const { functionName, url } = node.callFrame;
-    const isShown = id !== root && !url.startsWith('node:');
-    const calls = (node.children ?? []).flatMap((child) => format(child, isShown ? `${indent} ` : indent));
+    const isShown = id !== root && functionName !== caller && !url.startsWith('node:');
+    const calls = (node.children ?? []).flatMap((child) =>
+      format(child, isShown ? `${indent} ` : indent, functionName),
+    );
     const line = `${indent}${Math.round(share * 100)} % ${functionName} ${url.split('/').slice(-2).join('/')}`;
     return isShown ? [line, ...calls] : calls;
   };

@@ -28,9 +28,10 @@ describe('slices', () => {
     const turns: number[] = [];
     let last = now;
     const jobs = Array.from({ length: 500 }, () => runInSlices(work(10, 1)));
-    for (; last < end; await nextTurn()) {
+    while (last < end) {
       turns.push(now - last);
       last = now;
+      await nextTurn();
     }
     await Promise.all(jobs);
     expect(Math.max(...turns)).toBe(15);

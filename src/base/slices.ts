@@ -7,6 +7,8 @@ import { Timeouts } from './scheduler.js';
 const SLICE_MS = 5;
 /** No step begins once a turn has lasted this long. */
 const TURN_MS = 15;
+/** After a turn that a long step has overrun, heavy users sit out this many. An answer to another client takes several. */
+const REST_TURNS = 8;
 const WAKES_PER_TURN_MAX = 256;
 /** A waiting slice ranks as if it had come later by this many times its recent use, so light users overtake heavy ones. */
 const HANDICAP = 5;
@@ -25,6 +27,7 @@ interface Use {
 const waiting = new Timeouts();
 let scheduledWakes = 0;
 let turn = 0;
+let restsUntilTurn = 0;
 let turnStartedAt: number | undefined;
 /** Whoever began the last step pays for the time until the next check, which covers the promise callbacks of that step. */
 let running: Use | undefined;
@@ -51,14 +54,15 @@ function checkTime(): number {
 }
 
 function endTurn(): void {
-  chargeRunning();
+  if (checkTime() > 2 * TURN_MS) restsUntilTurn = turn + REST_TURNS;
   turn++;
   turnStartedAt = undefined;
   wakeFirst();
 }
 
 function wakeFirst(): void {
-  if (waiting.deadlines.size > 0 && checkTime() < SLICE_MS) waiting.runFirst();
+  if (waiting.deadlines.size === 0 || checkTime() >= SLICE_MS) return;
+  if (turn > restsUntilTurn || waiting.deadlines.next <= checkedAt + HANDICAP * TURN_MS) waiting.runFirst();
 }
 
 /** Each has an immediate of its own, because the work that it resumes runs in the promise callbacks after it. */
@@ -151,6 +155,14 @@ export async function runInSlices<T>(steps: Steps<T>): Promise<T> {
   const slice = new Slice();
   if (slice.isSpent()) await slice.next();
   return slice.run(steps);
+}
+
+/** For a caller that must not be interrupted, and whose input is bounded in another way. */
+export function runAtOnce<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 /** Calls `each` for every item, and lets other work run in between. The iterable must tolerate changes while it is paused. */

@@ -1,9 +1,10 @@
+import { sorted } from '../../base/sort-in-steps.js';
 import type { CoreContext } from '../core-context.js';
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
-import { sorted, type Sliced } from './slices.js';
+import type { Sliced } from './slices.js';
 import type { RewindRequest } from '../log-types.js';
 
 /** The queue, log and sequence ranges of one rewind. */

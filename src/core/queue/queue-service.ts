@@ -336,7 +336,7 @@ export class QueueService {
     if (only !== undefined && member === undefined) return { ready: 0, delayed: 0, inFlight: 0 };
     // Apply overdue deadlines first: a message whose delay has ended counts as ready.
     const now = this.#core.clock.now();
-    this.#sweeper.sweep(now);
+    this.#sweeper.sweep(now, Infinity);
     // Messages that are not durable yet are not purged.
     const below = this.#firstArriving(groupedQueue);
     const gone: Mutable<PurgeResult> = { ready: 0, delayed: 0, inFlight: 0 };

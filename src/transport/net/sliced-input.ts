@@ -18,6 +18,7 @@ export class SlicedInput {
   readonly #reader: InputReader;
   readonly #held: Buffer[] = [];
   #heldBytes = 0;
+  #pause: Promise<void> | undefined;
   #last: (() => void) | undefined;
 
   constructor(reader: InputReader) {
@@ -31,6 +32,11 @@ export class SlicedInput {
     if (this.#held.push(chunk.subarray(taken)) === 1) void this.#parseHeld();
   }
 
+  /** For a parser that is about to stop for a reason of its own. A connection that has ended is not held. */
+  holdDuring(pause: Promise<void>): void {
+    if (this.#last === undefined) this.#pause = pause;
+  }
+
   /** Calls `last` once all input has been handled. A client may close its connection right behind its last frames. */
   end(last: () => void): void {
     if (this.#held.length > 0) this.#last = last;
@@ -40,17 +46,23 @@ export class SlicedInput {
 
   async #parseHeld(): Promise<void> {
     const held = this.#held;
-    await this.slice.next();
+    await this.#wait();
     for (let chunk = held[0]; chunk !== undefined; chunk = held[0]) {
-      const taken = this.#reader.parse(chunk);
+      const taken = this.#pause === undefined ? this.#reader.parse(chunk) : 0;
       this.#count(-taken);
       if (taken === chunk.length) held.shift();
       else {
         held[0] = chunk.subarray(taken);
-        await this.slice.next();
+        await this.#wait();
       }
     }
     if (this.#last !== undefined) this.end(this.#last);
+  }
+
+  async #wait(): Promise<void> {
+    await this.#pause;
+    this.#pause = undefined;
+    await this.slice.next();
   }
 
   #count(bytes: number): void {

@@ -195,6 +195,8 @@ describe('durable positions', () => {
     expect(end.details).toContain('is already subscribed');
     first.cancel();
     const third = client.subscribe({ Channel: 'e.sole' });
+    // The client sends its cancellation late. After a round trip, the first stream can no longer get the event.
+    await store('e.other', 'x');
     await store('e.sole', '2');
     expect(texts(await third.has(1))).toEqual(['2']);
     third.cancel();

@@ -44,10 +44,13 @@ async function untilLength(channel: ConfirmChannel, queue: string, count: number
 
 /** Binds exclusive queues to `amq.topic`. They all go when their connection closes. */
 async function bindQueues(scene: Scene, count: number, keyOf: (index: number) => string): Promise<void> {
-  const channel = await openChannel(scene);
-  await inParallel(count, 1, async (index) => {
+  const connection = await openAmqp(scene);
+  scene.defer(() => connection.close());
+  await inParallel(count, 50, async (index) => {
+    const channel = await connection.createChannel();
     const { queue } = await channel.assertQueue('', { exclusive: true, durable: false });
     await channel.bindQueue(queue, 'amq.topic', keyOf(index));
+    await channel.close();
   });
 }
 
@@ -80,11 +83,13 @@ export const COSTLY_AMQP = costly('amqp', {
     await Promise.all(channels.map((channel) => channel.waitForConfirms()));
   },
   async consumers(scene) {
-    const count = scene.size(100_000, 100);
+    const count = scene.size(100_000, 1000);
     const channel = await declareQueue(scene, 'crowded');
     const connection = await openAmqp(scene);
-    const consuming = await connection.createChannel();
-    await inParallel(count / 10, 1, () => consuming.consume('crowded', () => undefined));
+    await inParallel(count / 1000, 100, async () => {
+      const consuming = await connection.createChannel();
+      await inParallel(scene.size(100, 10), 1, () => consuming.consume('crowded', () => undefined));
+    });
     await scene.step('deliver');
     await fill(channel, 'crowded', count);
     await untilLength(channel, 'crowded', 0);
@@ -93,7 +98,7 @@ export const COSTLY_AMQP = costly('amqp', {
     await untilLength(channel, 'crowded', count);
   },
   async 'dead-letters'(scene) {
-    const count = scene.size(200_000, 100);
+    const count = scene.size(50_000, 100);
     await declareQueue(scene, 'trimmed-dead');
     const channel = await declareQueue(scene, 'trimmed', {
       deadLetterExchange: '',

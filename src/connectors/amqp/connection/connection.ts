@@ -333,7 +333,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     const pause = this.#session?.quota?.pace({ messages: 1, bytes });
     if (pause !== undefined) {
       this.#parser.interrupt();
-      void this.gate.closeDuring(pause);
+      this.#input.holdDuring(this.gate.closeDuring(pause));
     }
     try {
       this.#runningChannels().onPublish(channel, publish, properties, body);

@@ -5,6 +5,8 @@ import {
   type FastifyReply,
   type FastifyRequest,
 } from 'fastify';
+import { Listing } from './views/lists.js';
+import { runInSlices } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../../transport/api/body-budget.js';
 import { FASTIFY_OPTIONS } from '../../../transport/api/fastify.js';
@@ -72,7 +74,8 @@ export function managementApp(api: Api): FastifyInstance {
           api.context.clients
             .clientOf(call.identity.user, call.identity.origin)
             .noteChange(route.method, request.url.replace(/\?.*/, ''));
-        return send(reply, answer);
+        if (!(answer.body instanceof Listing)) return send(reply, answer);
+        return send(reply, { ...answer, body: Buffer.from(await runInSlices(answer.body.toJsonText())) });
       },
     });
   }

@@ -13,6 +13,10 @@ const ENTITY: Readonly<Record<string, string>> = {
   // A parser would turn a raw carriage return into a line feed, and the checksum would no longer match.
   '\r': '&#xD;',
 };
+const ENTITY_BY_BYTE = Array.from({ length: 256 }, (_, byte) => ENTITY[String.fromCharCode(byte)]);
+const ENTITY_BYTES_MAX = 6;
+/** Longer texts are escaped byte by byte, because `replace` takes over 100 ns for each match. */
+const REPLACED_CHARS_MAX = 4096;
 
 /** The length limit of the fast path, which covers ids, numbers, names and URLs. */
 const PLAIN_CHARS_MAX = 256;
@@ -24,7 +28,21 @@ const PLAIN = /^[\w.:/ -]*$/;
  */
 export function escapeXml(text: string): string {
   if (text.length <= PLAIN_CHARS_MAX && PLAIN.test(text)) return text;
-  return text.replace(NOT_XML, '\ufffd').replace(ESCAPED, (character) => ENTITY[character] ?? character);
+  const valid = text.replace(NOT_XML, '\ufffd');
+  if (valid.length > REPLACED_CHARS_MAX && valid.search(ESCAPED) >= 0) return escapeBytes(Buffer.from(valid));
+  return valid.replace(ESCAPED, (character) => ENTITY[character] ?? character);
+}
+
+function escapeBytes(bytes: Buffer): string {
+  const out = Buffer.allocUnsafe(bytes.length * ENTITY_BYTES_MAX);
+  let end = 0;
+  for (let at = 0; at < bytes.length;) {
+    const byte = bytes[at++] as number;
+    const entity = ENTITY_BY_BYTE[byte];
+    if (entity === undefined) out[end++] = byte;
+    else for (let i = 0; i < entity.length; i++) out[end++] = entity.charCodeAt(i);
+  }
+  return out.toString('utf8', 0, end);
 }
 
 export interface XmlAnswer {

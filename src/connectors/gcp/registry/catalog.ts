@@ -185,7 +185,7 @@ export class Catalog {
     if (route === undefined) return { queue };
     const { filter } = info.resource;
     const explainer = filter.trim() === '' ? undefined : filterExplainer(filter);
-    return { queue, route, explain: (message) => explainer?.(messageAttributes(message)) };
+    return { queue, route, explain: (message) => explainer?.(attributesOnce(message)) };
   }
 
   #fanOut(topicId: string, targets: readonly FanOutTarget[]): void {
@@ -209,7 +209,16 @@ export function routeOf(broker: BrokerView, { id, resource }: SubscriptionInfo):
   const place = enableMessageOrdering ? orderedPlace(broker, queue) : () => queue;
   if (filter === '') return place;
   const matches = compileFilter(filter);
-  return (message) => (matches(messageAttributes(message)) ? place(message) : undefined);
+  return (message) => (matches(attributesOnce(message)) ? place(message) : undefined);
+}
+
+const decodedAttributes = new WeakMap<StoredMessage, ReadonlyMap<string, string>>();
+
+/** The filters of all subscriptions read the same message. */
+function attributesOnce(message: StoredMessage): ReadonlyMap<string, string> {
+  let attributes = decodedAttributes.get(message);
+  if (attributes === undefined) decodedAttributes.set(message, (attributes = messageAttributes(message)));
+  return attributes;
 }
 
 function orderedPlace(broker: BrokerView, queue: ChannelName): (message: StoredMessage) => ChannelName {

@@ -6,6 +6,7 @@ import {
   type DescService,
   type Message,
 } from '@bufbuild/protobuf';
+import { Slice } from '../../../base/slices.js';
 import type { ServiceHandlers, UnaryHandler } from '../../../transport/grpc/service-calls.js';
 import { defineService, type AnyMessageCodec } from '../../../transport/grpc/service-definition.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
@@ -107,11 +108,16 @@ export class RestGateway {
     if (call === undefined || call instanceof Promise) return call;
     const { target, value, query } = call;
     const { field, input } = target;
+    const { slice = new Slice() } = exchange;
     let request: unknown;
     try {
       const body = isEncoded(exchange) ? await decodedBody(exchange, this.#options) : exchange.body;
       const message = readRestRequest(input, { field, value, query, bodyField: target.route.body, body });
-      request = target.request === undefined ? message : target.request.decode(toBinary(input, message));
+      if (slice.mustQueue()) await slice.next();
+      const bytes = target.request && toBinary(input, message);
+      if (slice.mustQueue()) await slice.next();
+      request = bytes === undefined ? message : target.request?.decode(bytes);
+      if (slice.mustQueue()) await slice.next();
     } catch (caught) {
       this.#refuseUnread(exchange, peerName, caught);
       return;

@@ -1,4 +1,3 @@
-import type { Steps } from '../../../base/slices.js';
 import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
@@ -8,7 +7,7 @@ import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic
 import { partitionLog } from '../topics/topics.js';
 import { reportRefusedBatch } from '../tracing/refusals.js';
 import { setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
-import { RecordError, validateBatch } from '../wire/batch/validate.js';
+import { RecordError, validateInSlices, type ValidBatch } from '../wire/batch/validate.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type {
   ProduceRequest,
@@ -45,11 +44,9 @@ export const produce: Handler<'Produce'> = {
   versions: [0, 11],
   isPipelined: true,
   async handle(request, anyCall) {
-    const call = { ...anyCall, budget: budgetOf(request) };
-    const started = call.connection.slice.run(startBatches(request, call));
-    if (started instanceof Promise) call.connection.produceGate.holdFor(started);
-    const responses = await Promise.all(started instanceof Promise ? await started : started);
-    if (request.acks !== 0) return { responses };
+    const call = { ...anyCall, budget: budgetOf(request), largeBatches: 0 };
+    const responses = await Promise.all(await startBatches(request, call));
+    if (request.acks !== 0) return { responses, throttleTimeMs: call.connection.throttleTimeMs };
     // Closing the connection is the only way to tell such a producer that something is wrong.
     if (
       responses.some(({ partitionResponses }) =>
@@ -61,24 +58,36 @@ export const produce: Handler<'Produce'> = {
   },
 };
 
-/** Checks the batches and begins to store them, in order. */
-function* startBatches(
+/** Checks the batches and begins to store them, in order. If that takes several turns, the connection's later requests wait. */
+async function startBatches(
   request: ProduceRequest,
   call: ProduceCall,
-): Steps<Promise<{ name: string; partitionResponses: ProduceResponsePartition[] }>[]> {
+): Promise<Promise<{ name: string; partitionResponses: ProduceResponsePartition[] }>[]> {
+  const { slice, produceGate } = call.connection;
   const topics = [];
+  let release: (() => void) | undefined;
   let count = 0;
   for (const { name, partitionData } of request.topicData) {
     const partitions = [];
     for (const data of partitionData) {
-      if (count++ > 0) yield;
-      partitions.push(produceTo(name, data, request, call));
+      if (count++ > 0 && slice.isSpent()) {
+        release ??= produceGate.hold();
+        await slice.next();
+      }
+      const largeBefore = call.largeBatches;
+      const response = produceTo(name, data, request, call);
+      // The caller sees a rejection only after the last batch has begun.
+      const ended = response.catch(() => undefined);
+      partitions.push(response);
+      if (call.largeBatches === largeBefore) continue;
+      release ??= produceGate.hold();
+      await ended;
     }
     const topic = Promise.all(partitions).then((partitionResponses) => ({ name, partitionResponses }));
-    // The caller sees a rejection only after the last step.
     topic.catch(() => undefined);
     topics.push(topic);
   }
+  release?.();
   return topics;
 }
 
@@ -91,12 +100,17 @@ async function produceTo(
   const { client, shared, connection } = call;
   try {
     requireSupported(request, call.version);
-    if (connection.hasFailedBatch)
-      throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
     const topic = requireTopic(client, 'write', name);
     const channel = partitionLog(topic, index);
     const rules = topicRulesOf(topic.configs, shared.config);
-    const batch = { channel, ...checkedBatch(records, rules, call) };
+    let valid = validate(records, rules, call);
+    if (valid instanceof Promise) {
+      call.largeBatches++;
+      valid = await valid;
+    }
+    if (connection.hasFailedBatch)
+      throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
+    const batch = { channel, ...checkedBatch(records, valid, rules, call) };
     connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
     const result = await shared.faults.produce(batch, call, () => store(batch, place, call));
@@ -140,20 +154,27 @@ function requireSupported({ acks }: ProduceRequest, version: number): void {
     throw new KafkaError(ErrorCode.INVALID_REQUIRED_ACKS, 'acks must be 0, 1 or all.');
 }
 
-/** Validates the records and corrects their timestamps in place. They are stored as they came, still compressed. */
-function checkedBatch(
+function validate(
   records: Uint8Array | null,
   rules: TopicRules,
-  { version, client, connection, budget }: ProduceCall,
-): Omit<NewBatch, 'channel'> {
-  const { batchBytesMax, isCompacted: requiresKeys, usesLogAppendTime } = rules;
-  const { header, maxTimestamp } = validateBatch(records, {
-    batchBytesMax,
-    requiresKeys,
+  { connection, budget }: ProduceCall,
+): ValidBatch | Promise<ValidBatch> {
+  return validateInSlices(records, {
+    batchBytesMax: rules.batchBytesMax,
+    requiresKeys: rules.isCompacted,
     budget,
     report: budget,
     ...timestampRangeOf(rules, connection.context.clock),
   });
+}
+
+/** Checks the header of valid records and corrects their timestamps in place. They are stored as they came, still compressed. */
+function checkedBatch(
+  records: Uint8Array | null,
+  { header, maxTimestamp }: ValidBatch,
+  { usesLogAppendTime }: TopicRules,
+  { version, client, connection }: ProduceCall,
+): Omit<NewBatch, 'channel'> {
   if (header.compression === 'zstd' && version < FIRST_VERSION_WITH_ZSTD)
     throw new KafkaError(
       ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,

@@ -9,6 +9,8 @@ const RECORD_ERRORS_MAX = 10_000;
 
 export interface ProduceCall extends Call {
   readonly budget: { bytesLeft: number; recordErrorsLeft: number };
+  /** How many of its batches have needed several turns to be checked. */
+  largeBatches: number;
 }
 
 /** The decompression that a request may cause. Throws MalformedRequest. */

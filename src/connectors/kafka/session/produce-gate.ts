@@ -1,3 +1,4 @@
+import { deferred } from '../../../base/deferred.js';
 import type { Slice } from '../../../base/slices.js';
 
 /**
@@ -30,6 +31,13 @@ export class ProduceGate {
     });
     this.#lastHeld = started;
     return started.then(({ result }) => result);
+  }
+
+  /** Holds later requests until the returned function is called. */
+  hold(): () => void {
+    const released = deferred<undefined>();
+    this.holdFor(released.promise);
+    return () => released.resolve(undefined);
   }
 
   /** Holds later requests until `stored` resolves, and refuses them for good if it rejects. */

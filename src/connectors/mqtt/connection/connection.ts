@@ -34,7 +34,7 @@ export class Connection implements KitSession {
   readonly shared: Shared;
   readonly output: Output;
   readonly replies: Replies;
-  readonly slice = new Slice();
+  readonly #slice = new Slice();
   /** Undefined until the CONNECT has named one. */
   askedVersion: Version | undefined;
   /** The client's Maximum Packet Size. */
@@ -173,8 +173,8 @@ export class Connection implements KitSession {
     const framer = this.#framer;
     try {
       while (this.#state === 'open' || this.#state === 'gone') {
-        if (framer.heldBytes > 0 && this.slice.isSpent()) {
-          this.#holdUntil(this.slice.next());
+        if (framer.heldBytes > 0 && this.#slice.isSpent()) {
+          this.#holdUntil(this.#slice.next());
           return;
         }
         const fields = framer.next();

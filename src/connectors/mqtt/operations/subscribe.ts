@@ -1,3 +1,4 @@
+import { inSlices } from '../../../base/slices.js';
 import type { Peer } from '../connection/peer.js';
 import { isInternalError, mqttErrorOf } from '../errors.js';
 import { NO_IDS } from '../messages/message.js';
@@ -14,11 +15,12 @@ export async function subscribe(
 ): Promise<void> {
   const { session, connection } = peer;
   const { subscriptions, publisher, mapping } = connection.shared;
-  for (const request of requests) requireValid(request);
+  await inSlices(requests, requireValid);
   await connection.replies.whenEmpty();
   const errors = new Map<Subscription, unknown>();
   const withRetained: Subscription[] = [];
-  const wanted = requests.map(({ filter, qos, noLocal, retainAsPublished, retainHandling }) => {
+  const wanted: Subscription[] = [];
+  await inSlices(requests, ({ filter, qos, noLocal, retainAsPublished, retainHandling }) => {
     const subscriptionIds = subscriptionId === undefined ? NO_IDS : [subscriptionId];
     const subscription = { subscriber: session, filter, qos, noLocal, retainAsPublished, subscriptionIds };
     const isNew = session.subscriptions?.has(filter) !== true;
@@ -32,11 +34,15 @@ export async function subscribe(
     } catch (error) {
       errors.set(subscription, error);
     }
-    return subscription;
+    wanted.push(subscription);
   });
   const isGranted = (one: Subscription): boolean => !errors.has(one);
-  for (const [one, error] of await subscriptions.add(session, wanted.filter(isGranted)))
-    errors.set(one, error);
+  const refused = await subscriptions.add(session, wanted.filter(isGranted));
+  await inSlices(refused, ([one, error]) => errors.set(one, error));
+  const reasons: number[] = [];
+  await inSlices(wanted, (one) =>
+    reasons.push(isGranted(one) ? one.qos : mqttErrorOf(errors.get(one), 'suback').reason),
+  );
   const granted = wanted.filter(isGranted);
   const readsEvents = ({ filter, qos }: Subscription): boolean => qos === 0 && mapping?.owns(filter) === true;
   // In a cluster, the other nodes must know a subscription to events before it is confirmed.
@@ -44,9 +50,6 @@ export async function subscribe(
   for (const one of granted) subscriptions.activate(session, one);
   const [firstError] = errors.values();
   for (const error of errors.values()) if (isInternalError(error)) throw error;
-  const reasons = wanted.map((one) =>
-    isGranted(one) ? one.qos : mqttErrorOf(errors.get(one), 'suback').reason,
-  );
   const text = firstError === undefined ? undefined : mqttErrorOf(firstError, 'suback').message;
   peer.answer((reasonString) => encodeSuback(connection.version, packetId, reasons, reasonString), text);
   await Promise.all([
@@ -54,7 +57,7 @@ export async function subscribe(
       session,
       granted.filter((one) => !readsEvents(one)),
     ),
-    ...withRetained.filter(isGranted).map((one) => publisher.sendRetained(one, peer)),
+    publisher.sendRetained(withRetained.filter(isGranted), peer),
   ]);
 }
 

@@ -1,3 +1,4 @@
+import { inSlices } from '../../../base/slices.js';
 import type { Peer } from '../connection/peer.js';
 import { filterProblem } from '../topics/filters.js';
 import { encodeUnsuback } from '../wire/encode.js';
@@ -9,8 +10,10 @@ export async function unsubscribe(
   { connection, session }: Peer,
   { packetId, filters }: Unsubscribe,
 ): Promise<void> {
-  const problem = filters.map(filterProblem).find((one) => one !== undefined);
-  if (problem !== undefined) throw malformed(`The topic filter ${problem}`);
+  await inSlices(filters, (filter) => {
+    const problem = filterProblem(filter);
+    if (problem !== undefined) throw malformed(`The topic filter ${problem}`);
+  });
   await connection.replies.whenEmpty();
   const existed = await connection.shared.subscriptions.remove(session, filters);
   const reasons = existed.map((did) => (did ? REASON.success : REASON.noSubscriptionExisted));

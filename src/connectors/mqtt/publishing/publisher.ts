@@ -1,4 +1,4 @@
-import { runInSlices } from '../../../base/slices.js';
+import { Slice } from '../../../base/slices.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -210,10 +210,14 @@ export class Publisher {
     return [...subscribers, ...this.exchangeQueuesOf(message).map((channel) => ({ channel, via }))];
   }
 
-  /** Sends a new subscription its retained messages, no faster than the client reads them. */
-  async sendRetained(subscription: Subscription, link: Link): Promise<void> {
-    const topics = this.#parts.retained.topicsMatching(subscription.filter);
-    while (await runInSlices(this.#sendRetainedSteps(topics, subscription, link))) await link.whenWritable();
+  /** Sends new subscriptions their retained messages, no faster than the client reads them. */
+  async sendRetained(subscriptions: readonly Subscription[], link: Link): Promise<void> {
+    if (subscriptions.length === 0) return;
+    const slice = new Slice();
+    for (const subscription of subscriptions) {
+      const topics = this.#parts.retained.topicsMatching(subscription.filter);
+      while (await slice.run(this.#sendRetainedSteps(topics, subscription, link))) await link.whenWritable();
+    }
     await this.#parts.writer.whenIdle();
   }
 

@@ -1,3 +1,4 @@
+import { Slice, inSlices } from '../../../base/slices.js';
 import { realTime } from '../../../base/clock.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
@@ -82,14 +83,27 @@ export class Subscriptions {
   /** Resolves when the subscriptions are stored, with the error of each that was refused. They get no messages until `activate`. */
   add(session: Session, wanted: readonly Subscription[]): Promise<ReadonlyMap<Subscription, unknown>> {
     return this.#parts.queues.inTurn(session.channel, async () => {
+      const { maxSubscriptions } = this.#parts.config;
       const errors = new Map<Subscription, unknown>();
       const [before, hadQueue] = [session.subscriptions, session.hasQueue];
       const after = new Map(before);
       let length = [...after.keys()].reduce((sum, filter) => sum + filter.length, 0);
+      const slice = new Slice();
+      // One error serves all filters beyond the limit. A packet can have a million, and each error holds a stack trace.
+      let tooMany: BrokerError | undefined;
       for (const one of wanted) {
+        if (slice.isSpent()) await slice.next();
         const added = after.has(one.filter) ? 0 : one.filter.length;
         try {
-          if (added > 0) this.#requireRoom(after.size + 1, length + added);
+          if (added > 0 && after.size >= maxSubscriptions) {
+            tooMany ??= new BrokerError(
+              'limit',
+              `A session can have ${maxSubscriptions} subscriptions (CONNECTORS_MQTT_MAX_SUBSCRIPTIONS)`,
+            );
+            errors.set(one, tooMany);
+            continue;
+          }
+          if (added > 0) this.#requireRoom(length + added);
           await this.#prepare(session, one);
           after.set(one.filter, one);
           length += added;
@@ -124,8 +138,9 @@ export class Subscriptions {
         if (!session.isEnded) session.subscriptions = before;
         throw error;
       } finally {
-        for (const filter of filters)
+        await inSlices(filters, (filter) => {
           if (session.subscriptions?.has(filter) !== true) this.#deactivate(session, filter);
+        });
       }
       return existed;
     });
@@ -198,13 +213,7 @@ export class Subscriptions {
     });
   }
 
-  #requireRoom(count: number, length: number): void {
-    const { maxSubscriptions } = this.#parts.config;
-    if (count > maxSubscriptions)
-      throw new BrokerError(
-        'limit',
-        `A session can have ${maxSubscriptions} subscriptions (CONNECTORS_MQTT_MAX_SUBSCRIPTIONS)`,
-      );
+  #requireRoom(length: number): void {
     if (length > FILTERS_LENGTH_MAX)
       throw new BrokerError(
         'limit',

@@ -1,3 +1,4 @@
+import { Slice } from '../../../base/slices.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
@@ -46,6 +47,7 @@ export class Writer {
   readonly #broker: Broker;
   readonly #state: StateMap;
   readonly onRefusedCopy: (error: BrokerError) => void;
+  readonly #slice = new Slice();
   #waiting: Write[] = [];
   /** Of the batch that is under way. */
   readonly #refused = new Set<OutgoingMessage>();
@@ -89,7 +91,11 @@ export class Writer {
         () => undefined,
         (caught: unknown) => BrokerError.from(caught),
       );
-      for (const write of writes) write.done(contentsOf(write).length > 0 ? error : undefined, this.#refused);
+      for (const write of writes) {
+        // It may send a message to every QoS 0 subscriber.
+        if (this.#slice.isSpent()) await this.#slice.next();
+        write.done(contentsOf(write).length > 0 ? error : undefined, this.#refused);
+      }
       if (this.#refused.size > 0) this.#refused.clear();
     }
     this.#isRunning = false;

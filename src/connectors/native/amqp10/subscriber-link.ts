@@ -1,3 +1,4 @@
+import { Slice } from '../../../base/slices.js';
 import type { OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
 import { refuseSelector, selectorOf, type Selector } from '../../../transport/amqp10/jms-selector.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
@@ -74,6 +75,9 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
   readonly #selector: Selector | undefined;
   readonly #listeners = new Listeners<StreamCallEvent>();
   readonly #waiting: { readonly pieces: Buffer[]; readonly accepted: (() => void) | undefined }[] = [];
+  readonly #slice = new Slice();
+  /** The messages that wait for the selector to have time. */
+  #untested = 0;
   #sender: Sender<undefined> | undefined;
 
   constructor(peer: Peer, link: OutgoingLink, request: Subscribe, selector: Selector | undefined) {
@@ -108,9 +112,26 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
       'replyChannel' in native
         ? requestMessage(native)
         : fromNative(contentOf(native), (native as EventReceive).eventId);
+    if (this.#selector === undefined || (this.#untested === 0 && !this.#slice.isSpent()))
+      this.#take(message, accepted);
+    else {
+      this.#untested++;
+      this.#slice
+        .next()
+        .then(() => {
+          this.#untested--;
+          if (this.#link.isEnded) return;
+          this.#take(message, accepted);
+          this.#onFlow();
+        })
+        .catch((caught: unknown) => this.#link.detach(refusalOf(this.#peer, caught)));
+    }
+    return this.#flush();
+  }
+
+  #take(message: ReturnType<typeof fromNative>, accepted: (() => void) | undefined): void {
     if (this.#selector?.matches(message, this.#peer.service.clock.now()) === false) accepted?.();
     else this.#waiting.push({ pieces: encode(message), accepted });
-    return this.#flush();
   }
 
   end(): void {
@@ -139,12 +160,12 @@ class SubscriberCall implements ServerStreamCall<Subscribe, EventReceive | Outgo
       sender.send(next.pieces, { context: undefined, isSettled });
       next.accepted?.();
     }
-    return this.#waiting.length === 0;
+    return this.#waiting.length + this.#untested === 0;
   }
 
   #onFlow(): void {
     if (!this.#flush()) return;
     this.#listeners.emit('drain');
-    this.#sender?.finishDrain();
+    if (this.#untested === 0) this.#sender?.finishDrain();
   }
 }

@@ -1,3 +1,4 @@
+import type { Steps } from '../../../base/slices.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { Entity } from '../entities/entity.js';
@@ -34,13 +35,14 @@ export interface FanOutRequest extends Sending {
 }
 
 /** Applies the rules of a topic's subscriptions to one message. It stores nothing. */
-export function fanOut(given: ServiceBusMessage, request: FanOutRequest): FanOut {
+export function* fanOut(given: ServiceBusMessage, request: FanOutRequest): Steps<FanOut> {
   const { topic, subscriptions, ids, explains: explain, now } = request;
   const isCapped = topic.timeToLiveMs > 0 && (given.system.timeToLiveMs ?? Infinity) > topic.timeToLiveMs;
   const message = isCapped ? given.with({ system: { timeToLiveMs: topic.timeToLiveMs } }) : given;
   const view = message.forRules({ enqueuedAt: now, sequenceNumber: request.sequenceNumber });
   const copies = new Copies(message, request);
   for (const subscription of subscriptions) {
+    if (subscription !== subscriptions[0]) yield;
     const { status, deadLetteringOnFilterEvaluationExceptions: keepsFailures } = subscription.settings;
     if (status === 'Disabled' || status === 'SendDisabled') {
       copies.miss(subscription, 'inactive-subscriber', `the subscription's status is ${status}`);

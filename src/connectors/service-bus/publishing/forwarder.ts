@@ -1,3 +1,4 @@
+import { Slice, runAtOnce } from '../../../base/slices.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
@@ -27,6 +28,7 @@ export interface ForwarderParts {
 /** Moves one message on: from a topic's queue to its subscriptions, or from another queue to its forwarding target. */
 export class Forwarder {
   readonly #parts: ForwarderParts;
+  readonly #slice = new Slice();
 
   constructor(parts: ForwarderParts) {
     this.#parts = parts;
@@ -34,6 +36,7 @@ export class Forwarder {
 
   /** `queue` is the entity's own queue or its dead-letter queue. Resolves when the message has left it. */
   async forward(source: Entity, queue: ChannelName, delivery: Delivery): Promise<void> {
+    if (this.#slice.mustQueue()) await this.#slice.next();
     const { context, router } = this.#parts;
     const message = ServiceBusMessage.fromStored(delivery.message, delivery.channel);
     const provenance = context.events.isObserved ? { source: queue, parentId: message.messageId } : undefined;
@@ -42,7 +45,7 @@ export class Forwarder {
     if (source.kind === 'topic') {
       await this.#replace(
         delivery,
-        router.copy(source, message, { ...sending, sequenceNumber: delivery.sequence }),
+        runAtOnce(router.copy(source, message, { ...sending, sequenceNumber: delivery.sequence })),
         {
           event: 'moved',
           reason: "the topic's rules were applied",
@@ -89,10 +92,12 @@ export class Forwarder {
     if (target === undefined)
       throw new ServiceBusError('amqp:not-found', `The forwarding target '${path}' does not exist.`);
     checkSend(target, [message], config);
-    const { sends } = router.route(target, [message], {
-      ...sending,
-      provenance: keptBySender(sending.provenance),
-    });
+    const { sends } = runAtOnce(
+      router.route(target, [message], {
+        ...sending,
+        provenance: keptBySender(sending.provenance),
+      }),
+    );
     await this.#replace(delivery, sends, {
       event: 'moved',
       target: target.channel,

@@ -1,3 +1,6 @@
+import { SESSION_SEPARATOR } from '../../kit/session-groups.js';
+import { TopicOrder } from './topic-order.js';
+import { runAtOnce, type Steps } from '../../../base/slices.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Commit } from '../../../core/commit-types.js';
@@ -6,7 +9,7 @@ import type { SendResult } from '../../../core/queue-types.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { ServiceBusConfig } from '../config.js';
-import { requireEntity, type Entity } from '../entities/entity.js';
+import { findEntity, requireEntity, type Entity } from '../entities/entity.js';
 import { entityNotFound } from '../errors.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { contentOf } from '../tracing/view.js';
@@ -34,11 +37,30 @@ export interface Sent {
   readonly sequence: number;
 }
 
-/** Stores what clients send. Sends that are begun one after the other are stored in that order. Every refusal is reported to the trace. */
+/** How sends become journal entries. */
+interface Entries {
+  readonly split: (sends: readonly OutgoingMessage[]) => readonly (readonly OutgoingMessage[])[];
+  readonly write: (broker: Broker, sends: readonly OutgoingMessage[]) => Promise<readonly SendResult[]>;
+}
+
+interface Job {
+  readonly broker: Broker;
+  readonly clientId: string;
+  /** Entities may have been deleted since the messages were checked. */
+  readonly hasPaused: boolean;
+}
+
+interface Begun {
+  readonly routed: readonly Routed[];
+  readonly writes: readonly Promise<readonly Sent[]>[];
+}
+
+/** Stores what clients send. Sends to one entity are stored in the order in which they began. Every refusal is reported to the trace. */
 export class Publisher {
   readonly #config: ServiceBusConfig;
   readonly #context: ServerContext;
   readonly #router: Router;
+  readonly #order = new TopicOrder();
   readonly #singles = new SingleSends();
   readonly #onSent: (entity: Entity, count: number) => void;
 
@@ -81,10 +103,7 @@ export class Publisher {
         throw error;
       }
     }
-    const [sent = []] = await this.#store(client, [prepared], async (broker, sends) => {
-      const [only, ...more] = inBatches(sends).map((batch) => sendAll(broker, batch));
-      return more.length === 0 && only ? only : (await Promise.all([only ?? [], ...more])).flat();
-    });
+    const [sent = []] = await this.#store(client, [prepared], { split: inBatches, write: sendAll });
     return sent;
   }
 
@@ -111,7 +130,8 @@ export class Publisher {
   /** Like `publish`, but the caller stores the copies. */
   copiesOf({ clientId }: Sender, { entity, messages }: Prepared, note: string): readonly OutgoingMessage[] {
     this.#onSent(entity, messages.length);
-    return this.#router.route(entity, messages, { clientId, note, now: this.#context.clock.now() }).sends;
+    return runAtOnce(this.#router.route(entity, messages, { clientId, note, now: this.#context.clock.now() }))
+      .sends;
   }
 
   /** Stores the messages together with `rest`, or nothing. */
@@ -125,33 +145,62 @@ export class Publisher {
     for (const { lock } of rest.states ?? []) client.require('queue', 'read', lock.queue);
     for (const { channel } of [...(rest.cancellations ?? []), ...(rest.sends ?? [])])
       client.require('queue', 'write', channel);
-    return this.#store(
-      client,
-      prepared,
-      async (broker, sends) =>
+    return this.#store(client, prepared, {
+      split: (sends) => [sends],
+      write: async (broker, sends) =>
         (await broker.commit({ ...rest, sends: [...sends, ...(rest.sends ?? [])] })).sent,
-    );
+    });
+  }
+
+  /** Routes the messages, and begins to write their entries. */
+  *#begin(prepared: readonly Prepared[], { split, write }: Entries, job: Job): Steps<Begun> {
+    const { clock, ownBroker } = this.#context;
+    const sending = { clientId: job.clientId, now: clock.now() };
+    const routed: Routed[] = [];
+    for (const { entity, messages } of prepared) {
+      if (routed.length > 0) yield;
+      routed.push(yield* this.#router.route(entity, messages, sending));
+    }
+    const isGone = ({ key, id }: Entity): boolean => findEntity(ownBroker.registry, key)?.id !== id;
+    const writes: Promise<readonly Sent[]>[] = [];
+    for (const sends of split(
+      routed.length === 1 && routed[0] ? routed[0].sends : routed.flatMap((one) => one.sends),
+    )) {
+      if (writes.length > 0) yield;
+      const deleted = job.hasPaused ? prepared.find(({ entity }) => isGone(entity)) : undefined;
+      if (deleted !== undefined) throw entityNotFound(deleted.entity.path);
+      const gone = job.hasPaused ? routed.flatMap(({ subscriptions }) => subscriptions.filter(isGone)) : [];
+      const writing =
+        gone.length === 0
+          ? write(job.broker, sends)
+          : writeWithout(gone, sends, (kept) => write(job.broker, kept));
+      // The caller sees a rejection only after the last step.
+      writing.catch(() => undefined);
+      writes.push(writing);
+    }
+    return { routed, writes };
   }
 
   async #store(
     client: Sender,
     prepared: readonly Prepared[],
-    write: (broker: Broker, sends: readonly OutgoingMessage[]) => Promise<readonly SendResult[]>,
+    entries: Entries,
   ): Promise<readonly (readonly Sent[])[]> {
-    const { ownBroker, clock, faults } = this.#context;
+    const { ownBroker, faults } = this.#context;
+    const topics = prepared.filter(({ entity }) => entity.kind === 'topic').map(({ entity }) => entity.key);
     this.#singles.flush();
     const store = async (broker: Broker): Promise<readonly (readonly Sent[])[]> => {
-      const sending = { clientId: client.clientId, now: clock.now() };
-      const routed = prepared.map(({ entity, messages }) => this.#router.route(entity, messages, sending));
-      const results = await write(
-        broker,
-        routed.length === 1 && routed[0] ? routed[0].sends : routed.flatMap(({ sends }) => sends),
-      );
+      const job = { broker, clientId: client.clientId, hasPaused: false };
+      const steps = this.#begin(prepared, entries, job);
+      const begun = topics.length === 0 ? runAtOnce(steps) : this.#order.run(topics, steps);
+      job.hasPaused = true;
+      const { routed, writes } = await begun;
+      const results = ([] as Sent[]).concat(...(await Promise.all(writes)));
       for (const { entity, messages } of prepared) this.#onSent(entity, messages.length);
       return sequencesOf(routed, results);
     };
     try {
-      if (prepared.every(({ entity }) => entity.kind !== 'topic')) return await store(client.broker);
+      if (topics.length === 0) return await store(client.broker);
       // A topic's sender has no rights to the subscriptions, so the client's broker cannot store the copies or apply the faults.
       if (faults?.isActive !== true) return await store(ownBroker);
       const subjects = prepared.flatMap(({ entity, messages }) =>
@@ -176,10 +225,23 @@ export async function sendAll(
   });
 }
 
-function sequencesOf(
-  routed: readonly Routed[],
-  results: readonly SendResult[],
-): readonly (readonly Sent[])[] {
+/** Leaves out the copies for subscriptions that have been deleted. The results keep their places. */
+async function writeWithout(
+  gone: readonly Entity[],
+  sends: readonly OutgoingMessage[],
+  write: (kept: readonly OutgoingMessage[]) => Promise<readonly Sent[]>,
+): Promise<readonly Sent[]> {
+  const queues = new Set<string | undefined>(
+    gone.flatMap(({ channel, deadLetters }) => [channel, deadLetters]),
+  );
+  const isKept = ({ channel }: OutgoingMessage): boolean =>
+    !queues.has(channel.split(SESSION_SEPARATOR, 1)[0]);
+  const results = await write(sends.filter(isKept));
+  let next = 0;
+  return sends.map((send) => (isKept(send) ? results[next++] : undefined) ?? { sequence: 0 });
+}
+
+function sequencesOf(routed: readonly Routed[], results: readonly Sent[]): readonly (readonly Sent[])[] {
   let offset = 0;
   return routed.map(({ sends, places }) => {
     const sent = places.map((place) => (place < 0 ? undefined : results[offset + place]) ?? { sequence: 0 });

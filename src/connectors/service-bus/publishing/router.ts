@@ -1,3 +1,4 @@
+import { type Steps, runAtOnce } from '../../../base/slices.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { subscriptionsOf, type Entity } from '../entities/entity.js';
@@ -12,6 +13,8 @@ export interface Routed {
   readonly sends: readonly OutgoingMessage[];
   /** For each message, its index in `sends` if it goes to the entity's own queue, or else -1. */
   readonly places: readonly number[];
+  /** Those that the topic had when routing began. */
+  readonly subscriptions: readonly Entity[];
 }
 
 /** Turns messages for a queue or topic into the core's sends, and reports what a topic does with them. It checks no rights. */
@@ -26,26 +29,30 @@ export class Router {
    * Call it just before the sends are stored. A topic keeps scheduled messages in its own queue. All messages pass through that queue if
    * the core must detect their duplicates or number them for a rule.
    */
-  route(entity: Entity, messages: readonly ServiceBusMessage[], sending: Sending): Routed {
+  *route(entity: Entity, messages: readonly ServiceBusMessage[], sending: Sending): Steps<Routed> {
     const sends: OutgoingMessage[] = [];
     const mayCopy = entity.kind === 'topic' && !entity.settings.requiresDuplicateDetection;
     const subscriptions = mayCopy ? subscriptionsOf(this.#context.ownBroker.registry, entity) : [];
     const copiesAtOnce = mayCopy && !subscriptions.some(({ rules }) => readsSequenceNumber(rules));
-    const places = messages.map((message) => {
-      if (!copiesAtOnce || delayOf(message, sending.now) > 0)
-        return sends.push(outgoingTo(entity, message, sending)) - 1;
+    const places: number[] = [];
+    for (const message of messages) {
+      if (copiesAtOnce && places.length > 0) yield;
+      if (!copiesAtOnce || delayOf(message, sending.now) > 0) {
+        places.push(sends.push(outgoingTo(entity, message, sending)) - 1);
+        continue;
+      }
       const publication = this.#context.events.isObserved
         ? reportPublished(this.#context.events, entity, message, sending)
         : undefined;
-      for (const copy of this.copy(entity, message, { ...sending, publication, subscriptions }))
+      for (const copy of yield* this.copy(entity, message, { ...sending, publication, subscriptions }))
         sends.push(copy);
-      return -1;
-    });
-    return { sends, places };
+      places.push(-1);
+    }
+    return { sends, places, subscriptions };
   }
 
   /** The copies of a message that the topic has accepted. */
-  copy(
+  *copy(
     topic: Entity,
     message: ServiceBusMessage,
     given: Sending & {
@@ -53,14 +60,14 @@ export class Router {
       readonly subscriptions?: readonly Entity[];
       readonly sequenceNumber?: number;
     },
-  ): readonly OutgoingMessage[] {
+  ): Steps<readonly OutgoingMessage[]> {
     const { events, ids, ownBroker } = this.#context;
     const { clientId, now, publication, subscriptions = subscriptionsOf(ownBroker.registry, topic) } = given;
     const explains = events.isObserved;
     const provenance = explains
       ? { source: topic.channel, parentId: message.messageId, publication }
       : undefined;
-    const { copies, misses } = fanOut(message, {
+    const { copies, misses } = yield* fanOut(message, {
       topic,
       subscriptions,
       ids,
@@ -82,6 +89,8 @@ export class Router {
   preview(topic: Entity, message: ServiceBusMessage): FanOut {
     const { ids, clock, ownBroker } = this.#context;
     const subscriptions = subscriptionsOf(ownBroker.registry, topic);
-    return fanOut(message, { topic, subscriptions, ids, explains: true, clientId: '', now: clock.now() });
+    return runAtOnce(
+      fanOut(message, { topic, subscriptions, ids, explains: true, clientId: '', now: clock.now() }),
+    );
   }
 }

@@ -27,6 +27,8 @@ import { isReporting } from '../reports/reporting.js';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
+/** More than a send can add, so that its sender finds the queue within its limits. A lowered limit can take several turns. */
+const TRIMMED_AT_ONCE_MAX = 20_000;
 
 /** Chooses the target of a dead letter and moves it there in one journal entry. */
 export class DeadLetters {
@@ -39,6 +41,8 @@ export class DeadLetters {
   readonly #held: HeldDeadLetterRetries;
   /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
+  /** The queues whose trimming has paused. */
+  readonly #trimming = new WeakSet<Queue>();
 
   constructor(
     core: CoreContext,
@@ -242,15 +246,22 @@ export class DeadLetters {
     return settings?.reasons.includes(reason) === true ? settings.target : undefined;
   }
 
-  /** Drops from the front of the highest priority until the queue is within its length limits. */
-  trim(queue: Queue): void {
+  /** Drops from the front of the highest priority until the queue is within its length limits. Returns false if it has paused. */
+  trim(queue: Queue, mustPause?: () => boolean): boolean {
     const { maxLength, maxLengthBytes } = queue.groupedQueue.settings;
-    for (;;) {
-      const over = exceeds(maxLength, queue.ready) || exceeds(maxLengthBytes, queue.readyBytes);
-      const head = over ? queue.front : -1;
-      if (head < 0) return;
-      void this.moveToDeadLetter(queue, head, 'overflow');
+    const isOver = (share: number): boolean =>
+      exceeds(maxLength, queue.ready * share) || exceeds(maxLengthBytes, queue.readyBytes * share);
+    const mayPause =
+      this.#trimming.delete(queue) ||
+      (queue.ready > TRIMMED_AT_ONCE_MAX && isOver(1 - TRIMMED_AT_ONCE_MAX / queue.ready));
+    while (isOver(1) && queue.front >= 0) {
+      if (mayPause && mustPause?.() === true) {
+        this.#trimming.add(queue);
+        return false;
+      }
+      void this.moveToDeadLetter(queue, queue.front, 'overflow');
     }
+    return true;
   }
 
   /** Targets of a message that a full queue rejects, for the caller to write. Undefined if routing fails. */

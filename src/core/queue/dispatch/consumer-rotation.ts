@@ -50,6 +50,7 @@ export function nextConsumer(
     if (best === undefined || consumer.priority > best.priority) {
       best = consumer;
       bestAt = at;
+      if (best.priority >= groupedQueue.topConsumerPriority) break;
     }
   }
   groupedQueue.turn = bestAt;

@@ -50,7 +50,7 @@ export class Consumers {
 
   consume(place: ConsumePlace, request: ConsumeRequest, selection: Selection | undefined): Consumer {
     const { groupedQueue, only } = place;
-    const taken = groupedQueue.consumers.some((c) => c.request.exclusive === true);
+    const taken = groupedQueue.consumers[0]?.request.exclusive === true;
     if (taken || (request.exclusive === true && groupedQueue.consumers.length > 0)) {
       throw new BrokerError('forbidden', `Queue '${groupedQueue.base.name}' is in exclusive use`);
     }
@@ -69,7 +69,8 @@ export class Consumers {
       cancelled: false,
       batch: [],
     };
-    groupedQueue.consumers.push(consumer);
+    if (groupedQueue.consumers.push(consumer) === 1 || consumer.priority > groupedQueue.topConsumerPriority)
+      groupedQueue.topConsumerPriority = consumer.priority;
     groupedQueue.attended = true;
     if (isLate(request)) groupedQueue.lateConsumers++;
     this.#count++;
@@ -134,30 +135,28 @@ export class Consumers {
   serve(groupedQueue: GroupedQueue): boolean {
     const most = this.#core.limits.deliveriesPerTurnMax;
     const { consumers } = groupedQueue;
+    const fed: ConsumerState[] = [];
     if (consumers.length === 1) {
       const only = consumers[0] as ConsumerState;
-      if (!hungry(only)) return false;
-      this.#feed(groupedQueue, only, Math.min(only.credit, most));
-    } else this.#feedInTurn(groupedQueue, most);
-    let progress = false;
-    // Iterates over a copy, because a delivery callback may cancel consumers.
-    for (const consumer of [...consumers]) {
+      if (hungry(only) && this.#feed(groupedQueue, only, Math.min(only.credit, most))) fed.push(only);
+    } else this.#feedInTurn(groupedQueue, most, fed);
+    for (const consumer of fed) {
       if (consumer.batch.length === 0) continue;
       const slots = consumer.batch;
       consumer.batch = [];
-      progress = true;
       this.#deliver(groupedQueue, consumer, slots);
     }
-    return progress;
+    return fed.length > 0;
   }
 
-  #feedInTurn(groupedQueue: GroupedQueue, most: number): void {
+  /** Adds a consumer to `fed` each time that it gets something. */
+  #feedInTurn(groupedQueue: GroupedQueue, most: number, fed: ConsumerState[]): void {
     let unmatched: Set<ConsumerState> | undefined;
-    for (let handed = 0; handed < most;) {
+    while (fed.length < most) {
       const { turn } = groupedQueue;
       const consumer = nextConsumer(groupedQueue, this.#core.queues.byName, unmatched);
       if (consumer !== undefined && this.#feed(groupedQueue, consumer, 1)) {
-        handed++;
+        fed.push(consumer);
         continue;
       }
       // Nothing was dispatched, so the rotation must not advance.

@@ -1,4 +1,5 @@
 import type { Holder } from '../../../base/memory/holder.js';
+import { PostponedQueues } from './postponed-queues.js';
 import type { ChannelName } from '../../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
@@ -21,6 +22,9 @@ import { Selections } from './selection.js';
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
+/** Dispatch asks for time only after this many messages of one queue, so that ordinary traffic never waits. */
+const UNSLICED_DELIVERIES = 4096;
+
 /** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
 export class Dispatcher {
   readonly #core: CoreContext;
@@ -32,6 +36,10 @@ export class Dispatcher {
   readonly #unreadable: UnreadableBodies;
   readonly #consumers: Consumers;
   readonly #selections: Selections;
+  readonly #postponed = new PostponedQueues((groupedQueue) => {
+    this.#core.queues.touch(groupedQueue);
+    this.serveDirty();
+  });
   #serving = false;
   #servesLater = false;
   /** Serves those who wait for a group of this queue, or in a locked one. */
@@ -137,7 +145,9 @@ export class Dispatcher {
     if (groupedQueue.paused > 0) return;
     const grown = [...groupedQueue.grown];
     groupedQueue.grown.clear();
-    for (const queue of grown) if (!queue.deleted) this.#deadLetters.trim(queue);
+    const mustPause = (): boolean => this.#postponed.postpones(groupedQueue);
+    for (const queue of grown)
+      if (!queue.deleted && !this.#deadLetters.trim(queue, mustPause)) groupedQueue.grown.add(queue);
   }
 
   receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -207,7 +217,8 @@ export class Dispatcher {
 
   #serve(groupedQueue: GroupedQueue): void {
     if (groupedQueue.locks !== undefined) this.serveLocks?.(groupedQueue, groupedQueue.locks);
-    while (groupedQueue.ready > 0) {
+    const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
+    while (groupedQueue.ready > 0 && (groupedQueue.ready > pausesAt || !this.#postpones(groupedQueue))) {
       let progress = false;
       for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
         const waiter = link.value;
@@ -229,6 +240,12 @@ export class Dispatcher {
       if (groupedQueue.consumers.length > 0 && this.#consumers.serve(groupedQueue)) progress = true;
       if (!progress) return;
     }
+  }
+
+  /** Dispatch never pauses if a message that a consumer would take could expire or be dropped meanwhile, or a waiter be overtaken. */
+  #postpones(groupedQueue: GroupedQueue): boolean {
+    const atRisk = this.#core.queues.landed.size + groupedQueue.grown.size + groupedQueue.waiters.size;
+    return atRisk === 0 && this.#postponed.postpones(groupedQueue);
   }
 
   /** Whether a message may be dispatched before it is durable: all consumers opt in, and it is next. */

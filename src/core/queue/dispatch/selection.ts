@@ -1,4 +1,4 @@
-import { nextTurn } from '../../../base/turn.js';
+import { Slice } from '../../../base/slices.js';
 import type { CoreContext } from '../../core-context.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import type { MessageSelector } from '../../queue-types.js';
@@ -8,9 +8,9 @@ import { State } from '../state/message-table.js';
 import type { SlotList } from '../state/slot-list.js';
 import { MessageOut } from './delivery.js';
 
-/** A search yields to the event loop after passing over this many messages, or this many of their bytes, since a selector's cost grows with those. */
-const MISSES_PER_TURN = 128;
-const MISSED_BYTES_PER_TURN = 16 * 1024;
+/** A selector's cost grows with a message's size. The selections of a queue ask for time after testing this much together. */
+const BYTES_PER_STEP = 2048;
+const MESSAGE_BYTES_MIN = 64;
 /** A selection that is more returned messages behind than this searches its queue from the start. */
 const RETURNS_MAX = 1024;
 const READ_RETRY_MS = 1000;
@@ -36,13 +36,18 @@ interface Cursor {
   readonly sequence: number;
 }
 
+/** What the selections of one queue share. */
+interface Shared {
+  readonly returns: Returns;
+  readonly all: WeakMap<MessageSelector, Selection>;
+  readonly slice: Slice;
+  testedBytes: number;
+}
+
 /** The selections of all queues. Each lasts as long as its receiver keeps the selector. */
 export class Selections {
   readonly #parts: Parts;
-  readonly #queues = new WeakMap<
-    GroupedQueue,
-    { readonly returns: Returns; readonly all: WeakMap<MessageSelector, Selection> }
-  >();
+  readonly #queues = new WeakMap<GroupedQueue, Shared>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -52,10 +57,11 @@ export class Selections {
     const known = this.#queues.get(groupedQueue) ?? {
       returns: this.#watch(groupedQueue),
       all: new WeakMap<MessageSelector, Selection>(),
+      slice: new Slice(),
+      testedBytes: 0,
     };
     this.#queues.set(groupedQueue, known);
-    const selection =
-      known.all.get(selector) ?? new Selection(this.#parts, groupedQueue, selector, known.returns);
+    const selection = known.all.get(selector) ?? new Selection(this.#parts, groupedQueue, selector, known);
     known.all.set(selector, selection);
     return selection;
   }
@@ -77,17 +83,18 @@ export class Selection {
   readonly #parts: Parts;
   readonly #groupedQueue: GroupedQueue;
   readonly #selector: MessageSelector;
+  readonly #shared: Shared;
   readonly #returns: Returns;
   #cursors = new WeakMap<SlotList, Cursor>();
   /** The slots of returned messages that it has not tested yet. */
   readonly #returned = new Set<number>();
   #returnsSeen: number;
-  #misses = 0;
-  #missedBytes = 0;
   /** The result for the message that was last read from the disk. */
   #loaded: { readonly position: number; readonly isWanted: boolean } | undefined;
 
-  constructor(parts: Parts, groupedQueue: GroupedQueue, selector: MessageSelector, returns: Returns) {
+  constructor(parts: Parts, groupedQueue: GroupedQueue, selector: MessageSelector, shared: Shared) {
+    const { returns } = shared;
+    this.#shared = shared;
     this.#parts = parts;
     this.#groupedQueue = groupedQueue;
     this.#selector = selector;
@@ -193,20 +200,23 @@ export class Selection {
       this.#pause(this.#load(slot, position, message));
       return undefined;
     }
-    if (this.#wants(message)) return true;
-    this.#missedBytes += payload.length;
-    if (++this.#misses >= MISSES_PER_TURN || this.#missedBytes >= MISSED_BYTES_PER_TURN) {
-      this.#misses = 0;
-      this.#missedBytes = 0;
-      this.#pause(nextTurn());
+    const shared = this.#shared;
+    if (shared.testedBytes >= BYTES_PER_STEP) {
+      if (shared.slice.isSpent()) {
+        this.#pause(shared.slice.next());
+        return undefined;
+      }
+      shared.testedBytes = 0;
     }
-    return false;
+    shared.testedBytes += Math.max(payload.length, MESSAGE_BYTES_MIN);
+    return this.#wants(message);
   }
 
   async #load(slot: number, position: number, message: MessageOut): Promise<void> {
     const { core, bodies } = this.#parts;
     try {
       message.fill(await bodies.read(slot));
+      if (this.#shared.slice.isSpent()) await this.#shared.slice.next();
       this.#loaded = { position, isWanted: this.#wants(message) };
     } catch (error) {
       // A receiver without a selector will set a damaged message aside.

@@ -1,11 +1,11 @@
 import type { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { MessageTable } from '../state/message-table.js';
 
-/** Pops the slots that are due, ordered by deadline and then by sequence. */
-export function takeDue(deadlines: DeadlineHeap, table: MessageTable, now: number): number[] {
+/** Pops the slots that are due, ordered by deadline and then by sequence. It exceeds `most` only to keep equal deadlines together. */
+export function takeDue(deadlines: DeadlineHeap, table: MessageTable, now: number, most: number): number[] {
   const due: number[] = [];
   let together = 0;
-  for (let at = deadlines.next; at <= now;) {
+  for (let at = deadlines.next; at <= now && together < most;) {
     due.push(deadlines.pop(now));
     const next = deadlines.next;
     if (next === at) continue;

@@ -13,6 +13,9 @@ const RETIRE_EVERY_MS = 1000;
 /** How long to postpone a deadline whose message is not durable yet. */
 const NOT_DURABLE_RETRY_MS = 10;
 
+/** The messages that one run of the timer handles. It runs again for the rest. A count keeps runs on a simulated clock repeatable. */
+const MESSAGES_PER_RUN = 4096;
+
 /** Handles the deadlines of delays, leases, TTLs and retention. */
 export class Sweeper {
   readonly #core: CoreContext;
@@ -25,6 +28,11 @@ export class Sweeper {
     this.#returns = parts.returns;
   }
 
+  /** After a jump of the test clock, everything that was due must have happened. */
+  get #messagesPerRun(): number {
+    return this.#core.clock.real === undefined ? MESSAGES_PER_RUN : Infinity;
+  }
+
   /** Drops the messages that are past the retention period, and schedules the next check. */
   retire(groupedQueue: GroupedQueue, now: number): void {
     const store = this.#core.queues;
@@ -34,6 +42,7 @@ export class Sweeper {
       return;
     }
     let oldest = Infinity;
+    let left = this.#messagesPerRun;
     for (const member of [...groupedQueue.members]) {
       for (const list of member.lists) {
         for (let slot = list.head; slot >= 0; slot = list.head) {
@@ -41,6 +50,10 @@ export class Sweeper {
           if (enqueuedAt + retentionMs > now) {
             oldest = Math.min(oldest, enqueuedAt);
             break;
+          }
+          if (left-- === 0) {
+            store.retention.set(groupedQueue.base.id, now + 1);
+            return;
           }
           this.#deadLetters.retire(member, slot);
         }
@@ -52,13 +65,16 @@ export class Sweeper {
   }
 
   /** Ends the delays, leases and TTLs that are due. */
-  sweep(now: number): void {
+  sweep(now: number, most = this.#messagesPerRun): void {
     const store = this.#core.queues;
     const { table, deadlines } = store;
     const expired = new Map<GroupedQueue, number[]>();
     // Loops, because handling a deadline may set another one that is already due.
-    for (let due = takeDue(deadlines, table, now); due.length > 0; due = takeDue(deadlines, table, now))
+    for (let left = most; left > 0 && deadlines.next <= now;) {
+      const due = takeDue(deadlines, table, now, left);
       for (const slot of due) this.#end(slot, now, expired);
+      left -= due.length;
+    }
     for (const [groupedQueue, slots] of expired) {
       if (isReporting(this.#core)) reportLeasesExpired(this.#core, groupedQueue, slots);
       this.#returns.requeue(groupedQueue, slots, { kind: 'nack', to: groupedQueue.settings.expiredLeaseTo });

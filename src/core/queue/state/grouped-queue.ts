@@ -177,6 +177,8 @@ export class GroupedQueue {
   receivers: Receivers | undefined;
   /** Number of consumers that do not accept early dispatch. */
   lateConsumers = 0;
+  /** No consumer has a higher priority, so a search can stop at the first that has this one. */
+  topConsumerPriority = 0;
   /** Consecutive early messages that were acked slowly, and how many more to sync at once as a result. */
   slowAcks = 0;
   syncsAtOnce = 0;

@@ -1,3 +1,4 @@
+import { Slice, type Steps } from '../../../../base/slices.js';
 import type { Timer } from '../../../../base/clock.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
@@ -36,6 +37,7 @@ export class StreamReader implements Consumer {
   readonly active = true;
   readonly #options: StreamReaderOptions;
   readonly #host: Host;
+  readonly #slice = new Slice();
   #subscription: LogSubscription;
   /** The next event to read. */
   #sequence: number;
@@ -99,24 +101,28 @@ export class StreamReader implements Consumer {
     if (this.#reading || this.#cancelled || this.#credit <= 0 || this.#creditBytes <= 0) return;
     this.#reading = true;
     this.#subscription.next(Math.min(this.#credit, READ_EVENTS_MAX)).then(
-      (events) => this.#onEvents(events),
+      (events) => this.#slice.run(this.#deliver(events)),
       (caught: unknown) => this.#onFailure(caught),
     );
   }
 
-  #onEvents(events: readonly LogEvent[]): void {
-    this.#reading = false;
-    if (this.#cancelled) return;
-    const last = events.at(-1);
-    if (last === undefined) {
+  /** One event is one step, because a consumer's filter can make each of them costly. */
+  *#deliver(events: readonly LogEvent[]): Steps {
+    if (events.length === 0) {
+      this.#reading = false;
       // An empty read means that the subscription was closed, because the broker is shutting down.
-      this.#follow();
+      if (!this.#cancelled) this.#follow();
       return;
     }
-    this.#sequence = last.sequence + 1;
-    this.#credit -= events.length;
-    for (const event of events) this.#creditBytes -= event.message.body.length;
-    this.#options.onDeliveries(events.map(deliveryOf));
+    for (const event of events) {
+      yield;
+      if (this.#cancelled) return;
+      this.#sequence = event.sequence + 1;
+      this.#credit--;
+      this.#creditBytes -= event.message.body.length;
+      this.#options.onDeliveries([deliveryOf(event)]);
+    }
+    this.#reading = false;
     this.#read();
   }
 

@@ -1,3 +1,5 @@
+import { sorted as sortedInSteps } from '../../../../base/sort-in-steps.js';
+import type { Steps } from '../../../../base/slices.js';
 import { BoundedRegex, listBudget } from '../../../../base/regex/bounded-regex.js';
 import { StepLimitError } from '../../../../base/step-budget.js';
 import { HttpError, badRequest } from '../http-error.js';
@@ -5,6 +7,7 @@ import type { Json } from './views.js';
 
 const PAGE_SIZE_DEFAULT = 100;
 const PAGE_SIZE_MAX = 500;
+const ITEMS_PER_STEP = 100;
 const COLUMN_PARTS_MAX = 200;
 /** The maximum length of a client's regular expression, which has to be compiled. */
 const EXPRESSION_CHARS_MAX = 200;
@@ -28,28 +31,44 @@ interface Named {
 /** An item, or, as in RabbitMQ, an empty list where it has none of the columns. */
 type Row = Json | readonly never[];
 
+/** A list as the body of a response. It is built and written in steps, because its length is up to the clients. */
+export class Listing {
+  readonly #steps: Steps<unknown>;
+
+  constructor(steps: Steps<unknown>) {
+    this.#steps = steps;
+  }
+
+  /** Throws HttpError for an invalid query. */
+  *toJsonText(): Steps<string> {
+    const body = yield* this.#steps;
+    if (!Array.isArray(body)) return JSON.stringify(body);
+    return `[${(yield* mapped(body, (row) => JSON.stringify(row))).join(',')}]`;
+  }
+}
+
 /**
  * Applies the query's `sort`, `sort_reverse` and `columns` to a list. As in RabbitMQ, most lists
  * have no pagination.
  */
-export function listed(items: readonly Json[], query: URLSearchParams): readonly Row[] {
-  return columnsOf(sort(items, query, ORDER), query);
+export function listed(items: readonly Json[], query: URLSearchParams): Listing {
+  return new Listing(sortedRows(items, query, ORDER));
 }
 
-export function listedBindings(items: readonly Json[], query: URLSearchParams): readonly Row[] {
-  return columnsOf(sort(items, query, ORDER_OF_BINDINGS), query);
+export function listedBindings(items: readonly Json[], query: URLSearchParams): Listing {
+  return new Listing(sortedRows(items, query, ORDER_OF_BINDINGS));
 }
 
-export function listedPermissions(items: readonly Json[], query: URLSearchParams): readonly Row[] {
-  return columnsOf(sort(items, query, ORDER_OF_PERMISSIONS), query);
+export function listedPermissions(items: readonly Json[], query: URLSearchParams): Listing {
+  return new Listing(sortedRows(items, query, ORDER_OF_PERMISSIONS));
 }
 
 /**
  * Like `listed`, with pagination. With `page`, it filters by `name` (and `use_regex`) and returns
  * one page of `page_size` items.
  */
-export function paged(items: readonly Json[], query: URLSearchParams): unknown {
-  return pageOfSorted(sort(items, query, ORDER), (item) => item, query);
+export function paged(items: readonly Json[], query: URLSearchParams): Listing {
+  return new Listing(pageOfUnsorted(items, (item) => item, query));
 }
 
 /**
@@ -60,18 +79,43 @@ export function pagedResources<T extends Named>(
   sorted: readonly T[],
   view: (resource: T) => Json,
   query: URLSearchParams,
-): unknown {
-  if (!['', 'vhost'].includes(query.get('sort') ?? '')) return paged(sorted.map(view), query);
-  return pageOfSorted(query.get('sort_reverse') === 'true' ? [...sorted].reverse() : sorted, view, query);
+): Listing {
+  if (!['', 'vhost'].includes(query.get('sort') ?? ''))
+    return new Listing(pageOfUnsorted(sorted, view, query));
+  return new Listing(
+    pageOfSorted(query.get('sort_reverse') === 'true' ? [...sorted].reverse() : sorted, view, query),
+  );
 }
 
-function pageOfSorted<T extends Named>(
+function* mapped<T, U>(items: readonly T[], map: (item: T) => U): Steps<U[]> {
+  const results: U[] = [];
+  for (const item of items) if (results.push(map(item)) % ITEMS_PER_STEP === 0) yield;
+  return results;
+}
+
+function* sortedRows(
+  items: readonly Json[],
+  query: URLSearchParams,
+  order: readonly string[],
+): Steps<unknown> {
+  return yield* columnsOf(yield* sort(items, query, order), query);
+}
+
+function* pageOfUnsorted<T>(
+  items: readonly T[],
+  view: (item: T) => Json,
+  query: URLSearchParams,
+): Steps<unknown> {
+  return yield* pageOfSorted(yield* sort(yield* mapped(items, view), query, ORDER), (item) => item, query);
+}
+
+function* pageOfSorted<T extends Named>(
   sorted: readonly T[],
   view: (item: T) => Json,
   query: URLSearchParams,
-): unknown {
+): Steps<unknown> {
   const page = pageOf(query);
-  if (page === undefined) return columnsOf(sorted.map(view), query);
+  if (page === undefined) return yield* columnsOf(yield* mapped(sorted, view), query);
   const { number, size } = page;
   const filtered = filter(sorted, query);
   const before = (number - 1) * size;
@@ -83,7 +127,7 @@ function pageOfSorted<T extends Named>(
   return {
     filtered_count: filtered.length,
     item_count: cut.length,
-    items: columnsOf(cut.map(view), query),
+    items: yield* columnsOf(yield* mapped(cut, view), query),
     page: number,
     page_count: Math.ceil(filtered.length / size),
     page_size: size,
@@ -139,12 +183,16 @@ function expressionOf(text: string): BoundedRegex {
   }
 }
 
-function sort(items: readonly Json[], query: URLSearchParams, order: readonly string[]): readonly Json[] {
+function* sort(
+  items: readonly Json[],
+  query: URLSearchParams,
+  order: readonly string[],
+): Steps<readonly Json[]> {
   const by = query.get('sort') ?? '';
   const paths = [...(by === '' ? [] : [by]), ...order].map((column) => column.split('.'));
-  const keyed = items.map((item) => ({ item, keys: paths.map((path) => at(item, path)) }));
-  keyed.sort((a, b) => compareKeys(a.keys, b.keys));
-  const sorted = keyed.map(({ item }) => item);
+  const keyed = yield* mapped(items, (item) => ({ item, keys: paths.map((path) => at(item, path)) }));
+  const ordered = yield* sortedInSteps(keyed, (a, b) => compareKeys(a.keys, b.keys), ITEMS_PER_STEP);
+  const sorted = ordered.map(({ item }) => item);
   return query.get('sort_reverse') === 'true' ? sorted.reverse() : sorted;
 }
 
@@ -160,6 +208,7 @@ function compareKeys(a: readonly unknown[], b: readonly unknown[]): number {
  * Erlang's term order: numbers, then booleans, then texts. The caller passes 0 for a missing value.
  */
 function compare(a: unknown, b: unknown): number {
+  if (a === b) return 0;
   if (typeof a === 'number' && typeof b === 'number') return a - b;
   const kinds = rank(a) - rank(b);
   if (kinds !== 0) return kinds;
@@ -180,7 +229,7 @@ function at(item: unknown, path: readonly string[]): unknown {
   return value;
 }
 
-function columnsOf(items: readonly Json[], query: URLSearchParams): readonly Row[] {
+function* columnsOf(items: readonly Json[], query: URLSearchParams): Steps<readonly Row[]> {
   const columns = query.get('columns') ?? '';
   if (columns === '') return items;
   if (columns.split(/[,.]/).length > COLUMN_PARTS_MAX) {
@@ -189,7 +238,7 @@ function columnsOf(items: readonly Json[], query: URLSearchParams): readonly Row
     );
   }
   const paths = columns.split(',').map((column) => column.split('.'));
-  return items.map((item) => {
+  return yield* mapped(items, (item) => {
     const out: Record<string, unknown> = {};
     for (const path of paths) put(out, path, at(item, path));
     return Object.keys(out).length === 0 ? [] : out;

@@ -1,3 +1,4 @@
+import { runInSlices } from '../../../../base/slices.js';
 import { NO_TAGS } from '../../../../core/message.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { UNNAMED } from '../../../kit/refusals/excerpt.js';
@@ -48,7 +49,7 @@ async function put(call: Call, entries: readonly Input[]): Promise<object> {
   const results = entries.map((entry) => readEntry(call, entry));
   const arrivals = results.filter((result) => 'event' in result);
   const { router } = await lazy.get('events');
-  const routes = router.plan(arrivals);
+  const routes = await runInSlices(router.planInSteps(arrivals));
   if (faults?.isActive === true) {
     const subjects = arrivals.map(({ bus, event }) => ({ resource: busChannel(bus), messageId: event.id }));
     await faults.calls.run({ operation: 'send', subjects }, () => router.store(routes));

@@ -1,3 +1,4 @@
+import { runAtOnce, type Steps } from '../../../../base/slices.js';
 import type { DropReason } from '../../../../core/drop-reasons.js';
 import { StepLimitError, type StepBudget } from '../../../../base/step-budget.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
@@ -85,10 +86,16 @@ export class Router {
 
   /** Decides where events go, and has no effect. Throws `invalid-argument` if that takes too many steps. */
   plan(arrivals: readonly Arrival[]): readonly Route[] {
+    return runAtOnce(this.planInSteps(arrivals));
+  }
+
+  *planInSteps(arrivals: readonly Arrival[]): Steps<readonly Route[]> {
     const chars = arrivals.reduce((sum, { event }) => sum + event.text.length, 0);
     const budget = filterBudget(arrivals.length, chars);
     try {
-      return arrivals.map((arrival) => this.#route(arrival, budget));
+      const routes: Route[] = [];
+      for (const arrival of arrivals) if (routes.push(this.#route(arrival, budget)) < arrivals.length) yield;
+      return routes;
     } catch (error) {
       if (!(error instanceof StepLimitError)) throw error;
       throw new BrokerError(

@@ -1,3 +1,4 @@
+import { Slice } from '../../../../base/slices.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { LeaseToken, SendOutcome } from '../../../../core/queue-types.js';
@@ -10,6 +11,7 @@ import type { Copies } from '../../../kit/portable/writer.js';
 /** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
 const ENTRY_MESSAGES_MAX = 10_000;
 const ENTRY_BYTES_MAX = 32 * 1024 * 1024;
+const TARGETS_PER_STEP = 1_000;
 
 /** What happens in the same journal entry as a hand-over, so that a crash leaves both or neither. */
 export interface HandOverOptions {
@@ -32,7 +34,8 @@ interface Planned {
  *
  * A payload for an SQS queue is stored there at once. Any other, and one with `once`, is stored in its `queue`, which is created if it is
  * missing. `Deliveries` then delivers, retries and dead-letters it. A target that Polymq lacks gets nothing, and the trace says so.
- * Calls are stored in their order, except while a queue is being created. If one rejects, repeat it: nothing is lost.
+ * Calls are stored in their order, except while a queue is being created or with `TARGETS_PER_STEP` or more payloads.
+ * If one rejects, repeat it: nothing is lost.
  */
 export async function handOver(
   services: AwsServices,
@@ -42,7 +45,10 @@ export async function handOver(
   let entry: Planned[] = [];
   let bytes = 0;
   const last: LastBody = {};
+  const slice = new Slice();
+  let count = 0;
   for (const one of handOvers) {
+    if (++count % TARGETS_PER_STEP === 0 && slice.isSpent()) await slice.next();
     const planned = plan(services, one, last);
     if (planned === undefined) continue;
     if (planned.direct === undefined && !hasDeliveryQueue(services.broker, one.queue))

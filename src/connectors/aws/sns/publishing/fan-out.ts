@@ -1,3 +1,4 @@
+import { runAtOnce, Slice, type Steps } from '../../../../base/slices.js';
 import type { Drop } from '../../../../core/drop-reasons.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
@@ -36,6 +37,7 @@ import { topicResource } from '../../access/requirements.js';
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
+const COPIES_PER_STEP = 8;
 
 /** The result of publishing one message. */
 export interface Published {
@@ -74,11 +76,12 @@ export async function deliver(
   if (topic.fifo) return deliverInOrder(call.services, grant, topic, publications);
   // In a cluster, this node may get requests before the controller has created the signing key.
   if (call.services.config.signQueueDeliveries) await call.services.signing.ready();
-  const planned: Planned[] = [];
+  const slice = new Slice();
   const captured: CapturedCopy[] = [];
-  for (const publication of publications) addCopies(call.services, topic, publication, { planned, captured });
+  const building = slice.run(buildCopies(call.services, topic, publications, captured));
+  const copies = building instanceof Promise ? await building : building;
   if (captured.length > 0) await call.services.signing.ready();
-  await store(call.services, grant, written(call.services, planned));
+  await store(call.services, grant, copies, slice);
   for (const copy of captured) captureCopy(call.services, copy);
   return publications.map(({ messageId }) => ({ MessageId: messageId, SequenceNumber: undefined }));
 }
@@ -89,10 +92,8 @@ export function copiesOf(services: AwsServices, topic: Topic, publication: Publi
   const grant = services.grants.toPublish(undefined, 'queue', topicResource(topic.name));
   const { published } = services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
-  const planned: Planned[] = [];
   const captured: CapturedCopy[] = [];
-  addCopies(services, topic, publication, { planned, captured });
-  const copies = written(services, planned);
+  const copies = runAtOnce(buildCopies(services, topic, [publication], captured));
   return {
     sends: copies.map(({ message }) => message),
     ready: captured.length > 0 ? services.signing.ready() : undefined,
@@ -146,13 +147,13 @@ async function deliverInOrder(
     if (seen.has(scoped) || grant.remembers(ledger, scoped)) continue;
     seen.add(scoped);
     publication.sequenceNumber = sequenceNumber(createdAt, next++);
-    addCopies(services, topic, publication, { planned, captured: [] });
+    runAtOnce(addCopies(services, topic, publication, { planned, captured: [] }));
     if (archives) {
       const content = contentOf(publication, textFor(publication, 'sqs'));
       append.push(archivedEvent(services.config, topic.name, content));
     }
   }
-  const copies = written(services, planned);
+  const copies = runAtOnce(written(services, planned));
   const outcomes = await grant.send([...notes, ...copies.map(({ message }) => message)], {
     append,
     together: true,
@@ -174,22 +175,34 @@ const TOGETHER = { together: true } as const;
 const NOT_LIVE = 'the subscription takes no new messages, because of its replay policy';
 const NO_BODY = Buffer.alloc(0);
 
+function* buildCopies(
+  services: AwsServices,
+  topic: Topic,
+  publications: readonly Publication[],
+  captured: CapturedCopy[],
+): Steps<readonly Copy[]> {
+  const planned: Planned[] = [];
+  for (const publication of publications)
+    yield* addCopies(services, topic, publication, { planned, captured });
+  return yield* written(services, planned);
+}
+
 /** Adds a publication's copies for the subscriptions of its topic. */
-function addCopies(
+function* addCopies(
   services: AwsServices,
   topic: Topic,
   publication: Publication,
   { planned: into, captured }: { readonly planned: Planned[]; readonly captured: CapturedCopy[] },
-): void {
+): Steps {
   // Shared by the subscriptions, except in the rare case that a protocol has its own text.
   let content: Content | undefined;
   const served = services.topics.mayHaveDuplicates(topic.name) ? new Set<string>() : undefined;
   const { isObserved } = services.events;
   const { messageId } = publication;
-  let hasSubscriptions = false;
+  let count = 0;
   if (isObserved) reportPublished(services, topic.name, publication);
-  for (const subscription of services.topics.subscriptionsOf(topic.name)) {
-    hasSubscriptions = true;
+  for (const subscription of [...services.topics.subscriptionsOf(topic.name)]) {
+    if (++count % COPIES_PER_STEP === 0) yield;
     if (!subscription.confirmed || !subscription.live) {
       const reason = subscription.confirmed ? NOT_LIVE : 'the subscription is not confirmed';
       reportCopyDrop(services, subscription, messageId, { dropReason: 'inactive-subscriber', reason });
@@ -218,7 +231,7 @@ function addCopies(
     const draft = draftOrDeadLetter(services, subscription, content);
     if (draft !== undefined) into.push({ draft, subscription, content });
   }
-  if (!hasSubscriptions)
+  if (count === 0)
     reportTopicDrop(services, topic.name, messageId, {
       dropReason: 'unrouted',
       reason: 'the topic has no subscriptions',
@@ -233,7 +246,7 @@ export function plannedFor(
 ): readonly { readonly subscription: Subscription; readonly queue?: string | undefined }[] {
   const planned: Planned[] = [];
   const captured: CapturedCopy[] = [];
-  addCopies(services, topic, publication, { planned, captured });
+  runAtOnce(addCopies(services, topic, publication, { planned, captured }));
   return [
     ...planned.map(({ subscription, draft }) => ({
       subscription,
@@ -244,14 +257,16 @@ export function plannedFor(
 }
 
 /** Builds the planned copies. Raw copies of one message share its body, which is hashed only once. */
-function written(services: CopyServices, planned: readonly Planned[]): readonly Copy[] {
+function* written(services: CopyServices, planned: readonly Planned[]): Steps<readonly Copy[]> {
   let hashed: Buffer | undefined;
   let md5 = '';
-  return planned.map(({ draft, subscription, content }) => {
-    if (!isDraft(draft)) return { message: draft, subscription, content };
-    if (draft.body !== hashed) md5 = md5Hex((hashed = draft.body));
-    return { message: queueCopy(services, draft, md5), subscription, content };
-  });
+  const copies: Copy[] = [];
+  for (const { draft, subscription, content } of planned) {
+    if (isDraft(draft) && draft.body !== hashed) md5 = md5Hex((hashed = draft.body));
+    const message = isDraft(draft) ? queueCopy(services, draft, md5) : draft;
+    if (copies.push({ message, subscription, content }) % COPIES_PER_STEP === 0) yield;
+  }
+  return copies;
 }
 
 function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
@@ -369,8 +384,14 @@ function deadLetterDraft(
   return { queue, subscription, content, body: queueBody(services, subscription, content), failure };
 }
 
-async function store(services: AwsServices, grant: PublishGrant, copies: readonly Copy[]): Promise<void> {
+async function store(
+  services: AwsServices,
+  grant: PublishGrant,
+  copies: readonly Copy[],
+  slice: Slice,
+): Promise<void> {
   for (let from = 0; from < copies.length;) {
+    if (copies.length > COPIES_PER_STEP && slice.isSpent()) await slice.next();
     let bytes = 0;
     let to = from;
     while (to < copies.length && to - from < ENTRY_COPIES_MAX) {

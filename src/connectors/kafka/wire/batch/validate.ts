@@ -1,6 +1,7 @@
+import { Slice, runAtOnce, type Steps } from '../../../../base/slices.js';
 import { asBuffer } from '../bytes.js';
 import { ErrorCode, KafkaError } from '../errors.js';
-import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
+import { DECOMPRESSED_BYTES_MAX, decompress, decompressLarge } from './compression/decompress.js';
 import {
   BATCH_HEADER_BYTES,
   hasValidCrc,
@@ -11,6 +12,10 @@ import {
   type BatchHeader,
 } from './header.js';
 import { RecordCursor } from './record-cursor.js';
+
+const BYTES_PER_STEP = 2 * 2 ** 20;
+/** Large batches are checked one at a time, so that only one of them is in memory decompressed. */
+let lastLargeBatch: Promise<unknown> = Promise.resolve();
 
 export interface BatchRules {
   /** The topic's `max.message.bytes`. */
@@ -26,6 +31,8 @@ export interface BatchRules {
   readonly timestampMin?: number;
   readonly timestampMax?: number;
 }
+
+type BudgetedRules = BatchRules & Required<Pick<BatchRules, 'budget'>>;
 
 export interface ValidBatch {
   readonly header: BatchHeader;
@@ -95,20 +102,61 @@ export function validateBatch(batch: Uint8Array | null, rules: BatchRules = {}):
   const bytes = decompress(header.compression, payload, allowed, 'borrow');
   if (isCompressed) budget.bytesLeft += allowed - bytes.length;
   const cursor = new RecordCursor(bytes, header.recordCount);
-  return { header, ...checkRecords(cursor, header, rules), decompressedBytes: bytes.length };
+  return { header, ...runAtOnce(checkRecords(cursor, header, rules)), decompressedBytes: bytes.length };
 }
 
-function checkRecords(
+/** Like `validateBatch`, but a batch that expands to much is checked over several turns of the event loop. */
+export function validateInSlices(
+  batch: Uint8Array | null,
+  rules: BudgetedRules,
+): ValidBatch | Promise<ValidBatch> {
+  const { budget } = rules;
+  const { bytesLeft } = budget;
+  try {
+    return validateBatch(batch, { ...rules, decompressedBytesMax: BYTES_PER_STEP });
+  } catch (error) {
+    const isTooLarge = error instanceof KafkaError && error.code === ErrorCode.MESSAGE_TOO_LARGE;
+    if (!isTooLarge || budget.bytesLeft !== bytesLeft - BYTES_PER_STEP) throw error;
+    budget.bytesLeft = bytesLeft;
+    const valid = lastLargeBatch.then(() => validateLarge(batch as Uint8Array, rules));
+    lastLargeBatch = valid.catch(() => undefined);
+    return valid;
+  }
+}
+
+/** The batch is compressed, and its header has been checked. */
+async function validateLarge(batch: Uint8Array, rules: BudgetedRules): Promise<ValidBatch> {
+  const slice = new Slice();
+  await slice.next();
+  const header = readBatchHeader(batch);
+  const allowed = Math.min(DECOMPRESSED_BYTES_MAX, rules.budget.bytesLeft);
+  rules.budget.bytesLeft -= allowed;
+  const bytes = await decompressLarge(
+    header.compression,
+    asBuffer(batch).subarray(BATCH_HEADER_BYTES),
+    allowed,
+  );
+  rules.budget.bytesLeft += allowed - bytes.length;
+  const times = await slice.run(checkRecords(new RecordCursor(bytes, header.recordCount), header, rules));
+  return { header, ...times, decompressedBytes: bytes.length };
+}
+
+function* checkRecords(
   cursor: RecordCursor,
   { baseTimestamp }: BatchHeader,
   rules: BatchRules,
-): Pick<ValidBatch, 'maxTimestamp' | 'maxTimestampOffsetDelta'> {
+): Steps<Pick<ValidBatch, 'maxTimestamp' | 'maxTimestampOffsetDelta'>> {
   const { requiresKeys = false, timestampMin = -Infinity, timestampMax = Infinity } = rules;
   const { report = { recordErrorsLeft: Infinity } } = rules;
   let maxTimestamp = NO_TIMESTAMP;
   let maxTimestampOffsetDelta = 0;
   let error: RecordError | undefined;
+  let pauseAt = BYTES_PER_STEP;
   while (cursor.next()) {
+    if (cursor.end > pauseAt) {
+      pauseAt = cursor.end + BYTES_PER_STEP;
+      yield;
+    }
     const { index } = cursor;
     const timestamp = baseTimestamp + cursor.timestampDelta;
     if (timestamp > maxTimestamp) {

@@ -1,4 +1,5 @@
-import { gunzipSync } from 'node:zlib';
+import { promisify } from 'node:util';
+import { gunzip, gunzipSync } from 'node:zlib';
 import type { Compression } from '../header.js';
 import { decompressLz4 } from './lz4.js';
 import { tooLarge, undecodable } from './output.js';
@@ -7,14 +8,34 @@ import { decompressZstd } from './zstd.js';
 
 /** The records of one batch after decompression. A caller may set a lower limit. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 2 ** 20;
+const LARGE_CHUNK_BYTES_MIN = 2 ** 20;
 
 function decompressGzip(input: Buffer, bytesMax: number): Buffer {
   try {
     return gunzipSync(input, { maxOutputLength: bytesMax });
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    throw code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge(bytesMax) : undecodable('gzip', message);
+    throw gzipError(error, bytesMax);
   }
+}
+
+function gzipError(error: unknown, bytesMax: number): Error {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge(bytesMax) : undecodable('gzip', message);
+}
+
+/** Like `decompress`, for output that is too large for the shared buffer. Gzip, the slowest, runs on another thread. */
+export async function decompressLarge(
+  compression: Compression,
+  input: Buffer,
+  bytesMax: number,
+): Promise<Buffer> {
+  if (compression !== 'gzip') return decompress(compression, input, bytesMax, 'borrow');
+  // The trailer's size is only a hint. If it is right, the output is one chunk, which is not copied again.
+  const hint = Math.min(input.readUInt32LE(input.length - 4), bytesMax) + 1;
+  const chunkSize = Math.max(hint, LARGE_CHUNK_BYTES_MIN);
+  return promisify(gunzip)(input, { maxOutputLength: bytesMax, chunkSize }).catch((error: unknown) => {
+    throw gzipError(error, bytesMax);
+  });
 }
 
 /** Throws a `KafkaError` for damaged input or too much output. A borrowed result is valid only until the next call. */
