@@ -3,28 +3,31 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers';
 import { Timeouts } from './scheduler.js';
 
-/** What one slice may use of a turn, and what all that have waited may use together. */
+/** What one slice may use of a turn, and what all heavy users that have waited may use together. */
 const SLICE_MS = 5;
 /** No step begins once a turn has lasted this long. */
 const TURN_MS = 15;
-/** After a turn that a long step has overrun, heavy users sit out this many. An answer to another client takes several. */
+/** After a step that took a whole turn, heavy users sit out this many. An answer to another client takes several. */
 const REST_TURNS = 8;
 const WAKES_PER_TURN_MAX = 256;
-/** A waiting slice ranks as if it had come later by this many times its recent use, so light users overtake heavy ones. */
+/** A waiting slice ranks as if it had come later by this many times its debt. */
 const HANDICAP = 5;
-const HANDICAP_MS_MAX = 1000;
-const USE_HALF_LIFE_MS = 1000;
+const LIGHT_DEBT_MS_MAX = 2 * SLICE_MS;
+const DEBT_MS_MAX = 200;
+/** What is left of a debt after a turn in which the slice was enough. */
+const DEBT_DECAY = 0.9;
 /** Reading the time costs as much as a cheap item. */
 const ITEMS_PER_STEP = 16;
 
 interface Use {
   turn: number;
   turnMs: number;
-  recentMs: number;
-  decayedAt: number;
+  /** The time of its recent turns in which it used up its slice. */
+  debtMs: number;
 }
 
-const waiting = new Timeouts();
+const waitingLight = new Timeouts();
+const waitingHeavy = new Timeouts();
 let scheduledWakes = 0;
 let turn = 0;
 let restsUntilTurn = 0;
@@ -37,7 +40,7 @@ function chargeRunning(): void {
   const now = performance.now();
   if (running !== undefined) {
     running.turnMs += now - checkedAt;
-    running.recentMs += now - checkedAt;
+    if (running.turnMs >= TURN_MS && turn > restsUntilTurn) restsUntilTurn = turn + REST_TURNS;
   }
   running = undefined;
   checkedAt = now;
@@ -54,20 +57,25 @@ function checkTime(): number {
 }
 
 function endTurn(): void {
-  if (checkTime() > 2 * TURN_MS) restsUntilTurn = turn + REST_TURNS;
+  chargeRunning();
   turn++;
   turnStartedAt = undefined;
   wakeFirst();
 }
 
+/** Heavy users share the beginning of a turn, and light ones have the rest, so neither can starve the other. */
 function wakeFirst(): void {
-  if (waiting.deadlines.size === 0 || checkTime() >= SLICE_MS) return;
-  if (turn > restsUntilTurn || waiting.deadlines.next <= checkedAt + HANDICAP * TURN_MS) waiting.runFirst();
+  const heavy = waitingHeavy.deadlines;
+  if (heavy.size + waitingLight.deadlines.size === 0) return;
+  const elapsedMs = checkTime();
+  if (heavy.size > 0 && elapsedMs < SLICE_MS && turn > restsUntilTurn) waitingHeavy.runFirst();
+  else if (waitingLight.deadlines.size > 0 && elapsedMs < TURN_MS) waitingLight.runFirst();
 }
 
 /** Each has an immediate of its own, because the work that it resumes runs in the promise callbacks after it. */
 function scheduleWakes(): void {
-  for (; scheduledWakes < Math.min(waiting.deadlines.size, WAKES_PER_TURN_MAX); scheduledWakes++)
+  const waiting = waitingLight.deadlines.size + waitingHeavy.deadlines.size;
+  for (; scheduledWakes < Math.min(waiting, WAKES_PER_TURN_MAX); scheduledWakes++)
     setImmediate(() => {
       scheduledWakes--;
       wakeFirst();
@@ -75,13 +83,15 @@ function scheduleWakes(): void {
     });
 }
 
+function debtOf({ debtMs, turnMs }: Use): number {
+  if (turnMs >= SLICE_MS) return Math.min(debtMs + turnMs, DEBT_MS_MAX);
+  return turnMs > 0 ? debtMs * DEBT_DECAY : debtMs;
+}
+
 function renew(use: Use): void {
+  use.debtMs = debtOf(use);
   use.turn = turn;
   use.turnMs = 0;
-  const halvings = Math.floor((checkedAt - use.decayedAt) / USE_HALF_LIFE_MS);
-  if (halvings === 0) return;
-  use.recentMs /= 2 ** halvings;
-  use.decayedAt += halvings * USE_HALF_LIFE_MS;
 }
 
 /** Work that may be paused at each `yield`. */
@@ -89,7 +99,7 @@ export type Steps<T = void> = Generator<void, T>;
 
 /** One connection's or one job's share of each turn. Before each step: `if (slice.isSpent()) await slice.next()`. */
 export class Slice {
-  readonly #use: Use = { turn: -1, turnMs: 0, recentMs: 0, decayedAt: 0 };
+  readonly #use: Use = { turn: -1, turnMs: 0, debtMs: 0 };
   #waiters: (() => void)[] | undefined;
 
   /** Whether the next step has to wait. If not, the time from now on is charged to this slice. */
@@ -138,7 +148,8 @@ export class Slice {
   #queue(): void {
     checkTime();
     const use = this.#use;
-    waiting.set(checkedAt + Math.min(use.recentMs * HANDICAP, HANDICAP_MS_MAX), () => {
+    const debtMs = debtOf(use);
+    (debtMs > LIGHT_DEBT_MS_MAX ? waitingHeavy : waitingLight).set(checkedAt + debtMs * HANDICAP, () => {
       const waiters = this.#waiters ?? [];
       waiters.shift()?.();
       if (waiters.length > 0) this.#queue();

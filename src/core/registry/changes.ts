@@ -9,6 +9,8 @@ import type { Change } from './types.js';
 
 /** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;
+/** No further batch joins a round that has this many changes, because a round is checked and applied without a pause. */
+const ROUND_CHANGES_MAX = 2000;
 
 /** A batch that waits for its round. */
 interface Waiting {
@@ -98,9 +100,11 @@ export class Changes {
   #round(): void {
     const touched = new Touched(this.#parts.queues.channels);
     let count = 0;
+    let changes = 0;
     for (const batch of this.#waiting) {
-      if (count === ROUND_MAX || !touched.add(batch.changes)) break;
+      if (count === ROUND_MAX || changes >= ROUND_CHANGES_MAX || !touched.add(batch.changes)) break;
       count++;
+      changes += batch.changes.length;
       this.#run(batch);
     }
     this.#waiting.splice(0, count);

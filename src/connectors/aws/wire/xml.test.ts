@@ -57,3 +57,8 @@ describe('XML of the Query protocol', () => {
     expect(receiver).toContain('<Type>Receiver</Type>');
   });
 });
+
+it('escapes a long text as it does a short one', () => {
+  const text = 'a&<>"\r\né😀\u0000\ud800.';
+  expect(escapeXml(text.repeat(1000))).toBe(escapeXml(text).repeat(1000));
+});

@@ -173,7 +173,7 @@ export class Connection implements KitSession {
     const framer = this.#framer;
     try {
       while (this.#state === 'open' || this.#state === 'gone') {
-        if (framer.heldBytes > 0 && this.#slice.isSpent()) {
+        if ((framer.heldBytes > 0 || this.#state === 'gone') && this.#slice.isSpent()) {
           this.#holdUntil(this.#slice.next());
           return;
         }

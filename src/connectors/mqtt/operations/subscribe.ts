@@ -37,13 +37,19 @@ export async function subscribe(
     wanted.push(subscription);
   });
   const isGranted = (one: Subscription): boolean => !errors.has(one);
-  const refused = await subscriptions.add(session, wanted.filter(isGranted));
+  const grantedOf = async (all: readonly Subscription[]): Promise<Subscription[]> => {
+    const found: Subscription[] = [];
+    await inSlices(all, (one) => isGranted(one) && found.push(one));
+    return found;
+  };
+  const refused = await subscriptions.add(session, await grantedOf(wanted));
   await inSlices(refused, ([one, error]) => errors.set(one, error));
   const reasons: number[] = [];
   await inSlices(wanted, (one) =>
     reasons.push(isGranted(one) ? one.qos : mqttErrorOf(errors.get(one), 'suback').reason),
   );
-  const granted = wanted.filter(isGranted);
+  const granted = await grantedOf(wanted);
+ const getsRetained = await grantedOf(withRetained);
   const readsEvents = ({ filter, qos }: Subscription): boolean => qos === 0 && mapping?.owns(filter) === true;
   // In a cluster, the other nodes must know a subscription to events before it is confirmed.
   if (granted.some(readsEvents)) await subscriptions.deliver(session, granted.filter(readsEvents));
@@ -57,7 +63,7 @@ export async function subscribe(
       session,
       granted.filter((one) => !readsEvents(one)),
     ),
-    publisher.sendRetained(withRetained.filter(isGranted), peer),
+    publisher.sendRetained(getsRetained, peer),
   ]);
 }
 
