@@ -10,7 +10,7 @@ const TURN_MS = 15;
 /** After a step that took a whole turn, heavy users sit out this many. An answer to another client takes several. */
 const REST_TURNS = 8;
 const WAKES_PER_TURN_MAX = 256;
-/** A waiting slice ranks as if it had come later by this many times its debt. */
+/** A heavy user ranks as if it had come later by this many times its debt. */
 const HANDICAP = 5;
 const LIGHT_DEBT_MS_MAX = 2 * SLICE_MS;
 const DEBT_MS_MAX = 200;
@@ -149,14 +149,16 @@ export class Slice {
     checkTime();
     const use = this.#use;
     const debtMs = debtOf(use);
-    (debtMs > LIGHT_DEBT_MS_MAX ? waitingHeavy : waitingLight).set(checkedAt + debtMs * HANDICAP, () => {
+    const wake = (): void => {
       const waiters = this.#waiters ?? [];
       waiters.shift()?.();
       if (waiters.length > 0) this.#queue();
       else this.#waiters = undefined;
       renew(use);
       running = use;
-    });
+    };
+    if (debtMs > LIGHT_DEBT_MS_MAX) waitingHeavy.set(checkedAt + debtMs * HANDICAP, wake);
+    else waitingLight.set(checkedAt, wake);
     scheduleWakes();
   }
 }

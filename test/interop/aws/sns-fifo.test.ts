@@ -42,7 +42,9 @@ describe('a FIFO topic', () => {
       });
       numbers.push(SequenceNumber);
     };
-    await Promise.all(['a1', 'b1', 'a2', 'b2', 'a3'].map((body) => publish(body, body[0] ?? '')));
+    // Requests on different connections have no order.
+    for (const bodies of [['a1', 'b1'], ['a2', 'b2'], ['a3']])
+      await Promise.all(bodies.map((body) => publish(body, body[0] ?? '')));
     const order: Record<string, (string | undefined)[]> = { a: [], b: [] };
     for (let i = 0; i < 5; i++) {
       for (const { Body = '', ReceiptHandle } of await queues.receive(url)) {

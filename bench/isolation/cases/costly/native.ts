@@ -20,16 +20,16 @@ export const COSTLY_NATIVE = costly('native', {
     const events = scene.size(1000, 20);
     const listening = await connect(scene);
     // Live events may be dropped for a subscriber that falls behind, so the case does not wait for all of them.
- let left = subscribers;
+    let left = subscribers;
     const received = new Promise<void>((resolve) =>
       times(subscribers, () => listening.listen('wide', () => --left === 0 && resolve())),
     );
     await listening.ping();
-const sending = await connect(scene);
-const stream = sending.openEvents();
+    const sending = await connect(scene);
+    const stream = sending.openEvents();
     times(events, () => stream.write(eventTemplate('wide').event));
     await received;
- await sending.ping();
+    await sending.ping();
   },
   async backlog(scene) {
     const connection = await connect(scene);

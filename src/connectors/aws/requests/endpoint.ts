@@ -43,6 +43,7 @@ import { originOfConnection, originOfSocket } from '../../../transport/net/consu
 import { brokerForCall, withAudit } from '../access/call-broker.js';
 import { awaitQuota } from './quota.js';
 
+const SMALL_BODY_BYTES_MAX = 16 * 1024;
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',
   sns: 'http://sns.amazonaws.com/doc/2010-03-31/',
@@ -158,7 +159,7 @@ export class AwsEndpoint implements CallHost {
   async #serveLazy(exchange: Exchange, { name, api }: Claim): Promise<void> {
     const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
-    if (slice.mustQueue()) await slice.next();
+    if (isLarge(exchange) && slice.mustQueue()) await slice.next();
     const requestId = this.#requestIdOf(exchange);
     const { clients, lazy, log, counters } = this.#services;
     const config = callerConfig(this.#services.config, { exchange });
@@ -197,7 +198,7 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  /** Each stage of a request asks for time, because all requests of a turn are read before the first one runs. */
+  /** A request asks for time again before it runs, because all requests of a turn are read before the first one runs. */
   #sliceOf(exchange: Exchange): Slice {
     return 'slice' in exchange ? exchange.slice : this.#forwardedSlice;
   }
@@ -259,14 +260,14 @@ export class AwsEndpoint implements CallHost {
   async #json(exchange: Exchange, target: string): Promise<void> {
     const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
-    if (slice.mustQueue()) await slice.next();
+    if (isLarge(exchange) && slice.mustQueue()) await slice.next();
     const requestId = this.#requestIdOf(exchange);
     const { service, operation: name } = jsonRequest(target);
     let send: SendRequest | undefined;
     try {
       if (this.#isChecked(exchange)) await this.#authenticate(exchange, 'sqs');
       await this.#lockstep.step();
-      if (slice.mustQueue()) await slice.next();
+      if (isLarge(exchange) && slice.mustQueue()) await slice.next();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
       if (operation === undefined) {
         throw new AwsError(
@@ -304,7 +305,7 @@ export class AwsEndpoint implements CallHost {
   async #query(exchange: Exchange): Promise<void> {
     const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
-    if (slice.mustQueue()) await slice.next();
+    if (isLarge(exchange) && slice.mustQueue()) await slice.next();
     const isVerifiedFirst = !isSmallForm(exchange);
     try {
       if (isVerifiedFirst && this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
@@ -333,7 +334,7 @@ export class AwsEndpoint implements CallHost {
       if (this.#isChecked(exchange) && (isVerifiedFirst || !mayComeUnsigned(request, exchange)))
         await this.#authenticate(exchange, service, isVerifiedFirst);
       await this.#lockstep.step();
-      if (slice.mustQueue()) await slice.next();
+      if (isLarge(exchange) && slice.mustQueue()) await slice.next();
       const operation = findOperation(request, exchange);
       send = this.#observedSend(exchange, service, name, request.parameters);
       const input = readQuery(request.parameters, operation.input);
@@ -518,4 +519,9 @@ export class AwsEndpoint implements CallHost {
     const type = isJson ? PLAIN_JSON_TYPE : XML_TYPE;
     exchange.reply(error.kind.status, ['Content-Type', type, 'x-amzn-RequestId', requestId], text);
   }
+}
+
+/** Verifying and parsing such a body are steps of their own. Small requests pause only once, which keeps their order of arrival. */
+function isLarge({ body }: Exchange): boolean {
+  return body.length > SMALL_BODY_BYTES_MAX;
 }

@@ -49,7 +49,7 @@ export async function subscribe(
     reasons.push(isGranted(one) ? one.qos : mqttErrorOf(errors.get(one), 'suback').reason),
   );
   const granted = await grantedOf(wanted);
- const getsRetained = await grantedOf(withRetained);
+  const getsRetained = await grantedOf(withRetained);
   const readsEvents = ({ filter, qos }: Subscription): boolean => qos === 0 && mapping?.owns(filter) === true;
   // In a cluster, the other nodes must know a subscription to events before it is confirmed.
   if (granted.some(readsEvents)) await subscriptions.deliver(session, granted.filter(readsEvents));
