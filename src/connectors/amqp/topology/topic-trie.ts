@@ -1,5 +1,8 @@
 import type { Binding } from './types.js';
 
+/** Walking can visit a node once for each word of the key, so longer keys use `matchLongKey`. */
+const WALKED_WORDS_MAX = 8;
+
 /** The words of a topic key or pattern. The empty text has none (measured: `*` does not match it, `#` does). */
 export function wordsOf(text: string): readonly string[] {
   return text === '' ? [] : text.split('.');
@@ -64,6 +67,7 @@ export class TopicTrie {
   /** The bindings whose pattern matches `key`. */
   match(key: string): Iterable<Binding> {
     const words = wordsOf(key);
+    if (words.length > WALKED_WORDS_MAX) return matchLongKey(this.#root, words);
     const found = new Set<Binding>();
     // For each `#`, the first word from which all positions have been walked. Each node is visited once per position.
     let triedFrom: Map<Node, number> | undefined;
@@ -95,4 +99,37 @@ export class TopicTrie {
     walk(this.#root, 0);
     return found;
   }
+}
+
+/** Visits each node once, with a bit for each number of words that the path to it can have matched. */
+function matchLongKey(root: Node, words: readonly string[]): readonly Binding[] {
+  const end = 1n << BigInt(words.length);
+  const all = 2n * end - 1n;
+  const masks = new Map([['*', end - 1n]]);
+  const positionsOf = (word: string): bigint => {
+    const mask =
+      masks.get(word) ??
+      BigInt(
+        `0b${words
+          .map((one) => Number(one === word))
+          .reverse()
+          .join('')}`,
+      );
+    masks.set(word, mask);
+    return mask;
+  };
+  const candidates = new Set([...words, '*', '#']);
+  const found: Binding[] = [];
+  const visit = ({ bindings, children }: Node, reached: bigint): void => {
+    if (reached >= end) for (const binding of bindings) found.push(binding);
+    for (const word of children.size < candidates.size ? children.keys() : candidates) {
+      const child = children.get(word);
+      if (child === undefined || !candidates.has(word)) continue;
+      // A `#` reaches every position from the lowest on.
+      const next = word === '#' ? (reached | -reached) & all : (reached & positionsOf(word)) << 1n;
+      if (next !== 0n) visit(child, next);
+    }
+  };
+  visit(root, 1n);
+  return found;
 }

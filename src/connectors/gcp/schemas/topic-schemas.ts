@@ -1,5 +1,5 @@
+import { Slice } from '../../../base/slices.js';
 import type { StepBudget } from '../../../base/step-budget.js';
-import { nextTurn } from '../../../base/turn.js';
 import { BrokerError } from '../../../core/errors.js';
 import { invalidArgument } from '../errors.js';
 import type { PublishStep, ResourceCheck } from '../extensions.js';
@@ -38,6 +38,9 @@ export function checkTopicSchema(schemas: SchemaStore, projects: Projects): Reso
   };
 }
 
+/** A cheaper request does not pause, so concurrent ones keep their order of arrival. */
+const UNSLICED_STEPS = 10_000;
+
 /**
  * Validates every message of a Publish, and adds attributes that name the matching revision. One
  * invalid message refuses the whole request.
@@ -52,20 +55,24 @@ export function validatePublished(schemas: SchemaStore, projects: Projects): Pub
     }
     const id = projects.linkedKey(topicId, settings.schema, 'schemas');
     const info = schemas.require(id);
+    const slice = new Slice();
     // Try the newest revision first, because most publishers use it.
     const candidates: Candidate[] = [];
     for (const revision of revisionRange(info, settings)) {
       // Compiling all revisions after a restart must not hold up other requests.
-      if (candidates.length > 0 && !schemas.isCompiled(info, revision.id)) await nextTurn();
+      if (candidates.length > 0 && !schemas.isCompiled(info, revision.id)) await slice.next();
       candidates.push({
         schema: schemas.compiled(info, revision.id),
         attributes: schemaAttributes({ name: settings.schema, encoding, revision }),
       });
     }
     const budget = validationBudget(messages.reduce((sum, message) => sum + (message?.data.length ?? 0), 0));
-    return messages.map((message) =>
-      message === undefined ? undefined : checked(message, { id, encoding, candidates, budget }),
-    );
+    const valid: (PublishedMessage | undefined)[] = [];
+    for (const message of messages) {
+      if (budget.spent > UNSLICED_STEPS && slice.isSpent()) await slice.next();
+      valid.push(message && checked(message, { id, encoding, candidates, budget }));
+    }
+    return valid;
   };
 }
 

@@ -1,3 +1,4 @@
+import { Slice } from '../../../base/slices.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -102,6 +103,7 @@ class Reader {
   #parts: Part[] = [];
   /** Parts that wait for a member: new ones, and those whose member left. */
   readonly #waiting: Part[] = [];
+  readonly #slice = new Slice();
   #isPumping = false;
   #isClosed = false;
 
@@ -142,6 +144,7 @@ class Reader {
         if (this.#idle.length === 0) return;
         const part = await this.#next();
         if (part === undefined) return;
+        if (this.#slice.isSpent()) await this.#slice.next();
         // The idle members may have left or become busy during the read.
         this.#waiting.push(part);
       }

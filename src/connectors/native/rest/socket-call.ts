@@ -1,4 +1,5 @@
 import type { WebSocket } from 'ws';
+import { Slice } from '../../../base/slices.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { BidiCall, ServerStreamCall } from '../../../transport/grpc/service-calls.js';
 import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.js';
@@ -45,6 +46,9 @@ export class SocketCall
   };
   #socket: WebSocket | undefined;
   #isEnded = false;
+  readonly #slice = new Slice();
+  /** The socket's events that wait for the slice. */
+  #waitingEvents = 0;
   #isPaused = false;
   #wasRefused = false;
   /** Set if the call was refused before the upgrade. */
@@ -69,9 +73,9 @@ export class SocketCall
   open(socket: WebSocket): void {
     this.#socket = socket;
     socket.on('message', (data: Buffer, isBinary: boolean) => {
-      if (!isBinary) this.#take(data);
+      if (!isBinary) this.#inOrder(() => this.#take(data));
     });
-    socket.on('close', () => this.gone());
+    socket.on('close', () => this.#inOrder(() => this.gone()));
     // The close event follows every error.
     socket.on('error', () => undefined);
     if (this.#isPaused) socket.pause();
@@ -131,7 +135,19 @@ export class SocketCall
 
   resume(): void {
     this.#isPaused = false;
-    this.#socket?.resume();
+    if (this.#waitingEvents === 0) this.#socket?.resume();
+  }
+
+  #inOrder(handle: () => void): void {
+    if (!this.#slice.mustQueue()) {
+      handle();
+      return;
+    }
+    if (this.#waitingEvents++ === 0) this.#socket?.pause();
+    void this.#slice.next().then(() => {
+      if (--this.#waitingEvents === 0 && !this.#isPaused) this.#socket?.resume();
+      handle();
+    });
   }
 
   #finish(error: string | undefined, code: number): void {
