@@ -22,7 +22,12 @@ const queueUrl = (name: string): string => `http://127.0.0.1/000000000000/${name
 
 const nativeQueue = {
   protocol: 'native',
-  create({ port, defer }: Scene, name: string): void {
+  async create({ port, defer }: Scene, name: string): Promise<void> {
+    await callHttp(port('native-rest'), 'POST', '/queue/send', {
+      ClientID: 'hoarder',
+      Channel: name,
+      Body: btoa(name),
+    });
     defer(() => callHttp(port('api'), 'DELETE', `/api/v1/queues/${name}?force=true`));
   },
   async openSender({ port, defer }: Scene, name: string): Promise<Send> {

@@ -8,6 +8,8 @@ import { type StateMap, deleteState } from './state-map.js';
 
 /** Of one send. The core takes 10,000 messages and 256 MiB, and counts shared content for every copy. */
 const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
+/** Writes are joined up to this size, with shared content counted once, so that a batch stays a small part of the write backlog. */
+const JOINED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Messages and acknowledgements that are stored in one journal entry, unless they are more than one send takes. */
 export interface Write {
@@ -104,6 +106,7 @@ export class Writer {
   #takeBatch(): readonly Write[] {
     const waiting = this.#waiting;
     let [count, messages, bytes] = [0, 0, 0];
+    let joinedBytes = 0;
     // An alarm refuses a whole batch, so the writes that may pass it go apart from the others.
     const passes = this.#broker.resourceAlarms().length > 0 ? freesSpace(waiting[0] as Write) : undefined;
     for (const write of waiting) {
@@ -111,7 +114,11 @@ export class Writer {
       const contents = contentsOf(write);
       messages += contents.length;
       for (const message of contents) bytes += bytesOf(message);
-      if (count > 0 && (messages > BATCH.messagesMax || bytes > BATCH.bytesMax))
+      joinedBytes += contents[0]?.body.length ?? 0;
+      if (
+        count > 0 &&
+        (messages > BATCH.messagesMax || bytes > BATCH.bytesMax || joinedBytes > JOINED_BYTES_MAX)
+      )
         return waiting.splice(0, count);
       count++;
     }

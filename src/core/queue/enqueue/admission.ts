@@ -3,7 +3,7 @@ import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
-import { BEHIND, isBehind } from '../state/backlog.js';
+import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
@@ -112,8 +112,9 @@ export class Admission implements StoredState {
   /**
    * Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. A move takes the place of
    * stored messages. It passes a resource alarm while there is room, because those messages may be the alarm's cause.
+   * For `isShared`, see `SendOptions`.
    */
-  check(messages: readonly OutgoingMessage[], isMove = false): number {
+  check(messages: readonly OutgoingMessage[], isMove = false, isShared = false): number {
     const { limits } = this.#core;
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     if (messages.length > limits.batchMax) {
@@ -144,6 +145,8 @@ export class Admission implements StoredState {
     }
     if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
       throw new BrokerError('unavailable', resourceAlarm);
+    if (!isMove && !isShared && crowdsOut(this.#core, bytes - sharedBytes))
+      throw new BrokerError('unavailable', BEHIND);
     this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
     return bytes - sharedBytes;
   }

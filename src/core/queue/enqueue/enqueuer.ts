@@ -55,7 +55,7 @@ export class Enqueuer {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
-    const bytes = this.#admission.check(messages, isMove(options));
+    const bytes = this.#admission.check(messages, isMove(options), options.isShared);
     const outcomes = new Array<SendOutcome>(messages.length);
     const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
     this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);

@@ -5,12 +5,27 @@ type Bounded = Pick<CoreContext, 'pipeline' | 'limits'>;
 
 /** The hard backlog limit, as a multiple of the limit for sends, so that sends are always refused first. */
 const RESERVE = 2;
+const SMALL_BATCHES = {
+  bytesMax: 32 * 1024,
+  part: 1 / 2,
+  reserveBytesMin: 4 << 20,
+  reserveBytesMax: 32 << 20,
+};
 
 export const BEHIND = 'the store cannot keep up with writes';
 
 /** Whether the write backlog is too large to accept messages or changes. Deliveries continue. */
 export function isBehind({ pipeline, limits }: Bounded): boolean {
   return pipeline.backlogBytes > limits.backlogBytesMax;
+}
+
+/** Whether a batch would take the part of the backlog that is kept for small ones. So floods are refused before the alarm stops everybody. */
+export function crowdsOut({ pipeline, limits }: Bounded, batchBytes: number): boolean {
+  const reserveBytes = limits.backlogBytesMax * SMALL_BATCHES.part;
+  if (batchBytes <= SMALL_BATCHES.bytesMax || reserveBytes < SMALL_BATCHES.reserveBytesMin) return false;
+  return (
+    pipeline.backlogBytes > limits.backlogBytesMax - Math.min(reserveBytes, SMALL_BATCHES.reserveBytesMax)
+  );
 }
 
 /**
