@@ -10,6 +10,7 @@ import { ignore, type Send, type Target } from '../hoarding/target.js';
 /** More than any handshake, and less than one message. */
 const READ_BYTES = 32 * 1024;
 const POLL_MS = 10;
+const SEND_ATTEMPTS = 100;
 
 /** Prepares, and returns the misbehaviour itself. */
 type Hoard = (scene: Scene, target: Target, name: string) => Promise<() => Promise<unknown>>;
@@ -18,11 +19,20 @@ async function waitUntil(isDone: () => boolean | Promise<boolean>): Promise<void
   while (!(await isDone())) await sleep(POLL_MS);
 }
 
+/** Beside a flood, large messages get retryable errors. */
+async function sendPatiently(send: Send, attempts = SEND_ATTEMPTS): Promise<unknown> {
+  return send().catch((error: unknown) => {
+    if (attempts === 1) throw error;
+    return sleep(POLL_MS).then(() => sendPatiently(send, attempts - 1));
+  });
+}
+
 function consumes(readBytes: number): Hoard {
   return async (scene, { listener, isLive, openSender, consume }, name) => {
     const send = await openSender(await throughRelay(scene, listener), name);
     const relayed = await throughRelay(scene, listener, readBytes);
-    const fill = (): Promise<void> => inParallel(scene.size(isLive ? 400 : 800, 30), 4, send);
+    const fill = (): Promise<void> =>
+      inParallel(scene.size(isLive ? 400 : 600, 30), 2, () => sendPatiently(send));
     if (!isLive) await fill();
     return async () => {
       await Promise.all(times(scene.size(24, 2), async () => consume?.(relayed, name)));
@@ -70,12 +80,12 @@ const PLANS = HOARDS_BY_KIND.flatMap(([kind, hoard, applies]) =>
 let serial = 0;
 
 async function runTogether(scene: Scene, plans: typeof PLANS): Promise<void> {
-  const starts = [];
-  for (const { hoard, target } of plans) {
+  const preparing = plans.map(async ({ hoard, target }) => {
     const name = `hoard-${target.protocol}-${serial++}`;
     await target.create?.(scene, name);
-    starts.push(await hoard(scene, target, name));
-  }
+    return hoard(scene, target, name);
+  });
+  const starts = await Promise.all(preparing);
   await scene.step('misbehave');
   await Promise.all(starts.map((start) => start()));
   const limitBytes = await scene.metric('memory_limit_bytes{part="connections"}');

@@ -7,6 +7,7 @@ import { withinMemory } from '../process/memory-limit.js';
 
 /** The part of a small container's memory that the cache of the newest messages may take. */
 const CACHE_PART = 1 / 16;
+const READ_CACHE_PART = 1 / 64;
 
 export interface JournalParts {
   readonly config: StoreConfig;
@@ -38,6 +39,7 @@ export async function openJournal({ config, hasBanner = false, ...parts }: Journ
           syncIntervalMs,
           minFreeBytes,
           freshBytesMax,
+          readCacheBytesMax: withinMemory(Infinity, READ_CACHE_PART),
           ...parts,
         });
       } catch (error) {

@@ -53,13 +53,13 @@ describe('the memory of connections', () => {
 
   it('closes the largest stalled connections, and no more than needed', async () => {
     const { connect, pass, actions, pool } = open();
-    const clients = [10, 30, 15, 20].map((size) => connect(String(size), size * MIB));
+    const clients = [5, 40, 10, 20].map((size) => connect(String(size), size * MIB));
     const { holder } = connect('fast', 0);
     expect([holder.allowance(100), holder.allowance(MIB)]).toEqual([POOL_LIMITS.smallBytes, 0]);
     await Promise.all([holder.whenAllowed(MIB), pass(POOL_LIMITS.stalledMs)]);
-    expect(actions()).toEqual(['closed 30', 'closed 20']);
+    expect(actions()).toEqual(['closed 40', 'closed 20']);
     expect(clients.map(({ socket }) => socket.isDestroyed)).toEqual([false, true, false, true]);
-    expect(pool.heldBytes).toBe(25 * MIB);
+    expect(pool.heldBytes).toBe(15 * MIB);
   });
 
   it('closes nobody while one client reads a message that is larger than the limit', async () => {

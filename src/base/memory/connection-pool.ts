@@ -3,6 +3,8 @@ import { findHolder, Holder, type Pool } from './holder.js';
 
 /** Parts are parts of the pool's limit. */
 export const POOL_LIMITS = {
+  /** See `detach`. */
+  copyPart: 1 / 8,
   /** Above this part, memory is short: a connection gets more messages only when it has read what it has. */
   shortPart: 1 / 2,
   /** What a connection may then have unsent, and unsettled. */
@@ -14,6 +16,8 @@ export const POOL_LIMITS = {
   smallBytes: 64 * 1024,
   /** Above the limit, connections that made no progress for this long are closed, the largest first. */
   stalledMs: 1_000,
+  /** That goes on until such connections hold no more than this part. */
+  stalledPart: 1 / 4,
   /** Above this part they get less time, and open transactions get none. */
   urgentPart: 5 / 4,
   urgentStalledMs: 250,
@@ -60,6 +64,12 @@ export class ConnectionPool implements Pool {
   holderFor(connection: object | undefined): Holder {
     const holder = findHolder(connection);
     return holder?.isOpen === true ? holder : this.#own;
+  }
+
+  /** A view keeps a whole block of the store's cache alive, but is charged only its length. So it is copied once clients hold on to memory. */
+  detach(bytes: Uint8Array): Uint8Array {
+    if (this.heldBytes < this.limitBytes * POOL_LIMITS.copyPart) return bytes;
+    return bytes.buffer.byteLength > bytes.length + POOL_LIMITS.smallBytes ? Buffer.from(bytes) : bytes;
   }
 
   changed(holder: Holder, byBytes: number): void {
@@ -154,9 +164,9 @@ export class ConnectionPool implements Pool {
     this.#report('paused', holder);
   }
 
-  /** Memory that is moving frees itself, so connections are closed only until the stalled memory alone is no shortage. */
+  /** Memory that is moving frees itself, so only stalled memory counts here. */
   #closeStalled(): void {
-    const { shortPart, urgentPart, stalledMs, urgentStalledMs } = POOL_LIMITS;
+    const { stalledPart, urgentPart, stalledMs, urgentStalledMs } = POOL_LIMITS;
     const isUrgent = this.heldBytes > this.limitBytes * urgentPart;
     const stalled = Array.from(this.holders, (holder) => ({
       holder,
@@ -166,7 +176,7 @@ export class ConnectionPool implements Pool {
     })).sort((a, b) => b.bytes - a.bytes);
     let leftBytes = stalled.reduce((sum, { bytes }) => sum + bytes, 0);
     for (const { holder, bytes } of stalled) {
-      if (leftBytes <= this.limitBytes * shortPart) return;
+      if (leftBytes <= this.limitBytes * stalledPart) return;
       leftBytes -= bytes;
       this.#close(holder);
     }

@@ -37,6 +37,8 @@ export interface DiskJournalOptions {
   readonly minFreeBytes?: number;
   /** How many of the most recently written bytes are kept in memory. */
   readonly freshBytesMax?: number;
+  /** Lowers the size of each of the two caches of blocks that were read. */
+  readonly readCacheBytesMax?: number;
   readonly clock: Clock;
   readonly log: Log;
   readonly files?: FileLayer;
@@ -81,6 +83,7 @@ export async function openDiskJournal(options: DiskJournalOptions): Promise<Jour
       syncIntervalMs: options.syncIntervalMs ?? DEFAULT_SYNC_INTERVAL_MS,
       minFreeBytes: options.minFreeBytes ?? DEFAULT_MIN_FREE_BYTES,
       freshBytesMax: options.freshBytesMax ?? DEFAULT_FRESH_BYTES_MAX,
+      readCacheBytesMax: options.readCacheBytesMax,
       clock,
       log,
     });

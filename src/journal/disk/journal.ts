@@ -49,6 +49,7 @@ export interface DiskJournalParts {
   readonly syncIntervalMs: number;
   readonly minFreeBytes: number;
   readonly freshBytesMax: number;
+  readonly readCacheBytesMax?: number | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -95,6 +96,7 @@ export class DiskJournal implements Journal {
       new VerifiedReads({ segments: this.#segments, files, directory }),
       this.#recent,
       extentBytes,
+      parts.readCacheBytesMax,
     );
     this.#segments.onFreed = (segment) => this.#reader.forget(segment);
     this.#checkpoints = new Checkpoints(files, directory, log);

@@ -36,6 +36,7 @@ export function consoleViews(failedOrderId: string): readonly ConsoleView[] {
     { name: 'captures', hash: '#/captures', ready: 'td' },
     { name: 'live', hash: '#/live', ready: '.empty' },
     { name: 'connections', hash: '#/connections', ready: 'td' },
+    { name: 'memory', hash: '#/memory', ready: 'td' },
     { name: 'cluster', hash: '#/cluster', ready: '.empty' },
   ];
 }

@@ -4,6 +4,7 @@ import { SystemIds } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { createLog, standardOutput } from '../../../ops/logging.js';
 import { warnIfExposed } from '../../../ops/security/exposure.js';
+import { collectNearLimit } from '../../process/memory-guard.js';
 import { enabledConnectors } from '../../serving/connectors.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
 import { SETTINGS } from '../../settings.js';
@@ -76,6 +77,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
     environment: terminal.environment,
   });
   releaseMemoryAfterBursts(clock);
+  collectNearLimit(clock);
   process.on('SIGHUP', () => instance?.reload());
   // No timer of the broker keeps the process alive by itself, and now and then there is nothing else to wait for.
   const alive = setInterval(() => undefined, ALIVE_MS);

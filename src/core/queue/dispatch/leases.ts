@@ -56,7 +56,7 @@ export class Leases {
         store.discardPicked(slot);
         continue;
       }
-      source.payload = content.bodies[i] as Uint8Array;
+      source.payload = this.#core.memory.connections.detach(content.bodies[i] as Uint8Array);
       store.lease(queue, slot, now, leaseEndsAt);
       if (!auto) table.setHolder(slot, content.holder);
       const delivery = new MessageOut(queue, slot, table, source);

@@ -13,8 +13,6 @@ const STREAM_OVERLAP_BYTES = 64 << 10;
 const STREAM_BLOCKS_MAX = 32;
 /** Blocks prefetched for a sequential reader. */
 const AHEAD = 3;
-/** While this many large blocks are being read, further readers that ask for one get small blocks. */
-const STREAM_LOADS_MAX = STREAM_BLOCKS_MAX / (1 + AHEAD);
 /** Block size for scattered reads, as when many queues were filled and are drained concurrently. */
 const CHUNK_BYTES = 64 << 10;
 const CHUNK_OVERLAP_BYTES = 4 << 10;
@@ -30,6 +28,8 @@ export class Reader {
   readonly #extentBytes: number;
   readonly #streams: BlockCache;
   readonly #chunks: BlockCache;
+  /** While this many large blocks are being read, further readers that ask for one get small blocks. */
+  readonly #streamLoadsMax: number;
   /** The last large block used, which a sequential reader probably needs again. */
   #last: Block | undefined;
   /** The last small block that was read, and the length of the run of consecutive blocks up to it. */
@@ -38,19 +38,24 @@ export class Reader {
   /** Positions below this were written by earlier runs. Above it, a missing range may be a failed write that is retried. */
   writtenBefore: Position = 0;
 
-  constructor(source: VerifiedReads, recent: RecentBytes, extentBytes: number) {
+  constructor(source: VerifiedReads, recent: RecentBytes, extentBytes: number, cacheBytesMax = Infinity) {
+    const blocksMax = Math.min(
+      STREAM_BLOCKS_MAX,
+      Math.max(2 * (1 + AHEAD), Math.floor(cacheBytesMax / STREAM_BYTES)),
+    );
+    this.#streamLoadsMax = blocksMax / (1 + AHEAD);
     this.#source = source;
     this.#recent = recent;
     this.#extentBytes = extentBytes;
     this.#streams = new BlockCache(source, {
       blockBytes: Math.min(STREAM_BYTES, extentBytes),
       overlapBytes: STREAM_OVERLAP_BYTES,
-      blocksMax: STREAM_BLOCKS_MAX,
+      blocksMax,
     });
     this.#chunks = new BlockCache(source, {
       blockBytes: Math.min(CHUNK_BYTES, extentBytes),
       overlapBytes: CHUNK_OVERLAP_BYTES,
-      blocksMax: CHUNKS_MAX,
+      blocksMax: (CHUNKS_MAX * blocksMax) / STREAM_BLOCKS_MAX,
     });
   }
 
@@ -77,7 +82,7 @@ export class Reader {
     const stream = this.#streams.numberOf(position);
     this.#stepTo(chunk);
     const walks =
-      (isStreaming && this.#streams.loads < STREAM_LOADS_MAX) ||
+      (isStreaming && this.#streams.loads < this.#streamLoadsMax) ||
       this.#run >= RUN_MIN ||
       this.#streams.has(stream) ||
       (this.#last?.number ?? -2) + 1 === stream;
