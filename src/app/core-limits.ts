@@ -21,13 +21,13 @@ export function coreLimits({ store }: Config): Partial<CoreLimits> {
   };
 }
 
-/** Unless they are set, requests and connections each get this part of the process's memory, up to so many bytes. */
-const AUTOMATIC = { part: 1 / 8, requestBytesMax: 256 << 20, connectionBytesMax: 512 << 20 } as const;
+/** Unless they are set, these limits are so many bytes, but at most this part of the process's memory. */
+const AUTOMATIC = { requests: [256 << 20, 1 / 8], connections: [512 << 20, 1 / 16] } as const;
 
 export function memoryLimits({ store, requests, connections }: Config): MemoryLimits {
   return {
     stored: store.memoryMaxBytes || Infinity,
-    requests: requests.memoryMaxBytes || withinMemory(AUTOMATIC.requestBytesMax, AUTOMATIC.part),
-    connections: connections.memoryMaxBytes || withinMemory(AUTOMATIC.connectionBytesMax, AUTOMATIC.part),
+    requests: requests.memoryMaxBytes || withinMemory(...AUTOMATIC.requests),
+    connections: connections.memoryMaxBytes || withinMemory(...AUTOMATIC.connections),
   };
 }

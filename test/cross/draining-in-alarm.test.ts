@@ -137,6 +137,39 @@ describe.each(['disk', 'memory'] as const)('during a %s alarm', (alarm) => {
     await aws.sqs('DeleteQueue', { QueueUrl });
   });
 
+  it('a route empties its queue into an SNS FIFO topic', async () => {
+    const aws = new Aws(port('aws'));
+    const source = await aws.createQueue('source.fifo', {
+      FifoQueue: 'true',
+      ContentBasedDeduplication: 'true',
+    });
+    await aws.sns(
+      {
+        Action: 'CreateTopic',
+        Name: 'ordered.fifo',
+        'Attributes.entry.1.key': 'FifoTopic',
+        'Attributes.entry.1.value': 'true',
+      },
+      'TopicArn',
+    );
+    await aws.send(source, ['a'], 'group');
+    const { Messages } = await aws.sqs<{ Messages: [{ ReceiptHandle: string }] }>('ReceiveMessage', {
+      QueueUrl: source,
+    });
+    await callHttp(port('api'), 'POST', '/api/v1/resources/route', {
+      name: 'drain',
+      from: 'sqs.source.fifo',
+      to: 'sns.ordered.fifo',
+    });
+    await raise();
+    await aws.sqs('ChangeMessageVisibility', {
+      QueueUrl: source,
+      ReceiptHandle: Messages[0].ReceiptHandle,
+      VisibilityTimeout: 0,
+    });
+    await expect.poll(() => countAcknowledged('source.fifo'), PATIENT).toBe(1);
+  });
+
   it('Pub/Sub acknowledges, seeks and deletes', async () => {
     const call = (method: string, path: string, body?: object) =>
       callHttp(port('gcp'), method, `/v1/projects/p/${path}`, body);

@@ -32,7 +32,7 @@ function consumes(readBytes: number): Hoard {
     const send = await openSender(await throughRelay(scene, listener), name);
     const relayed = await throughRelay(scene, listener, readBytes);
     const fill = (): Promise<void> =>
-      inParallel(scene.size(isLive ? 400 : 600, 30), 2, () => sendPatiently(send));
+      inParallel(scene.size(isLive ? 400 : 600, 30), isLive ? 16 : 2, () => sendPatiently(send));
     if (!isLive) await fill();
     return async () => {
       await Promise.all(times(scene.size(24, 2), async () => consume?.(relayed, name)));

@@ -86,11 +86,18 @@ export class ConnectionPool implements Pool {
     const { limitBytes, heldBytes } = this;
     const { shortPart, bufferPart, unsettledPart, smallBytes } = POOL_LIMITS;
     const roomBytes = limitBytes * shortPart - heldBytes;
-    if (roomBytes >= 0) return Math.floor(Math.max(roomBytes / 4, limitBytes * bufferPart, smallBytes));
     const { loading, unsettled } = holder.charges;
+    const unsentBytes = holder.outputBytes + holder.dispatchedBytes + loading;
+    if (roomBytes >= 0) {
+      const leastBytes = Math.max(limitBytes * bufferPart, smallBytes);
+      // No connection takes more than it leaves for the others.
+      return unsentBytes > Math.max(roomBytes, leastBytes)
+        ? 0
+        : Math.floor(Math.max(roomBytes / 4, leastBytes));
+    }
     const bytes = this.bufferBytes(Infinity);
     const mustWait =
-      holder.outputBytes + holder.dispatchedBytes + loading >= bytes ||
+      unsentBytes >= bytes ||
       unsettled > limitBytes * unsettledPart ||
       (heldBytes > limitBytes && nextBytes > smallBytes);
     return mustWait ? 0 : bytes;
@@ -146,8 +153,13 @@ export class ConnectionPool implements Pool {
 
   #audit(): void {
     const now = this.#clock.now();
-    for (const holder of this.holders) holder.audit(now);
-    if (this.heldBytes > this.limitBytes) this.#closeStalled();
+    const wasFull = this.heldBytes > this.limitBytes;
+    for (const holder of [...this.holders]) {
+      // Those that were served go to the end, so that waiting connections take turns.
+      if (holder.dispatchedBytes > 0 && this.holders.delete(holder)) this.holders.add(holder);
+      holder.audit(now);
+    }
+    if (wasFull || this.heldBytes > this.limitBytes) this.#closeStalled();
     for (const holder of this.holders) {
       holder.resumeAllowed();
       if (holder.isWaiting) this.#reportPause(holder);

@@ -17,6 +17,6 @@ export const connectionSettings = v.object({
     0,
     'Bytes of memory that all connections together may hold in unsent output, unsettled messages and open transactions. ' +
       'Above half of it, a client gets more only when it has read what it has. Above all of it, the largest stalled connections are closed. ' +
-      "0 means an eighth of the machine's or container's memory, at most 512 MiB.",
+      "0 means a sixteenth of the machine's or container's memory, at most 512 MiB.",
   ),
 });
