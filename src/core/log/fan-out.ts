@@ -54,11 +54,11 @@ export class FanOut {
       }
       const base = this.#queues.channels.find(target.queue);
       if (base === undefined) this.#core.events.countDrops('target-missing', run.end - run.first);
-      const shortage =
+      const memoryRefusal =
         append.refusable && base !== undefined
           ? this.#queues.admission.refusalFor(base.groupedQueue)
           : undefined;
-      if (shortage !== undefined) throw new BrokerError('unavailable', shortage);
+      if (memoryRefusal !== undefined) throw new BrokerError('unavailable', memoryRefusal);
       for (let s = run.first; s < run.end; s++) {
         const queue =
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);

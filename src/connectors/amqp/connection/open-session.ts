@@ -98,6 +98,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly frameMax: number;
   readonly writer: ClientWriter;
   readonly heldBytes: HeldBytes;
+  readonly memory: Holder;
   readonly publisher: Publisher;
   readonly channels: Channels;
   readonly #line: SessionLine;
@@ -131,6 +132,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.connectionId = line.connectionId;
     const id = connectionId(line.listener ?? 'amqp', line.connectionId, context.placement?.node);
     this.connection = describeConnection(id, line.address, clientTextsOf(session.clientProperties));
+    this.memory = line.memory;
     line.memory.id = id;
     linkHolder(this.connection, line.memory);
     this.heldBytes = new HeldBytes(line.memory);

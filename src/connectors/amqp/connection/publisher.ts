@@ -1,5 +1,6 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
+import type { Holder } from '../../../base/memory/holder.js';
 import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
 import { BrokerError } from '../../../core/errors.js';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
@@ -30,6 +31,8 @@ import type { SessionBroker } from '../channel/host.js';
 export interface PublisherHost extends RefusalHost {
   /** Set for a client without a connection, whose caller reports what is refused. */
   readonly isInProcess?: boolean;
+  /** Charged for the publishes that wait while it is blocked. */
+  readonly memory?: Holder;
   /** See `SessionLine`. */
   readonly isMoving?: () => boolean;
   readonly broker: SessionBroker;
@@ -385,6 +388,7 @@ export class Publisher {
   #goOn(batch: Batch): void {
     if (this.#held.indexOf(batch) !== 0) return;
     this.#held.shift();
+    this.#host.memory?.release('unsettled', batch.bytes);
     const [next] = this.#held;
     if (next !== undefined) this.#send(next);
     else this.#host.onUnblocked();
@@ -412,6 +416,7 @@ export class Publisher {
 
   #addHeld(batch: Batch, cause: string): void {
     this.#held.push(batch);
+    this.#host.memory?.charge('unsettled', batch.bytes);
     const error = new BrokerError(
       'unavailable',
       `the connection is blocked, and the broker will try this message again: ${cause}`,

@@ -242,7 +242,7 @@ export class Enqueuer {
     let last: Queue | undefined;
     let lastName: string | undefined;
     let keptBytes = 0;
-    let shortage: string | undefined;
+    let memoryRefusal: string | undefined;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
       // Messages for other partitions already have an outcome.
@@ -258,9 +258,10 @@ export class Enqueuer {
         }
         const { durable } = last.groupedQueue.settings;
         if (!durable || options.isShared !== true) {
-          shortage = this.#admission.refusalFor(last.groupedQueue, keptBytes);
-          if (shortage !== undefined && options.isShared === true) this.#deadLetters.refuse(last, message);
-          if (shortage !== undefined) throw new BrokerError('limit', shortage);
+          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes);
+          if (memoryRefusal !== undefined && options.isShared === true)
+            this.#deadLetters.refuse(last, message);
+          if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
           if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
         }
         this.#checkRoom(last, message);
@@ -269,8 +270,8 @@ export class Enqueuer {
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
         // The whole send fails, so that no topic confirms a message that one of its queues lacks.
-        if (shortage !== undefined && options.isShared !== true)
-          throw new BrokerError('unavailable', shortage);
+        if (memoryRefusal !== undefined && options.isShared !== true)
+          throw new BrokerError('unavailable', memoryRefusal);
         refused = BrokerError.from(caught);
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
         if (refused.kind === 'limit' && isTapName(message.channel))
