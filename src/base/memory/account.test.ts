@@ -33,7 +33,7 @@ function open() {
     }
   };
   const actions = () => account.recentActions.map(({ action, name }) => `${action} ${name}`);
-  return { pool: account.connections, connect, pass, actions };
+  return { clock, pool: account.connections, connect, pass, actions };
 }
 
 describe('the memory of connections', () => {
@@ -67,6 +67,15 @@ describe('the memory of connections', () => {
     const { socket } = connect('reader', 128 * MIB);
     connect('idle', MIB);
     await pass(5000, () => (socket.sentBytes += MIB));
+    expect(actions()).toEqual([]);
+  });
+
+  it('does not blame a client for a pause of the broker', async () => {
+    const { clock, connect, pass, actions } = open();
+    connect('reader', 70 * MIB);
+    await pass(0);
+    clock.advance(5000);
+    await pass(0);
     expect(actions()).toEqual([]);
   });
 

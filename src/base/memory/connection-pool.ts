@@ -47,6 +47,9 @@ export class ConnectionPool implements Pool {
   #reservedBytes = 0;
   #timer: Timer | undefined;
   #isAuditDue = false;
+  #auditedAt = 0;
+  /** The time by which progress is judged. It leaves out the broker's own delays, in which no client can make any. */
+  #attentiveMs = 0;
   #isStopped = false;
 
   constructor(
@@ -153,11 +156,13 @@ export class ConnectionPool implements Pool {
 
   #audit(): void {
     const now = this.#clock.now();
+    this.#attentiveMs += Math.min(Math.max(now - this.#auditedAt, 0), POOL_LIMITS.auditMs);
+    this.#auditedAt = now;
     const wasFull = this.heldBytes > this.limitBytes;
     for (const holder of [...this.holders]) {
       // Those that were served go to the end, so that waiting connections take turns.
       if (holder.dispatchedBytes > 0 && this.holders.delete(holder)) this.holders.add(holder);
-      holder.audit(now);
+      holder.audit(this.#attentiveMs);
     }
     if (wasFull || this.heldBytes > this.limitBytes) this.#closeStalled();
     for (const holder of this.holders) {
