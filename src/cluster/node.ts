@@ -172,6 +172,7 @@ export class ClusterNode {
       log: own,
       limits: limitsOf(partition),
       peerPartitions,
+      catalog: this.broker,
       requireOnAllNodes: (features) => requireOnAllNodes(this.#parts.coordinator, features),
     });
     for (const [protocol, translator] of this.#extensions.translators)

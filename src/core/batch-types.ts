@@ -13,7 +13,7 @@ import type { AppendedMessage } from './message.js';
 export interface BatchLogs {
   /** Resolves when the batch is durable. Appends to one log take effect in the order of the calls. */
   append(batch: NewBatch): Promise<BatchOutcome>;
-  /** Does not wait for new records. The caller owns the bodies and may change them. */
+  /** Does not wait for new records, and may stop before `maxBytes`. The caller owns the bodies and may change them. */
   read(request: BatchReadRequest): Promise<BatchPage>;
   /** Resolves when one of the logs can be read at or after its offset or is deleted, when the time is up, or when `signal` fires. */
   wait(request: BatchWaitRequest): Promise<void>;
@@ -24,7 +24,10 @@ export interface BatchLogs {
   describe(request: BatchDescribeRequest): Promise<BatchLogDescription>;
   /** Durably deletes the records before an offset, but none that is not yet durable. */
   trim(request: { readonly channel: ChannelName; readonly before: number }): Promise<LogOffsets>;
-  /** Atomically replaces and removes stable batches, which frees their space. Rejects with `precondition` if the log is another one by now. */
+  /**
+   * Replaces and removes stable batches, which frees their space. After a failure, the edits up to some offset may have taken effect.
+   * Rejects with `precondition` if the log is another one by now.
+   */
   rewrite(request: BatchRewriteRequest): Promise<void>;
 }
 

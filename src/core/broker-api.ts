@@ -106,8 +106,8 @@ export interface Broker {
   ): Promise<readonly AppendResult[]>;
   subscribe(request: SubscribeRequest): LogSubscription;
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]>;
-  /** Sequence of the first event stored at or after `time`; last + 1 when there is none. */
-  sequenceAt(channel: ChannelName, time: number): number;
+  /** Sequence of the first event stored at or after `time`; last + 1 when there is none. A promise if the store must be read. */
+  sequenceAt(channel: ChannelName, time: number): number | Promise<number>;
   logStats(channel: ChannelName): LogStats | undefined;
   logs(prefix: string): readonly ChannelName[];
   readonly batches: BatchLogs;

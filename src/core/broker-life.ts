@@ -19,7 +19,7 @@ import { RecordType, visitRecords } from './records/records.js';
 import { NO_PEERS } from './ports/live-peers.js';
 import { notLeader, UNCONTESTED } from './ports/leadership.js';
 import { MessageEvents } from './ports/observer.js';
-import { newFeaturesIn } from './ports/store-features.js';
+import { INDEX_PAGES, newFeaturesIn, STORE_FEATURE_KIND, useStoreFeature } from './ports/store-features.js';
 import { ChannelIds } from './queue/state/channels.js';
 import type { GroupedQueue } from './queue/state/grouped-queue.js';
 import { QueueService } from './queue/queue-service.js';
@@ -31,9 +31,8 @@ import type { Change } from './registry/types.js';
 /** Estimated memory per alias. */
 const ALIAS_BYTES = 300;
 
-/** Journal bytes for the delivery and the acknowledgement of one message, and checkpoint bytes for one event. */
+/** Journal bytes for the delivery and the acknowledgement of one message. */
 const SETTLEMENT_BYTES = 48;
-const EVENT_BYTES = 20;
 
 /** Delay before a failed entry that must not be lost is written again. */
 const WRITE_AGAIN_MS = 100;
@@ -51,6 +50,9 @@ export class BrokerLife {
   #outboxPort: OutboxRouter | undefined;
   readonly #lastCheckpoint: () => boolean;
   readonly #requireOnAllNodes: BrokerOptions['requireOnAllNodes'];
+  readonly #catalog: BrokerOptions['catalog'];
+  /** The changes that are raising the store's format. They write to the store outside the journal. */
+  #raising: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
   #writesAgainSoon = false;
   #shrinksSoon = false;
@@ -58,6 +60,7 @@ export class BrokerLife {
   constructor(options: BrokerOptions) {
     this.#lastCheckpoint = options.lastCheckpoint ?? (() => true);
     this.#requireOnAllNodes = options.requireOnAllNodes;
+    this.#catalog = options.peerPartitions === undefined ? this : options.catalog;
     const scheduler = new Scheduler(options.clock);
     const timeouts = new Timeouts();
     const ids = options.ids ?? new SystemIds();
@@ -91,6 +94,7 @@ export class BrokerLife {
     });
     this.queues.admission.otherBytes = () =>
       this.registry.memoryBytes +
+      this.logs.pages.memoryBytes +
       this.queues.channels.aliases.size * ALIAS_BYTES +
       (this.#outboxPort?.memoryBytes ?? 0);
     this.live = new LiveService({
@@ -142,7 +146,15 @@ export class BrokerLife {
       });
     }
     journal.start(this.core.pipeline);
-    const housekeeping = new Housekeeping(state, this.changes, { from, entries });
+    const housekeeping = new Housekeeping(
+      state,
+      this.changes,
+      { from, entries },
+      {
+        isInUse: () => this.#catalog?.registry.get(STORE_FEATURE_KIND, INDEX_PAGES) !== undefined,
+        use: this.#catalog?.change.bind(this.#catalog, [useStoreFeature(INDEX_PAGES)]),
+      },
+    );
     this.#housekeeping = housekeeping;
     this.core.pipeline.lacksSpace = () => housekeeping.makeRoom();
     this.core.pipeline.tick = () => housekeeping.tick();
@@ -157,6 +169,7 @@ export class BrokerLife {
     // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
       this.queues.dispatcher.serveDirty();
+      housekeeping.start();
     });
     this.core.scheduler.poke();
     this.core.memory.stored.add(this.queues.admission);
@@ -165,9 +178,7 @@ export class BrokerLife {
   /** See `JournalListener.recoveryBytes`. A checkpoint is about as large as the state in memory, without bodies. */
   #recoveryBytes(): number {
     const { table } = this.core.queues;
-    let bytes = this.queues.admission.memoryBytes - table.memoryBytes + table.used * SETTLEMENT_BYTES;
-    for (const { index } of this.logs.byId.values()) bytes += index.size * EVENT_BYTES;
-    return bytes;
+    return this.queues.admission.memoryBytes - table.memoryBytes + table.used * SETTLEMENT_BYTES;
   }
 
   #afterCommit(): void {
@@ -224,7 +235,7 @@ export class BrokerLife {
       messages: queues.table.used - outboxMessages - queues.groupStates.count,
       outboxMessages,
       memoryBytes: this.queues.admission.memoryBytes,
-      liveBytes: queues.live.total,
+      liveBytes: queues.live.total - this.logs.pages.storedBytes,
       checkpoints: this.#housekeeping?.checkpoints ?? 0,
       cleanedBytes: this.#housekeeping?.cleanedBytes ?? 0,
       damagedMessages: queues.damaged,
@@ -264,7 +275,9 @@ export class BrokerLife {
     const housekeeping = this.#housekeeping;
     if (features.length === 0 || housekeeping === undefined) return this.changes.change(changes);
     const parts = { state: this, housekeeping, requireOnAllNodes: this.#requireOnAllNodes };
-    return raiseFormat(parts, features, () => this.changes.change(changes));
+    const raised = raiseFormat(parts, features, () => this.changes.change(changes));
+    this.#raising = Promise.allSettled([this.#raising, raised]).then(() => undefined);
+    return raised;
   }
 
   checkpoint(): Promise<void> {
@@ -291,7 +304,7 @@ export class BrokerLife {
     const scope = { ready: true, delayed: true, inFlight: true };
     // All purges start in this tick, so no message can move from a queue that is still full to one that is already empty.
     const purges = this.queues.names('').map((name) => this.queues.purge(name, scope));
-    for (const log of this.logs.byId.values()) this.logs.dropBefore(log, log.committed + 1);
+    for (const log of this.logs.byId.values()) this.logs.dropBefore(log, log.endKey);
     for (const groupedQueue of this.#groupedQueues()) this.queues.locks.releaseAll(groupedQueue);
     this.queues.commits.clearStates();
     this.live.clearCache();
@@ -318,6 +331,7 @@ export class BrokerLife {
     await this.flush()
       .catch(() => this.#flushIntoReserve())
       .catch(() => undefined);
+    await this.#raising;
     const checkpoints = this.#lastCheckpoint();
     await this.#housekeeping?.close(checkpoints);
     const { leadership } = this.core;

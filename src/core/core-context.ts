@@ -72,6 +72,12 @@ export interface CoreLimits {
   readonly outboxMessagesMax: number;
   /** Retention of logs that were created without settings. */
   readonly logRetention: LogSettings;
+  /** Events of all logs whose index entries stay in memory. Above it, the longest tails are written to the journal as pages. */
+  readonly indexTailEventsMax: number;
+  /** Events in a full index page. */
+  readonly indexPageEvents: number;
+  /** Memory for the index pages that readers have loaded. */
+  readonly indexCacheBytesMax: number;
   /** Events and messages that a rewind scans or requeues in one tick. */
   readonly rewindSliceMax: number;
   /** Journal bytes after which a checkpoint is written (or one and a half times the size of the last one, if larger). */
@@ -99,6 +105,9 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   deliveriesPerTurnMax: 1_000,
   outboxMessagesMax: 100_000,
   logRetention: DEFAULT_LOG_SETTINGS,
+  indexTailEventsMax: 250_000,
+  indexPageEvents: 8192,
+  indexCacheBytesMax: 16 * 1024 * 1024,
   rewindSliceMax: 10_000,
   checkpointEveryBytes: 128 * 1024 * 1024,
   checkpointEveryCommits: Infinity,

@@ -202,7 +202,7 @@ export class LocalBroker implements OpenBroker {
     return this.#logs.readLog(request);
   }
 
-  sequenceAt(channel: ChannelName, time: number): number {
+  sequenceAt(channel: ChannelName, time: number): number | Promise<number> {
     if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.sequenceAt(channel, time);
   }
@@ -219,7 +219,7 @@ export class LocalBroker implements OpenBroker {
     this.#logs.setFanOut(channel, targets);
   }
 
-  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
+  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft> {
     if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.rewinds.copiesLeft(queue, log);
   }

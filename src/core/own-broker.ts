@@ -7,7 +7,7 @@ import type { CopiesLeft, FanOutTarget, RewindRequest, RewindResult } from './lo
 /** What only a channel's leader can do. Other nodes of a cluster fail with `unavailable`. */
 export interface LeaderCalls {
   /** The events of a log whose copies are still in a queue or its groups. Throws `not-found`. */
-  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
+  copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft>;
   /** Drops the events stored before `time`, up to the oldest that a fan-out target in the log's partition still holds. */
   trimConsumed(log: ChannelName, time: number): void;
   /**

@@ -218,7 +218,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     );
   }
 
-  sequenceAt(channel: ChannelName, time: number): number {
+  sequenceAt(channel: ChannelName, time: number): number | Promise<number> {
     return this.#localBrokerOf('log', channel).sequenceAt(channel, time);
   }
 
@@ -238,7 +238,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.#parts.own.get(record.partition)?.setFanOut(real);
   }
 
-  copiesLeft(queue: ChannelName, log: ChannelName): logs.CopiesLeft {
+  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<logs.CopiesLeft> {
     return this.#localBrokerOf('queue', queue).copiesLeft(queue, log);
   }
 

@@ -206,7 +206,7 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#waits.subscribe(request);
   }
 
-  sequenceAt(channel: ChannelName, time: number): number {
+  sequenceAt(channel: ChannelName, time: number): number | Promise<number> {
     this.#require('log', 'read', channel);
     return this.#broker.sequenceAt(channel, time);
   }

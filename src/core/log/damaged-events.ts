@@ -2,6 +2,7 @@ import type { CoreContext } from '../core-context.js';
 import { reportDamage } from '../queue/state/damaged-bodies.js';
 import type { DamagedBytes, Position } from '../ports/journal.js';
 import type { EventLog } from './event-log.js';
+import type { StoredPage } from './pages/stored-page.js';
 
 /** Makes readers of a log skip an event, unless it has moved on since its body was read from `position`. */
 export function setAsideEvent(
@@ -20,10 +21,38 @@ export function setAsideEvent(
   index.clear(sequence);
   log.bytes -= length;
   core.queues.live.remove(position, length);
+  reportDamagedEvent(core, log, sequence, damage);
+}
+
+export function reportDamagedEvent(
+  core: CoreContext,
+  log: EventLog,
+  sequence: number,
+  damage: DamagedBytes,
+): void {
   core.events.drop('damaged', () => {
     const resource = core.events.placeOf(log, 'log')?.resource;
     const reason = `the stored bytes of sequence ${sequence} are damaged: ${damage.reason}`;
     return resource && { at: core.clock.now(), resource, resourceKind: 'log', messageId: '', reason };
   });
   reportDamage(core, { log: log.name, sequence }, damage);
+}
+
+export function reportDamagedPage(
+  core: CoreContext,
+  log: EventLog,
+  page: StoredPage,
+  damage: DamagedBytes,
+): void {
+  core.queues.damaged += page.count;
+  core.events.countDrops('damaged', page.count);
+  core.log.error(
+    'Both copies of an index page are damaged, so its events are skipped. Check the disk, and restore a backup',
+    {
+      log: log.name,
+      firstSequence: log.sequenceOfKey(page.start),
+      lastSequence: log.sequenceOfKey(page.end - 1),
+      reason: damage.reason,
+    },
+  );
 }

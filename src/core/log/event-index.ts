@@ -4,6 +4,11 @@ const CHUNK_EVENTS = 1 << CHUNK_BITS;
 const IN_CHUNK = CHUNK_EVENTS - 1;
 const FIRST_CAPACITY = 32;
 const NO_COLUMN = new Float64Array(0);
+/** A short index moves into a new, small chunk after this many events were trimmed. */
+const SHRINK_AFTER_EVENTS = 64;
+
+/** The memory that an event is counted with. */
+export const EVENT_MEMORY_BYTES = 36;
 
 class IndexChunk {
   readonly positions: Float64Array;
@@ -23,6 +28,17 @@ class IndexChunk {
   get capacity(): number {
     return this.lengths.length;
   }
+
+  /** A new chunk that begins with the events `[from, to)` of this one. */
+  copy(from: number, to: number, capacity: number): IndexChunk {
+    const copy = new IndexChunk(capacity, this.endOffsets !== NO_COLUMN);
+    copy.endOffsets.set(this.endOffsets.subarray(from, to));
+    copy.maxTimes.set(this.maxTimes.subarray(from, to));
+    copy.positions.set(this.positions.subarray(from, to));
+    copy.storedAt.set(this.storedAt.subarray(from, to));
+    copy.lengths.set(this.lengths.subarray(from, to));
+    return copy;
+  }
 }
 
 /** The journal positions of a log's events, by sequence: three columns, 20 bytes per event. A batch log has two more, and 36 bytes. */
@@ -35,6 +51,10 @@ export class EventIndex {
   readonly #hasOffsets: boolean;
   /** How many of its events have no message. */
   cleared = 0;
+  /** Rises when an event is moved, replaced or cleared. */
+  revision = 0;
+  /** Counts the events of all indexes that share it. */
+  total = { events: 0 };
 
   constructor(hasOffsets = false) {
     this.#hasOffsets = hasOffsets;
@@ -54,6 +74,10 @@ export class EventIndex {
     return this.#end - this.#first;
   }
 
+  get capacity(): number {
+    return this.#chunks.reduce((sum, chunk) => sum + chunk.capacity, 0);
+  }
+
   /** Begins an empty index at `sequence`. */
   startAt(sequence: number): void {
     this.#chunks = [];
@@ -70,13 +94,7 @@ export class EventIndex {
       chunk = new IndexChunk(at === 0 ? FIRST_CAPACITY : CHUNK_EVENTS, this.#hasOffsets);
       this.#chunks[at] = chunk;
     } else if (i >= chunk.capacity) {
-      const grown = new IndexChunk(Math.min(CHUNK_EVENTS, chunk.capacity * 4), this.#hasOffsets);
-      grown.endOffsets.set(chunk.endOffsets);
-      grown.maxTimes.set(chunk.maxTimes);
-      grown.positions.set(chunk.positions);
-      grown.storedAt.set(chunk.storedAt);
-      grown.lengths.set(chunk.lengths);
-      chunk = grown;
+      chunk = chunk.copy(0, i, Math.min(CHUNK_EVENTS, chunk.capacity * 4));
       this.#chunks[at] = chunk;
     }
     chunk.positions[i] = position;
@@ -84,6 +102,12 @@ export class EventIndex {
     chunk.lengths[i] = length;
     if (length === 0) this.cleared++;
     this.#end++;
+    this.total.events++;
+  }
+
+  pushFrom(other: EventIndex, sequence: number): void {
+    this.push(other.position(sequence), other.length(sequence), other.storedAt(sequence));
+    if (this.#hasOffsets) this.setOffsets(this.#end - 1, other.endOffset(sequence), other.maxTime(sequence));
   }
 
   #chunk(sequence: number): IndexChunk {
@@ -103,16 +127,19 @@ export class EventIndex {
   }
 
   setPosition(sequence: number, position: number): void {
+    this.revision++;
     this.#chunk(sequence).positions[(sequence - this.#base) & IN_CHUNK] = position;
   }
 
-  /** In a batch log: one past the event's last offset. */
+  /** One past the event's last offset. Without offsets, one past its sequence. */
   endOffset(sequence: number): number {
+    if (!this.#hasOffsets) return sequence + 1;
     return this.#chunk(sequence).endOffsets[(sequence - this.#base) & IN_CHUNK] ?? 0;
   }
 
   /** In a batch log: the latest timestamp of the event's records. */
   maxTime(sequence: number): number {
+    if (!this.#hasOffsets) return 0;
     return this.#chunk(sequence).maxTimes[(sequence - this.#base) & IN_CHUNK] ?? 0;
   }
 
@@ -130,6 +157,7 @@ export class EventIndex {
 
   /** Leaves an event without a message: its length becomes 0, and readers skip it. */
   clear(sequence: number): void {
+    this.revision++;
     this.#chunk(sequence).lengths[(sequence - this.#base) & IN_CHUNK] = 0;
     this.cleared++;
   }
@@ -161,20 +189,29 @@ export class EventIndex {
   trim(sequence: number): void {
     const first = Math.min(Math.max(sequence, this.#first), this.#end);
     for (let s = this.#first; this.cleared > 0 && s < first; s++) if (this.length(s) === 0) this.cleared--;
+    this.total.events -= first - this.#first;
     this.#first = first;
     while (this.#first - this.#base >= CHUNK_EVENTS) {
       this.#chunks.shift();
       this.#base += CHUNK_EVENTS;
     }
+    const trimmed = first - this.#base;
+    if (this.#chunks.length !== 1 || trimmed < Math.max(SHRINK_AFTER_EVENTS, this.size * 4)) return;
+    const capacity = Math.max(FIRST_CAPACITY, this.size);
+    this.#chunks = [(this.#chunks[0] as IndexChunk).copy(trimmed, trimmed + this.size, capacity)];
+    this.#base = first;
   }
 
   /** Undoes the pushes from `sequence` on. */
   truncate(sequence: number): void {
-    this.#end = Math.max(this.#first, Math.min(sequence, this.#end));
+    const end = Math.max(this.#first, Math.min(sequence, this.#end));
+    this.total.events -= this.#end - end;
+    this.#end = end;
   }
 
-  /** In a batch log: the first event that ends after `offset`; `end` when there is none. */
+  /** The first event that ends after `offset`; `end` when there is none. */
   atOffset(offset: number): number {
+    if (!this.#hasOffsets) return Math.min(Math.max(offset, this.#first), this.#end);
     let low = this.#first;
     let high = this.#end;
     while (low < high) {

@@ -3,9 +3,7 @@ import { BatchState } from './batches/batch-state.js';
 import { EventIndex } from './event-index.js';
 import type { Subscription } from './subscription.js';
 import { FORGET_POSITION, type FanOutTarget, type LogSettings } from '../log-types.js';
-
-/** An allowance for the broker's own header of each batch, which its producer does not know of. */
-const UNCOUNTED_HEADER_BYTES = 48;
+import { firstPageWhere, type StoredPage } from './pages/stored-page.js';
 
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog {
@@ -14,7 +12,14 @@ export class EventLog {
   mintId: number;
   readonly name: ChannelName;
   settings: LogSettings;
+  /** The tail of the index: the events after those of `pages`. */
   readonly index: EventIndex;
+  /** The old part of the index, in the order of the keys. `IndexPages` keeps it and the next three fields. */
+  readonly pages: StoredPage[] = [];
+  /** The first sequence, while a log that is not a batch log has pages. */
+  pagedFrom = 0;
+  pagedEvents = 0;
+  summaryBytes = 0;
   /** Present in a batch log. The sequences of its index then count batches, and readers do not see them. */
   readonly batches: BatchState | undefined;
   /** The last durable sequence of the index. */
@@ -41,7 +46,7 @@ export class EventLog {
 
   /** The first sequence that readers see. */
   get firstSequence(): number {
-    return this.batches === undefined ? this.index.first : this.batches.start + 1;
+    return this.sequenceOfKey(this.firstKey);
   }
 
   /** The last sequence that readers see. */
@@ -49,12 +54,24 @@ export class EventLog {
     return this.batches?.stable ?? this.committed;
   }
 
-  /** See `Broker.sequenceAt`. */
-  sequenceAt(time: number): number {
-    const { index, batches } = this;
-    const sequence = index.atTime(time);
-    if (batches === undefined) return sequence;
-    return sequence === index.first ? batches.start + 1 : index.endOffset(sequence - 1) + 1;
+  /** The first retained key. A key is an offset in a batch log, and a sequence in any other. */
+  get firstKey(): number {
+    return this.batches?.start ?? (this.pages.length > 0 ? this.pagedFrom : this.index.first);
+  }
+
+  /** One past the last durable key. */
+  get endKey(): number {
+    return this.batches?.end ?? this.committed + 1;
+  }
+
+  /** The sequence that readers see for a key. */
+  sequenceOfKey(key: number): number {
+    return this.batches === undefined ? key : key + 1;
+  }
+
+  /** The place in `pages` of the first page that ends after `key`. */
+  pageAt(key: number): number {
+    return firstPageWhere(this.pages, ({ end }) => end > key);
   }
 
   /** A name for an event of the index that stays the same when a batch log is renumbered. */
@@ -65,33 +82,6 @@ export class EventLog {
   /** The sequence in the index for a `keyOf`. If that event is gone, it is another one or outside the index. */
   sequenceOf(key: number): number {
     return this.batches === undefined ? key : this.index.atOffset(key);
-  }
-
-  /** The first sequence that retention keeps. Only the age limit can remove the last event. */
-  retainFrom(now: number): number {
-    const { retentionCount, retentionBytes, retentionMs } = this.settings;
-    let first = this.index.first;
-    const last = this.committed;
-    if (retentionCount > 0) first = Math.max(first, last - retentionCount + 1);
-    if (retentionMs > 0)
-      first = Math.max(first, Math.min(this.index.atTime(now - retentionMs + 1), last + 1));
-    if (retentionBytes > 0) {
-      let bytes = this.bytes;
-      for (let s = this.index.first; s < first; s++) bytes -= this.index.length(s);
-      for (let s = last + 1; s < this.index.end && this.batches !== undefined; s++)
-        bytes -= this.index.length(s);
-      while (first < last && this.#isOverSize(bytes, first)) bytes -= this.index.length(first++);
-    }
-    return first;
-  }
-
-  /** Whether the event `first` goes, if the log has `bytes` from there on. In a batch log the limit is a floor for what remains. */
-  #isOverSize(bytes: number, first: number): boolean {
-    const { retentionBytes } = this.settings;
-    if (this.batches === undefined) return bytes > retentionBytes;
-    const rest = bytes - this.index.length(first);
-    const headers = Math.min((this.committed - first) * UNCOUNTED_HEADER_BYTES, rest / 2);
-    return rest - headers >= retentionBytes;
   }
 }
 

@@ -2,8 +2,9 @@ import type { CoreContext } from '../core-context.js';
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { SlotList } from '../queue/state/slot-list.js';
-import type { EventIndex } from './event-index.js';
 import type { EventLog } from './event-log.js';
+import type { CopiesLeft } from '../log-types.js';
+import type { IndexPages } from './pages/index-pages.js';
 
 /** The slots of a queue and its message groups, by state. */
 export interface Content {
@@ -48,56 +49,62 @@ export function contentOf(core: Pick<CoreContext, 'queues'>, groupedQueue: Group
 }
 
 /**
- * Matches a queue's slots to a log's events, using the fact that a copy has its event's journal position. It
- * is a snapshot and is not updated.
+ * Matches the messages that a queue holds now to a log's events, using the fact that a copy has its event's journal position. No body may be
+ * relocated meanwhile.
  */
-export class HeldCopies {
-  readonly #first: number;
-  readonly #slots: Int32Array;
-  /** Slots that are not copies of a durable event of the log. */
-  readonly others: readonly number[];
-
-  constructor(core: Pick<CoreContext, 'queues'>, log: EventLog, slots: readonly number[]) {
-    const { table } = core.queues;
-    const { index } = log;
-    this.#first = index.first;
-    this.#slots = new Int32Array(Math.max(log.committed + 1 - index.first, 0)).fill(-1);
-    const sequenceAt = placesOf(index, log.committed + 1);
-    const others: number[] = [];
-    for (const slot of slots) {
-      const sequence = sequenceAt(table.position(slot));
-      if (sequence > 0) this.#slots[sequence - this.#first] = slot;
-      else others.push(slot);
-    }
-    this.others = others;
-  }
-
-  /** The slot that is the event's copy; -1 when there is none. */
-  slotOf(sequence: number): number {
-    return this.#slots[sequence - this.#first] ?? -1;
-  }
+export async function findCopies(
+  core: CoreContext,
+  pages: IndexPages,
+  groupedQueue: GroupedQueue,
+  log: EventLog,
+): Promise<CopiesLeft> {
+  const { table, early } = core.queues;
+  const { extentBytes } = core.journal;
+  const { slots, picked } = contentOf(core, groupedQueue);
+  const held = slots.concat(picked);
+  const positions = held.map((slot) => table.position(slot));
+  // A message that was dispatched before it is durable may be the copy of an event after `upTo`.
+  const sequences = held.map((slot) => (early.at(slot) === undefined ? table.sequence(slot) : -1));
+  const times = held.map((slot) => table.enqueuedAt(slot));
+  const extents = new Set(positions.map((position) => Math.floor(position / extentBytes)));
+  const sorted = new Float64Array(positions).sort();
+  const isCopy = new Uint8Array(sorted.length);
+  const upTo = log.committed;
+  const runs: number[] = [];
+  let runEnd = -1;
+  await pages.scan(log, 0, {
+    skips: (page) => !page.usesAny(extents, extentBytes),
+    visit: ({ index, first, last }) => {
+      for (let s = first; s <= last; s++) {
+        const sequence = index.endOffset(s) - 1;
+        if (sequence > upTo) return false;
+        const at = placeIn(sorted, index.position(s));
+        if (at < 0) continue;
+        isCopy[at] = 1;
+        if (sequence === runEnd) runs[runs.length - 1] = (runs.at(-1) as number) + 1;
+        else runs.push(sequence, 1);
+        runEnd = sequence + 1;
+      }
+      return true;
+    },
+  });
+  const others: { sequence: number; enqueuedAt: number }[] = [];
+  sequences.forEach((sequence, i) => {
+    if (sequence >= 0 && isCopy[placeIn(sorted, positions[i] as number)] === 0)
+      others.push({ sequence, enqueuedAt: times[i] as number });
+  });
+  others.sort((a, b) => a.sequence - b.sequence);
+  return { upTo, runs, ...(others.length > 0 && { others }) };
 }
 
-/** Returns a lookup from a journal position to the sequence of the event there, or 0. */
-function placesOf(index: EventIndex, end: number): (position: number) => number {
-  const count = Math.max(end - index.first, 0);
-  let inOrder = true;
-  for (let s = index.first + 1; s < end && inOrder; s++) inOrder = index.position(s) > index.position(s - 1);
-  // The cleaner relocates bodies, after which positions are no longer in sequence order.
-  const order = inOrder ? undefined : sortedBy(count, (i) => index.position(index.first + i));
-  const sequenceOf = (i: number): number => index.first + (order === undefined ? i : (order[i] ?? 0));
-  return (position) => {
-    let low = 0;
-    let high = count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (index.position(sequenceOf(middle)) < position) low = middle + 1;
-      else high = middle;
-    }
-    return low < count && index.position(sequenceOf(low)) === position ? sequenceOf(low) : 0;
-  };
-}
-
-function sortedBy(count: number, key: (i: number) => number): Uint32Array {
-  return new Uint32Array(count).map((_, i) => i).sort((a, b) => key(a) - key(b));
+/** The first place of a value, or -1. */
+function placeIn(sorted: Float64Array, value: number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as number) < value) low = middle + 1;
+    else high = middle;
+  }
+  return sorted[low] === value ? low : -1;
 }

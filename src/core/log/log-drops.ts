@@ -2,10 +2,7 @@ import type { CoreContext } from '../core-context.js';
 import type { DropReason } from '../drop-reasons.js';
 import type { EventLog } from './event-log.js';
 
-const sizeOf = ({ deleted, batches, committed, index }: EventLog): number => {
-  if (deleted) return 0;
-  return batches === undefined ? committed + 1 - index.first : batches.end - batches.start;
-};
+const sizeOf = (log: EventLog): number => (log.deleted ? 0 : log.endKey - log.firstKey);
 
 /**
  * Runs `remove`, and counts the events or offsets that it takes out of a log. They are not traced, because their ids would have to be

@@ -1,21 +1,17 @@
-import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { ChannelName } from '../channel-name.js';
 import { channelNameProblem, isInternal } from '../channel-name.js';
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
-import { MessageView, mintIdOf } from '../message-codec.js';
-import { readOrDamage } from '../queue/state/damaged-bodies.js';
+import { mintIdOf } from '../message-codec.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
-import { DamagedBytes } from '../ports/journal.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
 import { BatchService } from './batches/batch-service.js';
 import { readCommitted } from './batches/committed-records.js';
-import { setAsideEvent } from './damaged-events.js';
-import { setCursor, EventLog, isBatchLog, type BatchLog } from './event-log.js';
+import { setCursor, EventLog, isBatchLog } from './event-log.js';
 import { countLogDrops } from './log-drops.js';
 import { contentOf } from './held-copies.js';
 import { Rewinds } from './rewinds.js';
@@ -35,6 +31,10 @@ import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS } from '../log-types.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { reportRead } from './append-reports.js';
 import { positionsAlong, writePosition } from './positions.js';
+import { keyAtTime, readEvents } from './event-reads.js';
+import { IndexPages } from './pages/index-pages.js';
+import { PageWriter } from './pages/page-writer.js';
+import { Retention } from './retention.js';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 
@@ -45,8 +45,9 @@ export class LogService {
   readonly byId = new Map<number, EventLog>();
   readonly byName = new Map<string, EventLog>();
   readonly #writer = new EntryWriter(OPENING_ARENA_BYTES);
-  /** By log id: when the log's oldest event passes its retention period. */
-  readonly #ages = new DeadlineHeap();
+  readonly pages: IndexPages;
+  readonly writer: PageWriter;
+  readonly #retention: Retention;
   readonly #appends: Appends;
   readonly rewinds: Rewinds;
   readonly batches: BatchService;
@@ -54,6 +55,8 @@ export class LogService {
   constructor(core: CoreContext, queues: QueueService) {
     this.#core = core;
     this.#queues = queues;
+    this.pages = new IndexPages(core);
+    this.writer = new PageWriter(core, this.pages);
     this.#appends = new Appends(core, queues, this);
     this.rewinds = new Rewinds(core, queues, this);
     this.batches = new BatchService(core, queues.admission, this);
@@ -69,7 +72,7 @@ export class LogService {
         positions: (moves) => positionsAlong(moves, (name) => this.find(name)),
       },
     );
-    core.scheduler.add({ deadlines: this.#ages, run: (now) => this.#sweep(now) });
+    this.#retention = new Retention(core, this);
   }
 
   find(name: ChannelName): EventLog | undefined {
@@ -80,6 +83,7 @@ export class LogService {
     if (log.settings.inherited === true)
       log.settings = { ...this.#core.limits.logRetention, inherited: true };
     log.mintId = mintIdOf(log.id, this.#core.queues.directory.partition);
+    log.index.total = this.pages.tails;
     this.byId.set(log.id, log);
     this.byName.set(log.name, log);
     return log;
@@ -130,13 +134,14 @@ export class LogService {
   /** Deletes a log in memory; the caller has journaled it. */
   drop(log: EventLog): void {
     log.deleted = true;
+    this.pages.dropAll(log);
     for (let s = log.index.first; s < log.index.end; s++) this.#unlive(log, s);
     // Leaves nothing for a pending append to undo if its write fails.
     log.index.truncate(log.index.first);
     log.bytes = 0;
     this.byId.delete(log.id);
     if (this.byName.get(log.name) === log) this.byName.delete(log.name);
-    this.#ages.remove(log.id);
+    this.#retention.forget(log);
     for (const subscription of log.subscriptions) subscription.wake();
     log.batches?.wake();
   }
@@ -165,21 +170,13 @@ export class LogService {
     return this.open(this.#queues.channels.resolve(name), INHERITED_LOG_SETTINGS);
   }
 
-  /** Applies retention after an append. An age limit alone is checked by timer, not on every append. */
   appended(log: EventLog): void {
-    const { retentionCount, retentionBytes } = log.settings;
-    if (retentionCount > 0 || retentionBytes > 0 || this.#ages.of(log.id) === undefined) this.retain(log);
+    this.#retention.appended(log);
   }
 
-  /** Drops the events that are beyond retention, and schedules the next check. */
+  /** See `Retention.apply`. */
   retain(log: EventLog): void {
-    const { retentionCount, retentionBytes, retentionMs } = log.settings;
-    if (retentionCount === 0 && retentionBytes === 0 && retentionMs === 0) return;
-    const first = log.retainFrom(this.#core.clock.now());
-    countLogDrops(this.#core, log, 'log-retention', () => this.dropBefore(log, first));
-    if (retentionMs > 0 && log.index.first <= log.committed) {
-      this.#ages.set(log.id, log.index.storedAt(log.index.first) + retentionMs);
-    }
+    this.#retention.apply(log);
   }
 
   /** See `Broker.trimConsumed`. */
@@ -197,53 +194,32 @@ export class LogService {
       for (const some of [slots, arriving, picked])
         for (const slot of some) before = Math.min(before, table.enqueuedAt(slot));
     }
-    this.dropBefore(log, Math.min(log.index.atTime(before), log.committed + 1));
-  }
-
-  /** Drops the events before the sequence `first`, and journals that. */
-  dropBefore(log: EventLog, first: number): void {
-    if (first <= log.index.first) return;
-    if (isBatchLog(log)) {
-      this.dropOffsetsBefore(log, first > log.committed ? log.batches.end : log.index.endOffset(first - 1));
+    const key = keyAtTime(this.pages, log, before);
+    if (typeof key === 'number') {
+      this.dropBefore(log, Math.min(key, log.endKey));
       return;
     }
-    this.trim(log, first);
+    // What may go can change while the page is read, so only whole pages go now. The next call finds the page in the cache.
+    key.catch(() => undefined);
+    this.dropBefore(log, log.pages.findLast(({ lastStoredAt }) => lastStoredAt < before)?.end ?? 0);
+  }
+
+  /** Drops the events or records before `key`, and journals that. */
+  dropBefore(log: EventLog, key: number): void {
+    if (key <= log.firstKey) return;
+    this.trim(log, key);
     const w = this.#core.pipeline.deferred(32);
-    w.u8(RecordType.logTrim);
+    w.u8(isBatchLog(log) ? RecordType.batchTrim : RecordType.logTrim);
     w.u32(log.id);
-    w.u64(first);
+    w.u64(key);
   }
 
-  /** Drops the records of a batch log before `offset`, and journals that. */
-  dropOffsetsBefore(log: BatchLog, offset: number): void {
-    if (offset <= log.batches.start) return;
-    this.trimOffsets(log, offset);
-    const w = this.#core.pipeline.deferred(32);
-    w.u8(RecordType.batchTrim);
-    w.u32(log.id);
-    w.u64(offset);
-  }
-
-  /** Applies a batchTrim record in memory. A batch that holds `offset` stays whole. */
-  trimOffsets(log: BatchLog, offset: number): void {
-    log.batches.trim(offset);
-    this.trim(log, log.index.atOffset(offset));
-  }
-
-  /** Applies a logTrim record in memory. */
-  trim(log: EventLog, first: number): void {
-    for (let s = log.index.first; s < Math.min(first, log.index.end); s++) {
-      this.#unlive(log, s);
-      log.bytes -= log.index.length(s);
-    }
-    log.index.trim(first);
-  }
-
-  #sweep(now: number): void {
-    for (let id = this.#ages.pop(now); id >= 0; id = this.#ages.pop(now)) {
-      const log = this.byId.get(id);
-      if (log !== undefined) this.retain(log);
-    }
+  /** Applies a logTrim or batchTrim record in memory. A batch that holds `key` stays whole. */
+  trim(log: EventLog, key: number): void {
+    log.batches?.trim(key);
+    log.pagedFrom = Math.max(log.pagedFrom, key);
+    this.pages.trim(log);
+    this.pages.trimTail(log, log.index.atOffset(key));
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
@@ -260,7 +236,12 @@ export class LogService {
       }
     }
     const kept = durable === undefined ? undefined : log.cursors.get(durable);
-    const next = kept === undefined ? this.#startOf(log, request.start) : kept + 1;
+    const begin = (first: number): number => {
+      if (durable !== undefined && !log.cursors.has(durable)) this.#saveCursor(log, durable, first - 1);
+      return first;
+    };
+    const start = kept === undefined ? this.#startOf(log, request.start) : kept + 1;
+    const next = typeof start === 'number' ? begin(start) : start.then(begin);
     const { leadership, timeouts, clock, scheduler } = this.#core;
     const host: SubscriptionHost = {
       read: this.read.bind(this),
@@ -276,11 +257,10 @@ export class LogService {
         scheduler.poke();
       },
     };
-    if (durable !== undefined && kept === undefined) this.#saveCursor(log, durable, next - 1);
     return new Subscription(log, host, { next, durable });
   }
 
-  #startOf(log: EventLog, start: StartPosition): number {
+  #startOf(log: EventLog, start: StartPosition): number | Promise<number> {
     const first = log.firstSequence;
     switch (start.from) {
       case 'new':
@@ -292,9 +272,9 @@ export class LogService {
       case 'sequence':
         return Math.max(first, start.sequence);
       case 'time':
-        return log.sequenceAt(start.time);
+        return this.#sequenceAt(log, start.time);
       case 'delta':
-        return log.sequenceAt(this.#core.clock.now() - start.deltaMs);
+        return this.#sequenceAt(log, this.#core.clock.now() - start.deltaMs);
     }
   }
 
@@ -303,45 +283,9 @@ export class LogService {
     writePosition(this.#core.pipeline.deferred(32 + name.length * 3), log, name, sequence);
   }
 
-  async read(
-    log: EventLog,
-    from: number,
-    limits: { max: number; maxBytes: number },
-  ): Promise<readonly LogEvent[]> {
-    if (isBatchLog(log)) return readCommitted(this.#core, log, from, limits);
-    const out: LogEvent[] = [];
-    let bytes = 0;
-    let sequence = Math.max(from, log.index.first);
-    while (out.length < limits.max && sequence <= log.committed) {
-      const length = log.index.length(sequence);
-      if (length === 0) {
-        // Set aside as damaged.
-        sequence++;
-        continue;
-      }
-      if (out.length > 0 && bytes + length > limits.maxBytes) break;
-      const storedAt = log.index.storedAt(sequence);
-      const position = log.index.position(sequence);
-      const payload =
-        this.#core.journal.peek(position, length) ?? (await readOrDamage(this.#core, position, length));
-      if (payload instanceof DamagedBytes) {
-        setAsideEvent(this.#core, { log, sequence, position }, payload);
-        // Retry this sequence: the event is now empty, trimmed or relocated.
-        sequence = Math.max(sequence, log.index.first);
-        if (log.deleted) break;
-        continue;
-      }
-      out.push({
-        channel: log.name,
-        sequence,
-        storedAt,
-        message: new MessageView(payload, this.#core.translators),
-      });
-      bytes += length;
-      // Retention may have dropped events during the read.
-      sequence = Math.max(sequence + 1, log.index.first);
-    }
-    return out;
+  read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]> {
+    const source = { core: this.#core, pages: this.pages };
+    return isBatchLog(log) ? readCommitted(source, log, from, limits) : readEvents(source, log, from, limits);
   }
 
   readLog(request: LogReadRequest): Promise<readonly LogEvent[]> {
@@ -361,8 +305,13 @@ export class LogService {
     return log;
   }
 
-  sequenceAt(name: ChannelName, time: number): number {
-    return this.#require(name).sequenceAt(time);
+  sequenceAt(name: ChannelName, time: number): number | Promise<number> {
+    return this.#sequenceAt(this.#require(name), time);
+  }
+
+  #sequenceAt(log: EventLog, time: number): number | Promise<number> {
+    const key = keyAtTime(this.pages, log, time);
+    return typeof key === 'number' ? log.sequenceOfKey(key) : key.then((found) => log.sequenceOfKey(found));
   }
 
   setFanOut(name: ChannelName, targets: readonly FanOutTarget[]): void {
@@ -398,6 +347,7 @@ export class LogService {
 
   /** Closes all subscriptions and ends all waits, at shutdown. */
   closeAll(): void {
+    this.#retention.stop();
     for (const log of this.byId.values()) {
       for (const subscription of [...log.subscriptions]) subscription.close();
       log.batches?.wake();

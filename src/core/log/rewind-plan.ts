@@ -4,8 +4,10 @@ import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
-import type { Sliced } from './slices.js';
+import { inSlices, type Sliced } from './slices.js';
 import type { RewindRequest } from '../log-types.js';
+import { EventIndex } from './event-index.js';
+import type { IndexPages, IndexPart } from './pages/index-pages.js';
 
 /** The queue, log and sequence ranges of one rewind. */
 export interface RewindScope {
@@ -20,7 +22,8 @@ export interface RewindScope {
 
 /** The wanted events in log order, each with the slot of its current copy (-1 = none). */
 export interface Plan {
-  readonly sequences: readonly number[];
+  /** A copy of their index entries, which may be in pages. An entry's `endOffset` is one past the event's sequence. */
+  readonly events: EventIndex;
   readonly slots: readonly number[];
   /** Slots to keep that are not copies of an event, sorted by time. */
   readonly others: readonly number[];
@@ -55,40 +58,44 @@ export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) =
 }
 
 /** Decides which events, and which of its other messages, the queue will hold. */
-export function* planOf(core: Core, scope: RewindScope): Sliced<Plan> {
+export async function planOf(core: Core, pages: IndexPages, scope: RewindScope): Promise<Plan> {
   const { table } = core.queues;
   const { log, request, upTo } = scope;
-  const slice = core.limits.rewindSliceMax;
   // A copy has the same journal position as its event.
   const held = new Map<number, number>();
-  yield* eachOld(core, scope, (slot) => held.set(table.position(slot), slot));
-  const sequences: number[] = [];
+  await inSlices(eachOld(core, scope, (slot) => held.set(table.position(slot), slot)));
+  const events = new EventIndex(true);
   const slots: number[] = [];
   let missing = 0;
-  for (let s = log?.index.first ?? 1; log !== undefined && s <= upTo; s++) {
-    if (s % slice === 0) yield;
-    // Retention may have dropped events meanwhile.
-    if (s < log.index.first) continue;
-    const position = log.index.position(s);
-    const slot = held.get(position) ?? -1;
-    if (slot >= 0) held.delete(position);
-    if (!request.wants(s, log.index.storedAt(s), slot >= 0)) continue;
-    sequences.push(s);
-    slots.push(slot);
-    if (slot < 0) missing++;
-  }
+  const visit = ({ index, first, last }: IndexPart): boolean => {
+    for (let s = first; s <= last; s++) {
+      const sequence = index.endOffset(s) - 1;
+      if (sequence > upTo) return false;
+      const position = index.position(s);
+      const slot = held.get(position) ?? -1;
+      if (slot >= 0) held.delete(position);
+      if (!request.wants(sequence, index.storedAt(s), slot >= 0)) continue;
+      events.pushFrom(index, s);
+      slots.push(slot);
+      if (slot < 0) missing++;
+    }
+    return true;
+  };
+  if (log !== undefined) await pages.scan(log, 0, { skips: () => false, visit }, core.limits.rewindSliceMax);
+  const others = await inSlices(keptOf(core, request, held.values()));
+  return { events, slots, others, skipped: Math.max(missing - request.restoreMax, 0) };
+}
+
+function* keptOf(core: Core, request: RewindRequest, slots: Iterable<number>): Sliced<readonly number[]> {
+  const { table } = core.queues;
+  const slice = core.limits.rewindSliceMax;
   const others: number[] = [];
   let looked = 0;
-  for (const slot of held.values()) {
+  for (const slot of slots) {
     if (++looked % slice === 0) yield;
     if (request.keeps(table.enqueuedAt(slot))) others.push(slot);
   }
   const byTime = (a: number, b: number): number =>
     table.enqueuedAt(a) - table.enqueuedAt(b) || table.position(a) - table.position(b);
-  return {
-    sequences,
-    slots,
-    others: yield* sorted(others, byTime, slice),
-    skipped: Math.max(missing - request.restoreMax, 0),
-  };
+  return yield* sorted(others, byTime, slice);
 }

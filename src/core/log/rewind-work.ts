@@ -19,6 +19,8 @@ import { RewindReport } from './rewind-report.js';
 import { inSlices, type Sliced } from './slices.js';
 import { StagedCopies } from './staged-copies.js';
 import type { LogEvent, RewindResult } from '../log-types.js';
+import { EventIndex } from './event-index.js';
+import type { IndexPages } from './pages/index-pages.js';
 
 /** Most events and body bytes in one read. */
 const READ_EVENTS = 1000;
@@ -31,6 +33,7 @@ const COMMIT_BYTES = 256;
 
 /** What rewinds need from the log service. */
 export interface RewindHost {
+  readonly pages: IndexPages;
   find(name: ChannelName): EventLog | undefined;
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
 }
@@ -68,6 +71,8 @@ export class RewindWork {
   readonly #slice: number;
   readonly #staged: StagedCopies;
   readonly #report: RewindReport;
+  /** See `Plan.events`. */
+  #events = new EventIndex(true);
   #restored = 0;
   #kept = 0;
   #removed = 0;
@@ -89,7 +94,7 @@ export class RewindWork {
     this.#slice = core.limits.rewindSliceMax;
     this.#staged = new StagedCopies(core, this.#slice);
     this.#report = new RewindReport(core, log);
-    const events = log === undefined ? 0 : Math.max(log.committed + 1 - log.index.first, 0);
+    const events = log === undefined ? 0 : Math.max(log.committed + 1 - log.firstKey, 0);
     const held = groupedQueue.ready + groupedQueue.delayed.count + groupedQueue.inFlight.size;
     const first = groupedQueue.nextSequence;
     // An upper bound on the number of copies.
@@ -134,7 +139,8 @@ export class RewindWork {
 
   async run(): Promise<RewindResult> {
     this.#checkAlive();
-    const plan = await inSlices(planOf(this.#core, this.#scope));
+    const plan = await planOf(this.#core, this.#host.pages, this.#scope);
+    this.#events = plan.events;
     const rest = await this.#stageAll(plan);
     await untilAllIsSettled(this.#core, this.#scope.groupedQueue);
     this.#checkAlive();
@@ -227,11 +233,12 @@ export class RewindWork {
       this.#kept++;
       return this.#slotCopy(slot);
     }
-    if (event === 0 || log === undefined || event < log.index.first) return undefined;
-    const storedAt = log.index.storedAt(event);
+    if (event === 0 || log === undefined || event < log.firstKey) return undefined;
+    const entry = this.#events.atOffset(event);
+    const storedAt = this.#events.storedAt(entry);
     // It was settled after the plan was made, so ask again.
     if (slot >= 0 && !request.wants(event, storedAt, false)) return undefined;
-    const length = log.index.length(event);
+    const length = this.#events.length(entry);
     // Set aside as damaged.
     if (length === 0) return undefined;
     this.#restored++;
@@ -239,7 +246,7 @@ export class RewindWork {
       held: 0,
       channel,
       enqueued: { ...blankEnqueueRecord(), enqueuedAt: storedAt },
-      position: log.index.position(event),
+      position: this.#events.position(entry),
       // If the event was not read, its whole length counts as body.
       stored: { length, bodyBytes: bodyBytes ?? length },
     };
@@ -313,8 +320,8 @@ export class RewindWork {
     groupedQueue.departed = undefined;
     return this.#staged.withdraw(departed, (event) => {
       this.#kept--;
-      if (event === 0 || log === undefined || event < log.index.first) return false;
-      if (!request.wants(event, log.index.storedAt(event), false)) return false;
+      if (event === 0 || log === undefined || event < log.firstKey) return false;
+      if (!request.wants(event, this.#events.storedAt(this.#events.atOffset(event)), false)) return false;
       this.#restored++;
       return true;
     });
@@ -373,24 +380,24 @@ function isPicked(groupedQueue: GroupedQueue): boolean {
 /** Merges events and other messages by time, then journal position. Skips the oldest missing events. */
 function* inOrder(
   plan: Plan,
-  { log, groupedQueue }: Pick<RewindScope, 'log' | 'groupedQueue'>,
+  { groupedQueue }: Pick<RewindScope, 'groupedQueue'>,
   { queues }: Pick<CoreContext, 'queues'>,
 ): Generator<Wanted> {
   const { table, byId } = queues;
-  const { sequences, slots, others } = plan;
+  const { events, slots, others } = plan;
   const channelOf = (slot: number): ChannelName =>
     byId.get(table.queue(slot))?.name ?? groupedQueue.base.name;
   let skip = plan.skipped;
   let next = 0;
-  const isBefore = (other: number, event: number): boolean => {
-    if (log === undefined || event < log.index.first) return false;
-    const apart = table.enqueuedAt(other) - log.index.storedAt(event);
-    return apart < 0 || (apart === 0 && table.position(other) < log.index.position(event));
+  const isBefore = (other: number, entry: number): boolean => {
+    const apart = table.enqueuedAt(other) - events.storedAt(entry);
+    return apart < 0 || (apart === 0 && table.position(other) < events.position(entry));
   };
-  for (const [i, event] of sequences.entries()) {
-    const slot = slots[i] as number;
+  for (const [i, slot] of slots.entries()) {
+    const entry = events.first + i;
+    const event = events.endOffset(entry) - 1;
     if (slot < 0 && skip-- > 0) continue;
-    for (; next < others.length && isBefore(others[next] as number, event); next++) {
+    for (; next < others.length && isBefore(others[next] as number, entry); next++) {
       const other = others[next] as number;
       yield { event: 0, slot: other, channel: channelOf(other) };
     }

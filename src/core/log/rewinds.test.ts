@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../errors.js';
 import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.js';
+import { TINY_PAGES } from '../../../test/support/core/tiny-pages.js';
 
 describe('rewinding a queue', () => {
   it('restores settled messages and replaces unsettled ones, in the order of the log', async () => {
@@ -117,7 +118,7 @@ describe('rewinding a queue', () => {
     world.journal?.commit();
     await Promise.all([moved, rewound]);
     expect(world.broker.stats().cleanedBytes).toBeGreaterThan(0);
-    expect(world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
+    expect(await world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
   });
 
   it('survives a failed commit', async () => {
@@ -202,7 +203,7 @@ describe('rewinding a queue', () => {
     async (most) => {
       await fc.assert(
         fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
-          const world = await new World({ rewindSliceMax: most }).open();
+          const world = await new World({ ...TINY_PAGES, rewindSliceMax: most }).open();
           const bodies: string[] = [];
           let held = new Set<number>();
           for (const s of steps) {
@@ -225,7 +226,7 @@ describe('rewinding a queue', () => {
             } else if (s.do === 'restart') await world.restart();
             else if (s.do === 'checkpoint') await world.broker.checkpoint();
             else {
-              const { upTo, runs } = world.broker.copiesLeft(queue, log);
+              const { upTo, runs } = await world.broker.copiesLeft(queue, log);
               expect(upTo).toBe(bodies.length);
               expect(expand(runs)).toEqual([...held].sort((a, b) => a - b));
             }

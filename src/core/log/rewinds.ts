@@ -5,9 +5,10 @@ import { refuseWhenFarBehind } from '../queue/state/backlog.js';
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
-import { contentOf, HeldCopies } from './held-copies.js';
+import { findCopies } from './held-copies.js';
 import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js';
 import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.js';
+import { isScannedAtOnce } from './pages/index-pages.js';
 
 /**
  * Rewinds queues to events of a log. The new content is written as references to the events' bytes, in log
@@ -18,7 +19,7 @@ export class Rewinds {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #host: RewindHost;
-  /** Running rewinds. They block checkpoints, which cannot represent a partial rewind. */
+  /** Running rewinds and searches for copies. They block the cleaner, and checkpoints, which cannot represent a partial rewind. */
   active = 0;
   /** Resolves when neither a checkpoint nor the cleaner is running. */
   housekeepingIdle: () => Promise<void> = () => Promise.resolve();
@@ -29,27 +30,19 @@ export class Rewinds {
     this.#host = host;
   }
 
-  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft {
+  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft> {
     this.#queues.channels.outboxPort?.requireHere(queue, log);
     const groupedQueue = this.#groupedQueue(queue);
     const events = this.#log(log);
-    const { slots, picked } = contentOf(this.#core, groupedQueue);
-    const held = new HeldCopies(this.#core, events, [...slots, ...picked]);
-    const runs: number[] = [];
-    let open = false;
-    for (let s = events.index.first; s <= events.committed; s++) {
-      const holds = held.slotOf(s) >= 0;
-      if (holds && open) runs[runs.length - 1] = (runs[runs.length - 1] ?? 0) + 1;
-      else if (holds) runs.push(s, 1);
-      open = holds;
+    const find = (): Promise<CopiesLeft> => findCopies(this.#core, this.#host.pages, groupedQueue, events);
+    if (isScannedAtOnce(events)) return find();
+    this.active++;
+    try {
+      await this.housekeepingIdle();
+      return await find();
+    } finally {
+      this.active--;
     }
-    const { table, early } = this.#core.queues;
-    // A message that was dispatched before it is durable may be the copy of an event after `upTo`.
-    const others = held.others
-      .filter((slot) => early.at(slot) === undefined)
-      .map((slot) => ({ sequence: table.sequence(slot), enqueuedAt: table.enqueuedAt(slot) }))
-      .sort((a, b) => a.sequence - b.sequence);
-    return { upTo: events.committed, runs, ...(others.length > 0 && { others }) };
   }
 
   /** Rewinds of the same queue run one at a time. */

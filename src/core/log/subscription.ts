@@ -24,19 +24,29 @@ export class Subscription implements LogSubscription {
   readonly #log: EventLog;
   readonly #host: SubscriptionHost;
   readonly durable: string | undefined;
-  #next: number;
+  #next = 0;
+  /** Set if the start has to be looked up in the store. */
+  readonly #started: Promise<unknown> | undefined;
   #wake: (() => void) | undefined;
   #closed = false;
 
-  constructor(log: EventLog, host: SubscriptionHost, start: { next: number; durable: string | undefined }) {
+  constructor(
+    log: EventLog,
+    host: SubscriptionHost,
+    start: { next: number | Promise<number>; durable: string | undefined },
+  ) {
     this.#log = log;
     this.#host = host;
-    this.#next = start.next;
+    if (typeof start.next === 'number') this.#next = start.next;
+    else this.#started = start.next.then((next) => (this.#next = next));
+    // `next` reports the failure.
+    this.#started?.catch(() => undefined);
     this.durable = start.durable;
     log.subscriptions.add(this);
   }
 
   async next(max: number): Promise<readonly LogEvent[]> {
+    if (this.#started !== undefined) await this.#started;
     if (this.#wake !== undefined)
       throw new BrokerError(
         'precondition',

@@ -15,6 +15,9 @@ export const USERS = 'users';
 /** The feature for the options of a route that an earlier release would ignore, and so move the wrong messages. */
 export const ROUTE_OPTIONS = 'route-options';
 
+/** The feature that keeps the old part of a log's index in the journal. */
+export const INDEX_PAGES = 'index-pages';
+
 /**
  * The features that need journal records which an earlier release cannot read, each with the store format that it requires. The first
  * gets format 4, because the releases read checkpoints up to format 3, and each later one gets the next number. See docs/adr/0049.
@@ -25,6 +28,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [MESSAGE_SECTIONS, 6],
   [USERS, 7],
   [ROUTE_OPTIONS, 8],
+  [INDEX_PAGES, 9],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

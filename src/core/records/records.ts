@@ -2,6 +2,7 @@ import type { ByteWriter } from '../../base/bytes.js';
 import { ByteReader } from '../../base/bytes.js';
 import { readBatch } from './batch-codec.js';
 import { bodyBytesAt } from '../message-codec.js';
+import { readPageRecord, type PageRecord } from './page-records.js';
 
 /*
  * An entry's payload is a sequence of records. Each record describes an outcome, with its sequence numbers,
@@ -40,6 +41,10 @@ export const RecordType = {
   // These need the store feature `COMMITS`.
   replace: 27,
   groupState: 28,
+  // These need the store feature `INDEX_PAGES`.
+  indexPage: 29,
+  /** Bytes that an indexPage record refers to: a body, or the copy of the page. */
+  pagedBytes: 30,
 } as const;
 
 export const ChannelKind = { queue: 1, log: 2 } as const;
@@ -179,6 +184,7 @@ export interface RecordVisitor {
   logTrim(log: number, firstSequence: number): void;
   batchTrim(log: number, startOffset: number): void;
   batchRewrite(log: number, edits: readonly BatchEdit[]): void;
+  indexPage(log: number, page: PageRecord): void;
   registryPut(kind: string, key: string, version: number, value: string): void;
   registryRemove(kind: string, key: string): void;
   aliasSet(alias: string, channel: string): void;
@@ -323,6 +329,12 @@ function visitRecord(position: number, r: ByteReader, v: RecordVisitor): void {
     case RecordType.replace:
     case RecordType.groupState:
       visitCommitRecord(type, position, r, v);
+      return;
+    case RecordType.indexPage:
+      v.indexPage(r.u32(), readPageRecord(position, r));
+      return;
+    case RecordType.pagedBytes:
+      r.skip(r.u32());
       return;
     default:
       visitRareRecord(type, position, r, v);

@@ -1,27 +1,26 @@
-import { setU64, type ByteReader, type ByteWriter } from '../../base/bytes.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { SavedBatchState } from '../log/batches/batch-state.js';
 import { isBatchLog, type BatchLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
-
-/** A batch's end offset and latest timestamp. */
-const BATCH_BYTES = 16;
+import { BATCH_TABLE, type IndexTables } from './index-tables.js';
 
 /**
  * A part of a checkpoint's description, which is absent if there are no batch logs and no part follows. For each, it has the id, the
  * state as JSON, and the end offset and highest timestamp of each event in its index.
  */
-export function writeBatchLogs(w: ByteWriter, logs: LogService, isFollowed: boolean): void {
+export function writeBatchLogs(
+  w: ByteWriter,
+  logs: LogService,
+  tables: IndexTables,
+  isFollowed: boolean,
+): void {
   const batchLogs = [...logs.byId.values()].filter(isBatchLog);
   if (batchLogs.length === 0 && !isFollowed) return;
   w.varint(batchLogs.length);
   for (const { id, index, batches } of batchLogs) {
     w.u32(id);
     w.text(JSON.stringify(batches.save()));
-    const offsets = w.table(index.size * BATCH_BYTES);
-    for (let s = index.first, at = 0; s < index.end; s++, at += BATCH_BYTES) {
-      setU64(offsets, at, index.endOffset(s));
-      setU64(offsets, at + 8, index.maxTime(s) + 1);
-    }
+    tables.write(w, BATCH_TABLE, index);
   }
 }
 

@@ -1,11 +1,11 @@
-import { ByteReader, ByteWriter, setU64 } from '../../base/bytes.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
-import { featuresInUse, formatFor, newestFeatureFormat } from '../ports/store-features.js';
+import { featuresInUse, formatFor, INDEX_PAGES, newestFeatureFormat } from '../ports/store-features.js';
 import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -15,10 +15,12 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.js';
 import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
 import { restoreTable, usedOf } from './table-image.js';
+import { EVENT_TABLE, IndexTables } from './index-tables.js';
+import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
- * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states),
+ * extras, deadlines, registry, aliases, shared extents, next sequences of deleted queues, batch logs, group states, index pages),
  * padding to eight bytes, then the message table chunk by chunk in its in-memory layout. The last chunk holds only the used
  * part of each column. Lists are linked through the table, so their order needs no separate encoding and
  * loading takes one read.
@@ -27,8 +29,6 @@ const MAGIC = 0x31435150;
 /** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and may add a last part to the description. */
 const VERSION = 3;
 const HEAD_BYTES = 16;
-/** An event's position, length and time. */
-const EVENT_BYTES = 20;
 const DESCRIPTION_SHARE_MAX = 1 / 8;
 
 export interface PartitionState {
@@ -43,6 +43,7 @@ export function writeCheckpoint(
   state: PartitionState,
   arriving: readonly number[],
   blanks: Uint8Array[] = [],
+  tables = new IndexTables(),
 ): Uint8Array[] {
   const { core, queues, logs, registry } = state;
   const { table } = core.queues;
@@ -59,7 +60,7 @@ export function writeCheckpoint(
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
-  writeLogs(w, logs);
+  writeLogs(w, logs, tables);
   writeNames(w, queues, registry);
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
@@ -69,15 +70,21 @@ export function writeCheckpoint(
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
-  writeBatchLogs(w, logs, core.queues.groupStates.count > 0);
-  writeGroupStates(w, core.queues);
+  const hasPages = logs.pages.pagedLogs.size > 0;
+  writeBatchLogs(w, logs, tables, hasPages || core.queues.groupStates.count > 0);
+  writeGroupStates(w, core.queues, hasPages);
+  writePagedLogs(w, logs);
+  const description = tables.partsOf(w);
+  const length = description.reduce((sum, part) => sum + part.length, 0);
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
+  // Only the controller partition has the registry.
+  if (hasPages) pending.push(formatFor([INDEX_PAGES]));
   head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
-  head.u64(w.length);
-  const padding = new Uint8Array((8 - (w.length % 8)) % 8);
-  const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), w.buffer.subarray(0, w.length), padding];
+  head.u64(length);
+  const padding = new Uint8Array((8 - (length % 8)) % 8);
+  const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), ...description, padding];
   table.chunks.forEach((chunk, i) => {
     if (i * CHUNK_SLOTS < end) parts.push(...usedOf(chunk, end - i * CHUNK_SLOTS, blanks));
   });
@@ -143,7 +150,7 @@ function writeExtras(w: ByteWriter, core: CoreContext): void {
   });
 }
 
-function writeLogs(w: ByteWriter, logs: LogService): void {
+function writeLogs(w: ByteWriter, logs: LogService, tables: IndexTables): void {
   w.varint(logs.byId.size);
   for (const log of logs.byId.values()) {
     w.u32(log.id);
@@ -152,12 +159,7 @@ function writeLogs(w: ByteWriter, logs: LogService): void {
     w.u64(log.lastStoredAt);
     w.u64(log.index.first);
     w.u64(log.index.end);
-    const events = w.table(log.index.size * EVENT_BYTES);
-    for (let s = log.index.first, at = 0; s < log.index.end; s++, at += EVENT_BYTES) {
-      setU64(events, at, log.index.position(s));
-      events.setUint32(at + 8, log.index.length(s), true);
-      setU64(events, at + 12, log.index.storedAt(s));
-    }
+    tables.write(w, EVENT_TABLE, log.index);
     w.varint(log.cursors.size);
     for (const [name, sequence] of log.cursors) {
       w.text(name);
@@ -244,6 +246,7 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   readRetired(r, core);
   readBatchLogs(r, logs);
   readGroupStates(r, core.queues);
+  readPagedLogs(r, logs);
 }
 
 function readGroupedQueue(r: ByteReader, core: CoreContext): void {

@@ -25,6 +25,7 @@ export async function raiseFormat<T>(
 ): Promise<T> {
   const { journal, pendingFormats } = state.core;
   const pending = { format: formatFor(features) };
+  state.queues.admission.checkChange(false);
   requireOnAllNodes?.(features);
   pendingFormats.add(pending);
   try {
@@ -38,6 +39,7 @@ export async function raiseFormat<T>(
           'unavailable',
           `Cannot prepare the store for ${features.join(', ')}: no checkpoint could be written. Try again later`,
         );
+      if (state.queues.admission.draining) throw new BrokerError('draining', 'The broker is shutting down');
       await journal.flush();
       await housekeeping.run();
     }

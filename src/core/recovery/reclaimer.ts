@@ -106,9 +106,9 @@ export class Reclaimer {
   async #free(copyBytes: number): Promise<void> {
     const { pipeline } = this.#core;
     await this.#discard();
-    const targets = [...this.#sparse(copyBytes).keys()];
+    const targets = this.#sparse(copyBytes);
     const remaining = (): Map<number, number> =>
-      new Map([...this.#sparse(copyBytes)].filter(([extent]) => targets.includes(extent)));
+      new Map([...this.#sparse(copyBytes)].filter(([extent]) => targets.has(extent)));
     for (let round = 0; round < CHECKPOINTS_KEPT && remaining().size > 0; round++) {
       // An empty entry: a checkpoint at the same position would replace the newest instead of the oldest.
       pipeline.deferred(0);
@@ -118,7 +118,7 @@ export class Reclaimer {
     }
     const left = remaining();
     // After any progress, the next attempt goes on with a new copy budget.
-    this.#stuck = left.size === targets.length ? describe(left) : '';
+    this.#stuck = describe(left) === describe(targets) ? describe(left) : '';
   }
 
   /** The journal frees an extent once everything written before the discard is durable. */

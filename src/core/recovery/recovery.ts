@@ -29,6 +29,7 @@ import type {
   Stored,
 } from '../records/records.js';
 import { ChannelKind } from '../records/records.js';
+import type { PageRecord } from '../records/page-records.js';
 
 interface Parts {
   readonly core: CoreContext;
@@ -295,12 +296,17 @@ export class Recovery implements RecordVisitor {
 
   batchTrim(id: number, startOffset: number): void {
     const log = this.#parts.logs.byId.get(id);
-    if (log !== undefined && isBatchLog(log)) this.#parts.logs.trimOffsets(log, startOffset);
+    if (log !== undefined && isBatchLog(log)) this.#parts.logs.trim(log, startOffset);
   }
 
   batchRewrite(id: number, edits: readonly BatchEdit[]): void {
     const log = this.#parts.logs.byId.get(id);
     if (log !== undefined && isBatchLog(log)) applyRewrite(this.#parts.core, log, edits);
+  }
+
+  indexPage(id: number, page: PageRecord): void {
+    const log = this.#parts.logs.byId.get(id);
+    if (log !== undefined) this.#parts.logs.pages.install(log, page);
   }
 
   cursor(id: number, name: string, sequence: number): void {

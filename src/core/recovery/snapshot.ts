@@ -8,6 +8,7 @@ import { EntryWriter } from '../records/entry-writer.js';
 import { writeCheckpoint, type PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
 import { addBlankChunks } from './table-image.js';
+import { IndexTables } from './index-tables.js';
 
 /** How long a snapshot waits for a moment with a valid lease, and without a registry change or a seek in progress. */
 const QUIET_WAIT_MS_MAX = 10_000;
@@ -31,6 +32,7 @@ export class Snapshot {
   readonly #state: PartitionState;
   readonly #housekeeping: Housekeeping;
   readonly #blanks: Uint8Array[] = [];
+  #tables: IndexTables | undefined;
   #parts: readonly Uint8Array[] = [];
   #position = 0;
   #unpin: (() => void) | undefined;
@@ -43,8 +45,10 @@ export class Snapshot {
   }
 
   /** Allocates the memory for `take` in small steps. */
-  prepare(): Promise<void> {
-    return addBlankChunks(this.#blanks, this.#state.core.queues.table);
+  async prepare(): Promise<void> {
+    this.#tables = new IndexTables();
+    await this.#tables.prepare(this.#state.logs);
+    await addBlankChunks(this.#blanks, this.#state.core.queues.table);
   }
 
   /**
@@ -73,7 +77,8 @@ export class Snapshot {
     pipeline.flushDeferred();
     const waiting = pipeline.waiting();
     const arriving = waiting.flatMap((operation) => operation.slots ?? []);
-    this.#parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0));
+    this.#parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0), this.#tables);
+    this.#tables = undefined;
     const tail = new EntryWriter();
     tail.begin(0);
     for (const { acks } of waiting) if (acks?.durable === true) acks.write(tail);

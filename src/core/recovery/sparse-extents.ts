@@ -84,11 +84,17 @@ export class SparseExtents {
       look.begins[bit >>> 3] = byte | mask;
       look.bytes += length;
     };
+    // Pages are not read for this, so a body that a page shares with queues counts twice.
+    const seePaged = (at: number, bytes: number): void => {
+      const found = looks.get(at);
+      if (found !== undefined) found.bytes += bytes;
+    };
     for (let slot = 0; slot < table.end; slot++) {
       if (table.state(slot) !== State.free) see(table.position(slot), table.length(slot));
     }
-    for (const { index } of this.#state.logs.byId.values()) {
+    for (const { index, pages } of this.#state.logs.byId.values()) {
       for (let s = index.first; s < index.end; s++) see(index.position(s), index.length(s));
+      for (const page of pages) page.eachExtent(extentBytes, seePaged);
     }
     return looks;
   }

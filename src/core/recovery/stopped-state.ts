@@ -16,6 +16,7 @@ import { Pipeline } from '../records/pipeline.js';
 import { Recovery } from './recovery.js';
 import { RecordType, visitRecords } from '../records/records.js';
 import { MessageEvents } from '../ports/observer.js';
+import { loadWholeIndexes } from './whole-indexes.js';
 
 export interface StoppedParts {
   /** Opened but not started. The caller closes it. */
@@ -37,6 +38,7 @@ export async function recoveredState(parts: StoppedParts): Promise<PartitionStat
     visitRecords(position, payload, recovery);
   });
   recovery.finish();
+  await loadWholeIndexes(state);
   // Skip ahead as a normal start does, because the importing store will have no trace of the crash.
   if (crashed) {
     state.core.queues.directory.begin(clock.now());

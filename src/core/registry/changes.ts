@@ -6,6 +6,7 @@ import type { ChangedParts, Step } from './change-steps.js';
 import { ChangeSteps } from './change-steps.js';
 import { Touched } from './touched.js';
 import type { Change } from './types.js';
+import { STORE_FEATURE_KIND } from '../ports/store-features.js';
 
 /** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;
@@ -25,7 +26,8 @@ function additionOf(changes: readonly Change[]): false | 'entries' | 'channels' 
     changes.some(({ do: kind }) => kind === 'create-queue' || kind === 'create-log' || kind === 'set-alias')
   )
     return 'channels';
-  return changes.some(({ do: kind }) => kind === 'put') && 'entries';
+  // Index pages free memory, so a store must be able to start using them during a memory alarm.
+  return changes.some((change) => change.do === 'put' && change.kind !== STORE_FEATURE_KIND) && 'entries';
 }
 
 /**

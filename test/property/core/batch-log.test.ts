@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
-import type { BatchKind } from '../../../src/core/batch-types.js';
+import type { BatchKind, StoredBatch } from '../../../src/core/batch-types.js';
 import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { exportState, importState } from '../../../src/core/recovery/portable.js';
@@ -16,6 +16,9 @@ import {
   readAll,
 } from '../../support/core/batches.js';
 import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.js';
+import { indexVariants } from '../../support/core/tiny-pages.js';
+import type { CoreLimits } from '../../../src/core/core-context.js';
+import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.js';
 
 const producer = fc.integer({ min: 0, max: 2 });
 const write = fc.oneof(
@@ -86,20 +89,28 @@ class Model {
     const firstSequence = this.sequences[id]!;
     this.sequences[id] = firstSequence + count;
     return broker.batches
-      .append(batchOf(texts.join(), { kind, producerId: id, firstSequence }))
+      .append(batchOf(texts.join(), { kind, producerId: id, firstSequence, maxTime: (offset * 7) % 23 }))
       .then((outcome) => expect(outcome).toMatchObject({ outcome: 'stored', offset }));
   }
 }
+
+const lastOffsetOf = ({ offset, count }: StoredBatch): number => offset + count - 1;
 
 class Run {
   readonly parts = { clock: new ManualClock(), log: silentLog };
   model = new Model();
   journal!: MemoryJournal;
   broker!: OpenBroker;
+  readonly #limits: Partial<CoreLimits>;
+
+  constructor(limits: Partial<CoreLimits>) {
+    this.#limits = limits;
+  }
+
 
   async open(image?: MemoryImage): Promise<void> {
     this.journal = new MemoryJournal({ extentBytes: 4096, peekBytesMax: 1000, ...(image && { image }) });
-    this.broker = await openBroker({ ...this.parts, journal: this.journal });
+    this.broker = await openBroker({ ...this.parts, journal: this.journal, limits: this.#limits });
     this.broker.registerTranslator('commas', COMMAS);
   }
 
@@ -147,10 +158,11 @@ class Run {
         return { batch, texts: texts.map((text, i) => ((batch.offset + i) % every === 0 ? '' : text)) };
       });
     const isEmpty = ({ texts }: { texts: string[] }): boolean => texts.join('') === '';
+    const markers = every === 1 ? batches.filter(({ kind }) => kind === 'abort') : [];
     await broker.batches.rewrite({
       channel,
       logId,
-      remove: edited.filter(isEmpty).map(({ batch }) => batch.offset + batch.count - 1),
+      remove: [...edited.filter(isEmpty).map(({ batch }) => batch), ...markers].map(lastOffsetOf),
       replace: edited
         .filter((one) => !isEmpty(one) && one.batch.message === undefined)
         .map(({ batch, texts }) => ({ ...batch, body: Buffer.from(texts.join()) })),
@@ -166,18 +178,28 @@ class Run {
       visible.map(({ offset, text }) => `${offset}:${text}`),
     );
     expect(this.broker.stats().liveBytes).toBe(this.broker.logStats(channel)?.bytes);
+    const { batches } = await readAll(this.broker, start);
+    const from = { channel, offset: start };
+    const { bytes } = await this.broker.batches.measure({ ...from, committedOnly: false });
+    expect(bytes).toBe(this.broker.logStats(channel)?.bytes);
+    for (const time of [end % 23, 'latest'] as const) {
+      const wanted = time === 'latest' ? Math.max(...batches.map(({ maxTime }) => maxTime)) : time;
+      const batch = batches.find(({ maxTime }) => maxTime >= wanted);
+      expect(await this.broker.batches.findTime({ ...from, time })).toBe(batch && lastOffsetOf(batch));
+    }
   }
 }
 
 describe(`batch logs against their model (seed ${SEED})`, () => {
-  it(
-    'keeps offsets, producers and transactions through failed writes, rewrites, crashes and exports',
+  it.each(indexVariants())(
+    'keeps offsets, producers and transactions through failed writes, rewrites, crashes and exports, with the index %s',
     { timeout: TIME_BUDGET_MS * 2 },
-    async () => {
+    async (_name, limits) => {
       const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
-        const run = new Run();
+        const run = new Run(limits);
         await run.open();
         await createBatchLog(run.broker);
+await run.broker.change([useStoreFeature(INDEX_PAGES)]);
         for (const one of [...steps, { do: 'crash' } as const]) await run.run(one);
       });
       await fc.assert(property, assertParameters);

@@ -12,6 +12,8 @@ import { WatchedJournal } from '../../support/core/watched-journal.js';
 import type { LogStep } from './log-steps.js';
 import { RETENTIONS } from './log-steps.js';
 import { same } from './queue-views.js';
+import type { CoreLimits } from '../../../src/core/core-context.js';
+import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.js';
 
 const LOGS = ['one', 'two'] as const;
 type LogName = (typeof LOGS)[number];
@@ -65,10 +67,17 @@ export class LogRun {
   }[] = [];
   /** Copies that were taken since the last sync: a crash may bring them back. */
   #taken = new Set<string>();
+  readonly #limits: Partial<CoreLimits>;
+
+  constructor(limits: Partial<CoreLimits>) {
+    this.#limits = limits;
+  }
+
 
   async start(): Promise<void> {
     await this.#open();
     await this.#broker.change([
+useStoreFeature(INDEX_PAGES),
       { do: 'create-queue', channel: TARGET, settings: { subChannelMarks: ['.g.'] } },
       ...LOGS.map((channel) => ({ do: 'create-log' as const, channel: channel as unknown as ChannelName })),
     ]);
@@ -80,7 +89,7 @@ export class LogRun {
   async #open(): Promise<void> {
     forgetInside();
     const [journal, clock] = [this.#journal, this.#clock];
-    this.#broker = await openBroker({ journal, clock, log: silentLog, limits: LIMITS });
+    this.#broker = await openBroker({ journal, clock, log: silentLog, limits: { ...LIMITS, ...this.#limits } });
   }
 
   #aim(): void {
@@ -196,6 +205,7 @@ export class LogRun {
     for (const { apply, done } of this.#held) if (await done) apply();
     this.#held = [];
     await turn();
+    this.#retainBytes();
   }
 
   #retain(): void {
@@ -206,6 +216,13 @@ export class LogRun {
       if (retentionCount > 0) events.splice(0, Math.max(0, events.length - retentionCount));
       while (retentionMs > 0 && events[0] !== undefined && events[0].storedAt + retentionMs <= now)
         events.shift();
+    }
+  }
+
+  /** Retention may have to read an index page first, so this comes a turn after each step. */
+  #retainBytes(): void {
+    for (const log of LOGS) {
+      const { settings: { retentionBytes }, events } = this.#log(log);
       if (retentionBytes === 0) continue;
       // The stored size is up to the broker, but the log must be within its limit or have only its last event left.
       const stats = this.#broker.logStats(name(log))!;
@@ -329,6 +346,7 @@ export class LogRun {
 
   async #check(): Promise<void> {
     await turn();
+    this.#retainBytes();
     const seen = inside(this.#journal.memory);
     same(seen.problems, []);
     for (const log of LOGS) {

@@ -3,14 +3,15 @@ import { describe, it } from 'vitest';
 import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
 import { LogRun } from './log-run.js';
 import { logSteps } from './log-steps.js';
+import { indexVariants } from '../../support/core/tiny-pages.js';
 
 describe(`logs against their model (seed ${SEED})`, () => {
-  it(
-    'gapless and whole, with their copies, through failing commits and power cuts',
+  it.each(indexVariants(true))(
+    'gapless and whole, with their copies, through failing commits and power cuts, with the index %s',
     { timeout: TIME_BUDGET_MS * 2 },
-    async () => {
+    async (_name, limits) => {
       const property = fc.asyncProperty(logSteps, async (steps) => {
-        const run = new LogRun();
+        const run = new LogRun(limits);
         await inTime(run.start(), 'the start');
         for (const step of steps) await inTime(run.run(step), step);
         await inTime(run.finish(), 'the end');

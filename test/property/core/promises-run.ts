@@ -16,6 +16,7 @@ import type { MemoryImage } from '../../../src/journal/memory/index.js';
 import { forgetInside, inside, textOf, type Inside, type Seen } from '../../support/core/inside.js';
 import { WatchedJournal } from '../../support/core/watched-journal.js';
 import { Promises } from './promises.js';
+import { TINY_PAGES } from '../../support/core/tiny-pages.js';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const LIMITS = { checkpointEveryBytes: 4096, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };
@@ -111,7 +112,7 @@ export class PromisesRun {
       clock: this.#clock,
       log: silentLog,
       // Some rewinds take many ticks.
-      limits: { ...LIMITS, rewindSliceMax: this.#serial % 2 === 0 ? 1000 : 2 },
+      limits: { ...LIMITS, ...(this.#serial % 3 !== 1 && TINY_PAGES), rewindSliceMax: this.#serial % 2 === 0 ? 1000 : 2 },
     });
     this.#broker.registerRouter('test', (rest) => [{ channel: on(rest) }]);
     await this.#broker.change([
@@ -425,7 +426,7 @@ export class PromisesRun {
     const texts = events.map(({ message }) => textOf(message.body));
     for (const text of this.#events) if (!texts.includes(text)) expect.fail(`${text} left the log`);
     expect(new Set(texts).size).toBe(texts.length);
-    const { runs } = this.#broker.copiesLeft(COPIES, LOG);
+    const { runs } = await this.#broker.copiesLeft(COPIES, LOG);
     const left: string[] = [];
     for (let i = 0; i < runs.length; i += 2)
       for (let s = runs[i]!; s < runs[i]! + runs[i + 1]!; s++) left.push(texts[s - 1]!);

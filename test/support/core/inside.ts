@@ -218,6 +218,7 @@ function checkTable(store: QueueStore, bySlot: ReadonlyMap<number, Seen>, proble
   let liveBytes = sum(placed, (slot) => table.length(slot));
   for (const log of lastLogs?.byId.values() ?? []) {
     for (let s = log.index.first; s < log.index.end; s++) liveBytes += log.index.length(s);
+    for (const page of log.pages) liveBytes += page.bytes + page.length * (page.copyPosition < 0 ? 1 : 2);
   }
   if (live.total !== liveBytes) problems.push(`live bytes are ${live.total}, counted ${liveBytes}`);
   for (const slot of table.extras.keys()) if (!bySlot.has(slot)) problems.push(`extras of free slot ${slot}`);

@@ -71,7 +71,10 @@ export async function restoreDirectMessages(
 
 /** How many direct messages the subscription holds with each message id. */
 async function heldById(broker: ReplayGrant, info: SubscriptionInfo): Promise<Map<string, number>> {
-  const { others = [] } = broker.copiesLeft(subscriptionChannel(info.id), topicChannel(info.record.topicId));
+  const { others = [] } = await broker.copiesLeft(
+    subscriptionChannel(info.id),
+    topicChannel(info.record.topicId),
+  );
   const counts = new Map<string, number>();
   for await (const { fields } of read(broker, info, others)) {
     const { messageId } = decodeMessageFields(fields);

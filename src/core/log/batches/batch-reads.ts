@@ -6,13 +6,13 @@ import type {
   BatchTimeRequest,
   StoredBatch,
 } from '../../batch-types.js';
-import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { readOrDamage } from '../../queue/state/damaged-bodies.js';
-import { setAsideEvent } from '../damaged-events.js';
 import type { BatchLog } from '../event-log.js';
 import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.js';
+import type { LogSource } from '../event-reads.js';
+import { isOutdated, type IndexPages, type IndexPart } from '../pages/index-pages.js';
 
 /** Most batches in one page, which keeps a read of tiny batches short. */
 const PAGE_BATCHES_MAX = 5_000;
@@ -27,10 +27,9 @@ interface Plan {
   readonly next: number;
 }
 
-function plan({ index, committed }: BatchLog, request: BatchReadRequest, limit: number): Plan {
-  const first = index.atOffset(request.offset);
+function plan({ index, first, last, page }: IndexPart, request: BatchReadRequest, limit: number): Plan {
   let [end, bytes, count, next] = [first, 0, 0, request.offset];
-  for (; end <= committed && index.endOffset(end) <= limit; end++) {
+  for (; end <= last && index.endOffset(end) <= limit; end++) {
     const length = index.length(end);
     const isFull = bytes + length > request.maxBytes || count >= PAGE_BATCHES_MAX;
     if (length > 0 && isFull && (count > 0 || !request.atLeastOne)) return { first, end, bytes, next };
@@ -38,11 +37,11 @@ function plan({ index, committed }: BatchLog, request: BatchReadRequest, limit: 
     bytes += length;
     next = index.endOffset(end);
   }
-  return { first, end, bytes, next: limit };
+  return { first, end, bytes, next: Math.min(limit, page?.end ?? limit) };
 }
 
 /** The journal cannot see this by itself, because the logs that share it are read at the same time, and each skips the others' batches. */
-function isDense({ index }: BatchLog, first: number, end: number): boolean {
+function isDense({ index }: IndexPart, first: number, end: number): boolean {
   let bytes = 0;
   for (let sequence = first; sequence < end && bytes < DENSE.bytesMin; sequence++) {
     const length = index.length(sequence);
@@ -54,21 +53,40 @@ function isDense({ index }: BatchLog, first: number, end: number): boolean {
   return bytes >= DENSE.bytesMin;
 }
 
-/** See `BatchLogs.read`. The bodies are copied, because the journal reuses its buffers. */
+/** See `BatchLogs.read`. The result never spans two parts of the index, because each lists its own aborted transactions. */
 export async function readPage(
-  core: CoreContext,
+  source: LogSource,
   log: BatchLog,
   request: BatchReadRequest,
 ): Promise<BatchPage> {
-  const { index, batches: state } = log;
+  const { offsets } = log.batches;
+  const { offset, maxBytes, atLeastOne } = request;
+  // A fetch whose response is full still asks for each of its other partitions, which must not load a page.
+  const isFull = !atLeastOne && maxBytes < (log.pages[log.pageAt(offset)]?.lengthMin ?? -Infinity);
+  if (isFull || offset < offsets.start || offset >= offsets.end)
+    return { logId: log.mintId, offsets, batches: [], aborted: [], next: offset };
+  return source.pages.withPart(log, offset, (part) => readPart(source, log, part, request));
+}
+
+/** The bodies are copied, because the journal reuses its buffers. */
+async function readPart(
+  source: LogSource,
+  log: BatchLog,
+  part: IndexPart,
+  request: BatchReadRequest,
+): Promise<BatchPage> {
+  const { core, pages } = source;
+  const { index } = part;
+  const { batches: state } = log;
   const { offsets, revision } = state;
   const { offset } = request;
   const limit = request.committedOnly ? offsets.stable : offsets.end;
   const batches: StoredBatch[] = [];
   if (offset < offsets.start || offset >= limit)
     return { logId: log.mintId, offsets, batches, aborted: [], next: offset };
-  const { first, end, bytes, next } = plan(log, request, limit);
-  const aborted = request.committedOnly ? state.abortedIn(offset, next) : [];
+  const { first, end, bytes, next } = plan(part, request, limit);
+  if (bytes === 0 && next === part.page?.end) return readPage(source, log, { ...request, offset: next });
+  const aborted = request.committedOnly ? abortedIn(log, part, offset, next) : [];
   const copies = Buffer.allocUnsafe(bytes);
   let used = 0;
   for (let sequence = first; sequence < end; sequence++) {
@@ -77,17 +95,17 @@ export async function readPage(
     const position = index.position(sequence);
     let payload: Uint8Array | DamagedBytes | undefined = core.journal.peek(position, length);
     if (payload === undefined) {
-      payload = await readOrDamage(core, position, length, isDense(log, sequence, end));
+      payload = await readOrDamage(core, position, length, isDense(part, sequence, end));
       if (log.deleted) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
       // The plan and the list of aborted transactions no longer fit the log.
-      if (state.revision !== revision || sequence < index.first) {
+      if (state.revision !== revision || isOutdated(log, part, sequence)) {
         const last = batches.at(-1);
-        if (last === undefined) return readPage(core, log, request);
+        if (last === undefined) return readPage(source, log, request);
         return { logId: log.mintId, offsets, batches, aborted, next: last.offset + last.count };
       }
     }
     if (payload instanceof DamagedBytes) {
-      setAsideEvent(core, { log, sequence, position }, payload);
+      pages.setAside(log, part, { sequence, position }, payload);
       continue;
     }
     const copy = copies.subarray(used, (used += length));
@@ -102,40 +120,79 @@ export async function readPage(
   return { logId: log.mintId, offsets, batches, aborted, next };
 }
 
-/** See `BatchLogs.findTime`. Producers choose the timestamps, so they are in no order, and the whole index is searched. */
-export function findTime(
-  { index, committed }: BatchLog,
-  { offset, time }: BatchTimeRequest,
-): number | undefined {
-  let found: number | undefined;
-  let highest = -1;
-  for (let sequence = index.atOffset(offset); sequence <= committed; sequence++) {
-    const maxTime = index.maxTime(sequence);
-    if (maxTime <= highest || index.length(sequence) === 0) continue;
-    highest = maxTime;
-    found = index.endOffset(sequence) - 1;
-    if (time !== 'latest' && maxTime >= time) return found;
-  }
-  return time === 'latest' ? found : undefined;
+function abortedIn(
+  { batches }: BatchLog,
+  { aborted }: IndexPart,
+  from: number,
+  to: number,
+): BatchPage['aborted'] {
+  return (
+    aborted?.filter((one) => one.markerOffset >= from && one.firstOffset < to) ?? batches.abortedIn(from, to)
+  );
 }
 
-/** See `BatchLogs.measure`. */
-export function measure(
-  { index, committed, batches, mintId }: BatchLog,
+/** See `BatchLogs.findTime`. Producers choose the timestamps, so they are in no order, and every page that may match is searched. */
+export async function findTime(
+  pages: IndexPages,
+  log: BatchLog,
+  { offset, time }: BatchTimeRequest,
+): Promise<number | undefined> {
+  let found: number | undefined;
+  let highest = -1;
+  const wanted = time === 'latest' ? highestPagedTime(log, offset) : time;
+  await pages.scan(log, offset, {
+    skips: ({ maxTime }) => maxTime < wanted || maxTime <= highest,
+    visit: ({ index, first, last }) => {
+      for (let sequence = first; sequence <= last; sequence++) {
+        const maxTime = index.maxTime(sequence);
+        if (maxTime <= highest || index.length(sequence) === 0) continue;
+        highest = maxTime;
+        found = index.endOffset(sequence) - 1;
+        if (time !== 'latest' && maxTime >= time) return false;
+      }
+      return true;
+    },
+  });
+  return time === 'latest' || highest >= time ? found : undefined;
+}
+
+/** A timestamp that some batch after `offset` is known to have, from the summaries alone. */
+function highestPagedTime(log: BatchLog, offset: number): number {
+  return log.pages
+    .slice(log.pageAt(offset) + 1)
+    .reduce(
+      (highest, { maxTime, damaged }) => (damaged.length > 0 ? highest : Math.max(highest, maxTime)),
+      -1,
+    );
+}
+
+/** See `BatchLogs.measure`. Only the pages at the ends of the run are read. */
+export async function measure(
+  pages: IndexPages,
+  log: BatchLog,
   request: BatchMeasureRequest,
-): BatchSpan {
+): Promise<BatchSpan> {
   const { offset, committedOnly, storedBy = Infinity, maxBytes = Infinity } = request;
-  const limit = committedOnly ? batches.stable : batches.end;
-  const span = { logId: mintId, end: offset, bytes: 0, firstStoredAt: 0, lastStoredAt: 0 };
-  for (let sequence = index.atOffset(offset); sequence <= committed; sequence++) {
-    const length = index.length(sequence);
-    if (length === 0) continue;
-    const storedAt = index.storedAt(sequence);
-    if (index.endOffset(sequence) > limit || storedAt > storedBy || span.bytes + length > maxBytes) break;
-    if (span.bytes === 0) span.firstStoredAt = storedAt;
-    span.lastStoredAt = storedAt;
-    span.bytes += length;
-    span.end = index.endOffset(sequence);
-  }
+  const limit = committedOnly ? log.batches.stable : log.batches.end;
+  const span = { logId: log.mintId, end: offset, bytes: 0, firstStoredAt: 0, lastStoredAt: 0 };
+  const extend = (end: number, bytes: number, firstStoredAt: number, lastStoredAt: number): boolean => {
+    if (bytes === 0) return true;
+    if (end > limit || lastStoredAt > storedBy || span.bytes + bytes > maxBytes) return false;
+    if (span.bytes === 0) span.firstStoredAt = firstStoredAt;
+    span.lastStoredAt = lastStoredAt;
+    span.bytes += bytes;
+    span.end = end;
+    return true;
+  };
+  await pages.scan(log, offset, {
+    skips: (page) =>
+      page.start >= Math.max(span.end, log.firstKey) &&
+      extend(page.end, page.bytes, page.firstStoredAt, page.lastStoredAt),
+    visit: ({ index, first, last }) => {
+      for (let s = first; s <= last; s++)
+        if (!extend(index.endOffset(s), index.length(s), index.storedAt(s), index.storedAt(s))) return false;
+      return true;
+    },
+  });
   return span;
 }

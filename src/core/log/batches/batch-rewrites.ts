@@ -1,20 +1,92 @@
-import type { BatchRewriteRequest } from '../../batch-types.js';
+import type { BatchRewriteRequest, StoredBatch } from '../../batch-types.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { RecordType, type BatchEdit } from '../../records/records.js';
 import type { BatchLog } from '../event-log.js';
 import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.js';
+import { ByteWriter } from '../../../base/bytes.js';
+import type { IndexPages } from '../pages/index-pages.js';
+import type { PageDraft, PageWriter } from '../pages/page-writer.js';
+import type { StoredPage } from '../pages/stored-page.js';
 
 /** The index closes its gaps once more than this share of its events are removed ones. */
 const REMOVED_SHARE_MAX = 0.25;
 
-/** Journals a rewrite. `settled` is called in the tick in which it takes effect or fails. */
-export function writeRewrite(
-  core: CoreContext,
-  log: BatchLog,
-  { logId, remove, replace }: BatchRewriteRequest,
-  settled: (error?: BrokerError) => void,
-): void {
+type Edits = Pick<BatchRewriteRequest, 'remove' | 'replace'>;
+
+/** Replaces and removes batches, one part of the index after another. */
+export class BatchRewrites {
+  readonly #core: CoreContext;
+  readonly #pages: IndexPages;
+  readonly #writer: PageWriter;
+  /** Rewrites take effect once they are durable, so a checkpoint cannot represent a pending one. */
+  readonly pending = new Set<Edits>();
+
+  constructor(core: CoreContext, pages: IndexPages, writer: PageWriter) {
+    this.#core = core;
+    this.#pages = pages;
+    this.#writer = writer;
+  }
+
+  /** See `BatchLogs.rewrite`. */
+  async rewrite(log: BatchLog, request: BatchRewriteRequest): Promise<void> {
+    requireRewritable(log, request);
+    for (let rest: Edits = request; rest.remove.length + rest.replace.length > 0;)
+      rest = await this.#writer.exclusively(log, () => this.#rewriteFirstPart(log, rest));
+  }
+
+  /** Resolves with the edits of the later parts. */
+  async #rewriteFirstPart(log: BatchLog, all: Edits): Promise<Edits> {
+    const first = [...all.remove, ...all.replace.map(lastOffsetOf)].reduce((a, b) => Math.min(a, b));
+    const page = log.pages[log.pageAt(first)];
+    const end = page?.end ?? Infinity;
+    const edits = editsWhere(all, (offset) => offset < end);
+    const draft = page && (await this.#draft(log, page, edits));
+    const settled = (): void => void this.pending.delete(edits);
+    this.pending.add(edits);
+    try {
+      if (page === undefined) await rewriteTail(this.#core, log, edits, settled);
+      else if (draft !== undefined) await this.#writer.write(log, draft, settled);
+    } finally {
+      settled();
+    }
+    return editsWhere(all, (offset) => offset >= end);
+  }
+
+  /** Undefined if the page has been dropped meanwhile. */
+  async #draft(log: BatchLog, page: StoredPage, { remove, replace }: Edits): Promise<PageDraft | undefined> {
+    const content = await this.#pages.load(log, page);
+    const draft = await this.#writer.draftBefore(log, page.end - 1, page.count - remove.length);
+    if (content === undefined || page.isGone) return undefined;
+    const removed = new Set(remove);
+    const replaced = new Map(replace.map((batch) => [lastOffsetOf(batch), batch]));
+    const aborted = content.aborted.filter(({ markerOffset }) => !removed.has(markerOffset));
+    draft.extend(log, { index: content.index, aborted }, page.end);
+    const { index } = draft;
+    for (let sequence = index.first; sequence < index.end; sequence++) {
+      const lastOffset = index.endOffset(sequence) - 1;
+      const batch = replaced.get(lastOffset);
+      if (removed.has(lastOffset)) index.clear(sequence);
+      else if (batch !== undefined) {
+        const w = new ByteWriter(BATCH_HEADER_BYTES + batch.body.length);
+        writeBatch(w, batch, batch.offset);
+        index.setOffsets(sequence, lastOffset + 1, batch.maxTime);
+        draft.bodies.push({ sequence, bytes: w.buffer.subarray(0, w.length) });
+      }
+    }
+    return draft;
+  }
+}
+
+function lastOffsetOf({ offset, count }: StoredBatch): number {
+  return offset + count - 1;
+}
+
+function editsWhere({ remove, replace }: Edits, test: (lastOffset: number) => boolean): Edits {
+  return { remove: remove.filter(test), replace: replace.filter((batch) => test(lastOffsetOf(batch))) };
+}
+
+function requireRewritable(log: BatchLog, { logId, remove, replace }: BatchRewriteRequest): void {
   if (logId !== log.mintId)
     throw new BrokerError(
       'precondition',
@@ -25,6 +97,15 @@ export function writeRewrite(
     remove.some((last) => last >= stable) || replace.some((one) => one.offset + one.count > stable);
   if (isUnstable || replace.some(({ message }) => message !== undefined))
     throw new BrokerError('invalid-argument', `Only stable batches of log '${log.name}' can be rewritten`);
+}
+
+/** Journals a batchRewrite record. `settled` is called in the tick in which it takes effect. */
+function rewriteTail(
+  core: CoreContext,
+  log: BatchLog,
+  { remove, replace }: Edits,
+  settled: () => void,
+): Promise<void> {
   const { main } = core.pipeline;
   main.begin(replace.reduce((sum, { body }) => sum + body.length + BATCH_HEADER_BYTES, remove.length * 12));
   main.u8(RecordType.batchRewrite);
@@ -37,7 +118,7 @@ export function writeRewrite(
     edits.push({ lastOffset, position: 0, length: 0, maxTime: -1 });
   }
   for (const batch of replace) {
-    const lastOffset = batch.offset + batch.count - 1;
+    const lastOffset = lastOffsetOf(batch);
     main.u64(lastOffset);
     main.u32(0);
     const position = main.offset;
@@ -45,14 +126,17 @@ export function writeRewrite(
     main.patchU32(position - 4, main.offset - position);
     edits.push({ lastOffset, position, length: main.offset - position, maxTime: batch.maxTime });
   }
-  const base = core.pipeline.append(main, true, {
-    position: -1,
-    commit: () => {
-      const placed = edits.map((edit) => ({ ...edit, position: base + edit.position }));
-      if (!log.deleted) applyRewrite(core, log, placed);
-      settled();
-    },
-    lose: settled,
+  return new Promise((resolve, reject) => {
+    const base = core.pipeline.append(main, true, {
+      position: -1,
+      commit: () => {
+        const placed = edits.map((edit) => ({ ...edit, position: base + edit.position }));
+        if (!log.deleted) applyRewrite(core, log, placed);
+        settled();
+        resolve();
+      },
+      lose: reject,
+    });
   });
 }
 

@@ -23,14 +23,19 @@ import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
 import { countLogDrops } from '../log-drops.js';
 import { appendBatch } from './batch-appends.js';
 import { findTime, measure, readPage } from './batch-reads.js';
-import { writeRewrite } from './batch-rewrites.js';
+import { BatchRewrites } from './batch-rewrites.js';
 import { isMarker } from './producers.js';
+import type { IndexPages } from '../pages/index-pages.js';
+import type { PageWriter } from '../pages/page-writer.js';
 
 /** What batch logs need from the log service. */
 interface BatchHost {
+  readonly pages: IndexPages;
+  readonly writer: PageWriter;
+  retain(log: EventLog): void;
   find(name: ChannelName): EventLog | undefined;
   appended(log: EventLog): void;
-  dropOffsetsBefore(log: BatchLog, offset: number): void;
+  dropBefore(log: BatchLog, offset: number): void;
 }
 
 /** The operations on the batch logs of one partition. */
@@ -38,13 +43,17 @@ export class BatchService implements BatchLogs {
   readonly #core: CoreContext;
   readonly #admission: Admission;
   readonly #host: BatchHost;
-  /** Rewrites take effect once they are durable, so a checkpoint cannot represent a pending one. */
-  pendingRewrites = 0;
+  readonly #rewrites: BatchRewrites;
 
   constructor(core: CoreContext, admission: Admission, host: BatchHost) {
     this.#core = core;
     this.#admission = admission;
     this.#host = host;
+    this.#rewrites = new BatchRewrites(core, host.pages, host.writer);
+  }
+
+  get pendingRewrites(): number {
+    return this.#rewrites.pending.size;
   }
 
   #require(name: ChannelName): BatchLog {
@@ -65,7 +74,11 @@ export class BatchService implements BatchLogs {
   }
 
   async read(request: BatchReadRequest): Promise<BatchPage> {
-    const page = await readPage(this.#core, this.#require(request.channel), request);
+    const page = await readPage(
+      { core: this.#core, pages: this.#host.pages },
+      this.#require(request.channel),
+      request,
+    );
     // This leader may have been fenced during the read.
     if (!this.#core.leadership.held) throw notLeader();
     return page;
@@ -98,11 +111,11 @@ export class BatchService implements BatchLogs {
   }
 
   async findTime(request: BatchTimeRequest): Promise<number | undefined> {
-    return findTime(this.#require(request.channel), request);
+    return findTime(this.#host.pages, this.#require(request.channel), request);
   }
 
   async measure(request: BatchMeasureRequest): Promise<BatchSpan> {
-    return measure(this.#require(request.channel), request);
+    return measure(this.#host.pages, this.#require(request.channel), request);
   }
 
   async describe({ channel, producerId }: BatchDescribeRequest): Promise<BatchLogDescription> {
@@ -114,7 +127,9 @@ export class BatchService implements BatchLogs {
     const log = this.#require(channel);
     this.#admission.checkChange(false);
     const start = Math.min(before, log.batches.end);
-    countLogDrops(this.#core, log, 'purged', () => this.#host.dropOffsetsBefore(log, start));
+    countLogDrops(this.#core, log, 'purged', () => this.#host.dropBefore(log, start));
+    // Releases the deleted part of a page that is not in memory.
+    if (log.pages.length > 0) this.#host.retain(log);
     await new Promise<void>((commit, lose) =>
       this.#core.pipeline.whenDurable({ position: -1, commit, lose }),
     );
@@ -124,14 +139,7 @@ export class BatchService implements BatchLogs {
   async rewrite(request: BatchRewriteRequest): Promise<void> {
     const log = this.#require(request.channel);
     this.#admission.checkChange(false);
-    await new Promise<void>((resolve, reject) => {
-      writeRewrite(this.#core, log, request, (error) => {
-        this.pendingRewrites--;
-        if (error === undefined) resolve();
-        else reject(error);
-      });
-      this.pendingRewrites++;
-    });
+    await this.#rewrites.rewrite(log, request);
   }
 }
 

@@ -104,7 +104,26 @@ export class BatchState {
 
   trim(start: number): void {
     this.start = Math.max(this.start, start);
-    this.#aborted.splice(0, this.#firstAbortedFrom(this.start));
+    this.forgetAbortedBefore(this.start);
+  }
+
+  /** Forgets the aborted transactions that ended before `offset`, because they were trimmed or are listed in index pages. */
+  forgetAbortedBefore(offset: number): void {
+    this.#aborted.splice(0, this.#firstAbortedFrom(offset));
+  }
+
+  /** Takes back the aborted transactions of index pages. */
+  addAborted(paged: readonly AbortedTransaction[]): void {
+    const all = new Map([...paged, ...this.#aborted].map((one) => [one.markerOffset, one]));
+    let start = Math.min(this.#firstOpen(), this.next);
+    this.#aborted = [...all.values()]
+      .sort((a, b) => b.markerOffset - a.markerOffset)
+      .map((one) => {
+        const laterStartAt = start;
+        start = Math.min(start, one.firstOffset);
+        return { ...one, laterStartAt };
+      })
+      .reverse();
   }
 
   /** Forgets the aborted transactions whose markers were removed. */

@@ -7,17 +7,19 @@ import type { UnpackedRecord } from '../../message.js';
 import { encodeMessage, MessageView } from '../../message-codec.js';
 import type { BatchLog } from '../event-log.js';
 import { readPage } from './batch-reads.js';
+import type { LogSource } from '../event-reads.js';
 
 /** How much is read at a time, since a reader may want only a few records. */
 const PAGE_BYTES = 256 * 1024;
 
 /** Reads a batch log as an ordinary log, from the sequence `from`. The result is empty only if no committed record is left. */
 export async function readCommitted(
-  core: CoreContext,
+  source: LogSource,
   log: BatchLog,
   from: number,
   { max, maxBytes }: { readonly max: number; readonly maxBytes: number },
 ): Promise<readonly LogEvent[]> {
+  const { core } = source;
   const channel = log.name;
   const events: LogEvent[] = [];
   let bytes = 0;
@@ -25,7 +27,7 @@ export async function readCommitted(
     offset = Math.max(offset, log.batches.start);
     if (offset >= log.batches.stable) break;
     const request = { channel, offset, maxBytes: PAGE_BYTES, atLeastOne: true, committedOnly: true };
-    const page = await readPage(core, log, request);
+    const page = await readPage(source, log, request);
     for (const batch of page.batches) {
       if (!isCommitted(batch, page.aborted)) continue;
       for (const record of recordsOf(core, log, batch)) {

@@ -33,6 +33,8 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
   const { queue } = options;
   if (isRemote(host, queue)) return consumeRemote(channel, options, args);
   const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
+  if (typeof first !== 'number')
+    return first.then((streamSequence) => beginIfOpen(channel, { ...options, streamSequence }, args));
   begin(channel, { ...options, streamSequence: first }, args);
 }
 
@@ -86,9 +88,13 @@ async function consumeRemote(channel: AmqpChannel, asked: Asked, args: Args): Pr
     throw refusalOf(caught, queue, host.vhost.name);
   }
   const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
+  beginIfOpen(channel, { ...asked, streamSequence: first }, args);
+}
+
+function beginIfOpen(channel: AmqpChannel, options: ConsumerOptions, args: Args): void {
   if (channel.closed) return;
-  if (!queue.alive) throw noQueue(channel, queue.name);
-  begin(channel, { ...asked, streamSequence: first }, args);
+  if (!options.queue.alive) throw noQueue(channel, options.queue.name);
+  begin(channel, options, args);
 }
 
 function begin(channel: AmqpChannel, options: ConsumerOptions, { nowait }: Args): void {

@@ -201,7 +201,7 @@ export class ReplayRun {
       const kept = JSON.parse(Buffer.from(body).toString()) as { id: string; position: number };
       if (kept.id === this.id) return kept.position;
     }
-    return broker.sequenceAt(archiveChannel(this.topic), this.#span(subscription).from) - 1;
+    return (await broker.sequenceAt(archiveChannel(this.topic), this.#span(subscription).from)) - 1;
   }
 
   async #settle(status: ReplayStatus): Promise<void> {

@@ -57,7 +57,7 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   const log = topicChannel(topic.id);
   const now = clock.now();
   const grant = catalog.grants.toReplay(client, 'queue', subscriptionChannel(info.id));
-  const { upTo, runs, others = [] } = grant.copiesLeft(subscriptionChannel(info.id), log);
+  const { upTo, runs, others = [] } = await grant.copiesLeft(subscriptionChannel(info.id), log);
   const direct = await saveDirectMessages(grant, info, others);
   // The oldest message may have been stored after `now` was read. That must not extend the
   // snapshot's life.

@@ -1,0 +1,71 @@
+import type { CoreContext } from '../core-context.js';
+import type { LogEvent } from '../log-types.js';
+import { MessageView } from '../message-codec.js';
+import { DamagedBytes } from '../ports/journal.js';
+import { readOrDamage } from '../queue/state/damaged-bodies.js';
+import type { EventLog } from './event-log.js';
+import { isOutdated, type IndexPages, type IndexPart } from './pages/index-pages.js';
+import { firstPageWhere } from './pages/stored-page.js';
+
+/** What reading a log needs. */
+export interface LogSource {
+  readonly core: CoreContext;
+  readonly pages: IndexPages;
+}
+
+/** Reads the events of a log that is not a batch log, from the sequence `from`. */
+export async function readEvents(
+  { core, pages }: LogSource,
+  log: EventLog,
+  from: number,
+  limits: { readonly max: number; readonly maxBytes: number },
+): Promise<readonly LogEvent[]> {
+  const events: LogEvent[] = [];
+  let bytes = 0;
+  /** Resolves with the sequence at which to go on. */
+  const readPart = async (part: IndexPart): Promise<number> => {
+    const { index } = part;
+    for (let s = part.first; s <= part.last && events.length < limits.max; s++) {
+      const length = index.length(s);
+      // Set aside as damaged.
+      if (length === 0) continue;
+      if (events.length > 0 && bytes + length > limits.maxBytes) return Infinity;
+      const sequence = index.endOffset(s) - 1;
+      const storedAt = index.storedAt(s);
+      const position = index.position(s);
+      const peeked = core.journal.peek(position, length);
+      const payload = peeked ?? (await readOrDamage(core, position, length));
+      const hasMoved = peeked === undefined && isOutdated(log, part, s);
+      if (payload instanceof DamagedBytes) {
+        if (!hasMoved) pages.setAside(log, part, { sequence: s, position }, payload);
+        // Retry this sequence: the event is now empty, trimmed or relocated.
+        return sequence;
+      }
+      events.push({
+        channel: log.name,
+        sequence,
+        storedAt,
+        message: new MessageView(payload, core.translators),
+      });
+      bytes += length;
+      if (hasMoved) return sequence + 1;
+    }
+    return part.page?.end ?? part.last + 1;
+  };
+  for (let next = from; events.length < limits.max && next <= log.committed && !log.deleted;)
+    next = await pages.withPart(log, next, readPart);
+  return events;
+}
+
+/** The key from which on all events were stored at or after `time`. It is a promise only if a page must be read. */
+export function keyAtTime(pages: IndexPages, log: EventLog, time: number): number | Promise<number> {
+  const at = firstPageWhere(log.pages, ({ lastStoredAt }) => lastStoredAt >= time);
+  const key = log.pages[at - 1]?.end ?? log.firstKey;
+  if ((log.pages[at]?.firstStoredAt ?? -Infinity) >= time) return key;
+  return pages.withPart(log, key, ({ index, page }) => {
+    // The page has been replaced by one that ends earlier.
+    if (page !== undefined && page.lastStoredAt < time) return keyAtTime(pages, log, time);
+    const sequence = index.atTime(time);
+    return Math.max(log.firstKey, sequence === index.first ? key : index.endOffset(sequence - 1));
+  });
+}

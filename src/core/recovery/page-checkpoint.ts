@@ -1,0 +1,25 @@
+import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { EventLog } from '../log/event-log.js';
+import type { LogService } from '../log/log-service.js';
+import { StoredPage } from '../log/pages/stored-page.js';
+
+/** A part of a checkpoint's description, which is absent if no log has index pages. For each that has: its id, first key and summaries. */
+export function writePagedLogs(w: ByteWriter, { pages: { pagedLogs } }: LogService): void {
+  if (pagedLogs.size === 0) return;
+  w.varint(pagedLogs.size);
+  for (const { id, firstKey, pages } of pagedLogs) {
+    w.u32(id);
+    w.varint(firstKey);
+    w.varint(pages.length);
+    for (const page of pages) page.save(w);
+  }
+}
+
+export function readPagedLogs(r: ByteReader, logs: LogService): void {
+  if (r.done) return;
+  for (let left = r.varint(); left > 0; left--) {
+    const log = logs.byId.get(r.u32()) as EventLog;
+    log.pagedFrom = r.varint();
+    for (let pages = r.varint(); pages > 0; pages--) logs.pages.add(log, StoredPage.restore(r));
+  }
+}

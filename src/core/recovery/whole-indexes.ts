@@ -1,0 +1,60 @@
+import type { AbortedTransaction } from '../batch-types.js';
+import { EventIndex } from '../log/event-index.js';
+import type { EventLog } from '../log/event-log.js';
+import { readOrDamage } from '../queue/state/damaged-bodies.js';
+import { isBatch, readBatch } from '../records/batch-codec.js';
+import type { PartitionState } from './checkpoint.js';
+
+/** Reads all index pages back into memory, in a state that is not being served. An export gives every body a new position, so it has no pages. */
+export async function loadWholeIndexes(state: PartitionState): Promise<void> {
+  for (const log of [...state.logs.pages.pagedLogs]) await loadWholeIndex(state, log);
+}
+
+async function loadWholeIndex({ core, logs: { pages } }: PartitionState, log: EventLog): Promise<void> {
+  const { index: tail, batches, firstKey } = log;
+  const all = new EventIndex(true);
+  const aborted = new Map<number, AbortedTransaction>();
+  await pages.scan(log, firstKey, {
+    skips: () => false,
+    visit: ({ index, first, last, aborted: more = [] }) => {
+      for (let s = first; s <= last; s++) all.pushFrom(index, s);
+      for (const one of more) aborted.set(one.markerOffset, one);
+      return true;
+    },
+  });
+  const { end } = tail;
+  pages.dropAll(log);
+  pages.trimTail(log, end);
+  batches?.addAborted(await withoutCompacted(core, all, [...aborted.values()]));
+  tail.startAt(batches === undefined ? firstKey : end - all.size);
+  for (let s = all.first; s < all.end; s++) {
+    // Pages leave out damaged events, whose sequences stay taken.
+    while (batches === undefined && tail.end < all.endOffset(s) - 1) tail.push(0, 0, all.storedAt(s));
+    tail.pushFrom(all, s);
+    core.queues.live.add(all.position(s), all.length(s));
+    log.bytes += all.length(s);
+  }
+  while (tail.end < end) tail.push(0, 0, log.lastStoredAt);
+}
+
+/** A page may list a transaction whose marker was in a later page. If that marker is gone, the transaction counts only while it has a batch. */
+async function withoutCompacted(
+  core: PartitionState['core'],
+  index: EventIndex,
+  aborted: readonly AbortedTransaction[],
+): Promise<AbortedTransaction[]> {
+  const kept: AbortedTransaction[] = [];
+  for (const one of aborted) {
+    const marker = index.atOffset(one.markerOffset);
+    let counts =
+      marker < index.end && index.endOffset(marker) === one.markerOffset + 1 && index.length(marker) > 0;
+    for (let s = index.atOffset(one.firstOffset); s < marker && !counts; s++) {
+      if (index.length(s) === 0) continue;
+      const body = await readOrDamage(core, index.position(s), index.length(s));
+      counts =
+        body instanceof Uint8Array && isBatch(body) && readBatch(body, 0).producerId === one.producerId;
+    }
+    if (counts) kept.push(one);
+  }
+  return kept;
+}
