@@ -1,27 +1,36 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Position } from '../../core/ports/journal.js';
 
-/** The range of log positions that one stream message holds. */
+/** The range of log positions that one stream message holds, or a run of messages. */
 export interface Place {
   readonly seq: number;
   readonly start: Position;
   readonly end: Position;
+  /** Present for a run: how many messages, with consecutive sequences from `seq` on. */
+  readonly count?: number;
 }
 
 interface Extent {
   // The start position and the sequence of each message, as parallel arrays in ascending order.
-  readonly starts: number[];
-  readonly seqs: number[];
+  starts: number[];
+  seqs: number[];
+  /** Present in a thinned extent, whose arrays describe runs of this many messages. */
+  counts?: number[];
   end: Position;
   bytes: number;
 }
 
-/** Maps log positions to the stream messages that hold them. It takes 16 bytes of memory for each message. */
+/** A run takes no further message once it has this many bytes. */
+const RUN_BYTES = 1 << 20;
+
+/** Maps log positions to the stream messages that hold them. It takes 16 bytes of memory for each message, until it is thinned. */
 export class ExtentIndex {
   readonly #extentBytes: number;
   readonly #extents = new Map<number, Extent>();
   /** For each entry that is larger than an extent, maps its first extent to its last. */
   readonly #spans = new Map<number, number>();
+  /** The extents that are not thinned, oldest first. */
+  readonly #detailed = new Set<Extent>();
   bytes = 0;
 
   constructor(extentBytes: number) {
@@ -35,6 +44,7 @@ export class ExtentIndex {
     if (extent === undefined) {
       extent = { starts: [], seqs: [], end: 0, bytes: 0 };
       this.#extents.set(number, extent);
+      this.#detailed.add(extent);
     }
     extent.starts.push(place.start);
     extent.seqs.push(place.seq);
@@ -45,7 +55,16 @@ export class ExtentIndex {
     if (last > subject) this.#spans.set(subject, Math.max(last, this.#spans.get(subject) ?? 0));
   }
 
-  /** The message that holds the byte at `position`. */
+  /** Keeps only runs of messages for the extents that end before the message `seq`. An earlier release cannot read the result. */
+  thinBefore(seq: number): void {
+    for (const extent of this.#detailed) {
+      if ((extent.seqs.at(-1) as number) >= seq) return;
+      this.#detailed.delete(extent);
+      thin(extent);
+    }
+  }
+
+  /** The message or run that holds the byte at `position`. */
   find(position: Position): Place | undefined {
     const containing = Math.floor(position / this.#extentBytes);
     // A part of a large entry may begin in an earlier extent.
@@ -56,7 +75,9 @@ export class ExtentIndex {
       if (at < 0) continue;
       const end = extent.starts[at + 1] ?? extent.end;
       const place = { seq: extent.seqs[at] as number, start: extent.starts[at] as number, end };
-      return position < end ? place : undefined;
+      if (position >= end) return undefined;
+      const count = extent.counts?.[at] ?? 1;
+      return count === 1 ? place : { ...place, count };
     }
     return undefined;
   }
@@ -83,14 +104,19 @@ export class ExtentIndex {
 
   /** Removes the extents `first` to `last` inclusive from the index, and returns the sequences of their messages. */
   drop(first: number, last: number): readonly number[] {
-    const seqs: (readonly number[])[] = [];
+    const seqs: number[] = [];
     for (let number = first; number <= last; number++) {
-      this.bytes -= this.#extents.get(number)?.bytes ?? 0;
-      seqs.push(this.#extents.get(number)?.seqs ?? []);
+      const extent = this.#extents.get(number);
+      if (extent === undefined) continue;
+      this.bytes -= extent.bytes;
+      extent.seqs.forEach((seq, i) => {
+        for (let n = 0; n < (extent.counts?.[i] ?? 1); n++) seqs.push(seq + n);
+      });
+      this.#detailed.delete(extent);
       this.#extents.delete(number);
     }
     this.#spans.delete(first);
-    return seqs.flat();
+    return seqs;
   }
 
   encode(): Uint8Array {
@@ -116,10 +142,15 @@ export class ExtentIndex {
       }
       w.varint(end - start);
     }
+    for (const [number, { counts }] of this.#extents) {
+      if (counts === undefined) continue;
+      w.varint(number);
+      for (const count of counts) w.varint(count);
+    }
     return w.buffer.subarray(0, w.length);
   }
 
-  /** Adds the messages from the output of `encode` whose sequence is below `beforeSeq`. */
+  /** Adds the messages from the output of `encode` whose sequence is below `beforeSeq`, as those of thinned extents must be. */
   decode(bytes: Uint8Array, beforeSeq: number): void {
     const r = new ByteReader(bytes);
     const spans = new Map<number, number>();
@@ -143,7 +174,27 @@ export class ExtentIndex {
         this.add(place, firstOf(spans, number));
       }
     }
+    while (!r.done) {
+      const extent = this.#extents.get(r.varint()) as Extent;
+      extent.counts = extent.seqs.map(() => r.varint());
+      this.#detailed.delete(extent);
+    }
   }
+}
+
+/** An extent's first message stays by itself, because two leaders may have begun at its position (see `readPlace`). */
+function thin(extent: Extent): void {
+  const { starts, seqs } = extent;
+  const firsts: number[] = [];
+  let runStart = 0;
+  starts.forEach((start, i) => {
+    if (i > 1 && seqs[i] === (seqs[i - 1] as number) + 1 && start - runStart < RUN_BYTES) return;
+    firsts.push(i);
+    runStart = start;
+  });
+  extent.starts = firsts.map((i) => starts[i] as number);
+  extent.seqs = firsts.map((i) => seqs[i] as number);
+  extent.counts = firsts.map((first, i) => (firsts[i + 1] ?? seqs.length) - first);
 }
 
 function firstOf(spans: ReadonlyMap<number, number>, number: number): number {

@@ -77,6 +77,7 @@ export class JetStreamJournal implements Journal {
   #tidying: Promise<void> = Promise.resolve();
   #purging: Promise<void> = Promise.resolve();
   readonly #space: StreamSpace;
+  #thinsIndex = false;
   #closing: Promise<void> | undefined;
 
   constructor(parts: JetStreamJournalParts) {
@@ -113,6 +114,7 @@ export class JetStreamJournal implements Journal {
         this.#index.add({ seq, start: header.start, end }, names.extentOf(subject) ?? 0);
       }
       visitEntries(groups, from, visit);
+      if (this.#thinsIndex) this.#index.thinBefore(groups.at(-1)?.seq ?? 0);
     });
     const oldestCheckpoint = (): ReturnType<Checkpoints['readOldest']> => this.#checkpoints.readOldest();
     this.#fencingRecord = await new Replay({ ...this.#parts, oldestCheckpoint }, reader, state.seq).run();
@@ -124,8 +126,8 @@ export class JetStreamJournal implements Journal {
     this.#replayFrom = { position: reader.end, state: { seq: epoch + 1, epoch, end: reader.end } };
     const [all] = await Promise.all([stream.subjects(), this.#checkpoints.takeOver(epoch)]);
     const subjects = all.flatMap((subject) => names.extentOf(subject) ?? []);
-    const known = this.#index.extents();
-    this.#leftovers = subjects.filter((extent) => !known.includes(extent));
+    const known = new Set(this.#index.extents());
+    this.#leftovers = subjects.filter((extent) => !known.has(extent));
     const reached = Math.ceil(Math.max(reader.reached, reader.end) / this.extentBytes);
     this.#writer = new Writer({
       recent: this.#recent,
@@ -133,11 +135,7 @@ export class JetStreamJournal implements Journal {
       extentBytes: this.extentBytes,
       payloadBytesMax: stream.payloadBytesMax,
       // An extent is never reused, even if it holds only void messages.
-      nextExtent: Math.max(
-        reached,
-        ...known.map((extent) => extent + 1),
-        ...subjects.map((extent) => extent + 1),
-      ),
+      nextExtent: [...known, ...subjects].reduce((next, extent) => Math.max(next, extent + 1), reached),
       logEnd: reader.end,
       clock,
     });
@@ -215,6 +213,7 @@ export class JetStreamJournal implements Journal {
     const write = this.#tidying.then(async () => {
       await this.flush();
       const state = await this.#stateAt(position);
+      if (this.#thinsIndex) this.#index.thinBefore(state.seq - 1);
       const { extentBytes } = this;
       await this.#checkpoints.write({ position, replay: state, extentBytes }, this.#index.encode(), parts);
       this.#replayFrom = { position, state };
@@ -226,6 +225,10 @@ export class JetStreamJournal implements Journal {
       () => undefined,
     );
     return write;
+  }
+
+  holdsLongLogs(): void {
+    this.#thinsIndex = true;
   }
 
   extents(): readonly number[] {

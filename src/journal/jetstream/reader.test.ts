@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
 import type { RecentBytes } from '../recent/recent-bytes.js';
@@ -69,7 +69,50 @@ describe('where replicas may differ', () => {
     expect(await readAmong(stored(2, 0, 'other'), [RIGHT])).toBe('right');
   });
 
+  it('finds the messages of a run that the replicas hold at later sequences', async () => {
+    const index = new ExtentIndex(EXTENT_BYTES);
+    for (let start = 0; start < 5; start++) index.add({ seq: start + 1, start, end: start + 1 }, 0);
+    index.thinBefore(6);
+    const held = [0, 1, 900, 2, 3, 4].map((start, i) => stored(i + 1, start, String(start)));
+    const get = (seq: number) => Promise.resolve(held[seq - 1]);
+    const stream = { get, next: get, mayDiffer: true } as unknown as FencedStream;
+    const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
+    expect(Buffer.from(await reader.read(0, 5)).toString()).toBe('01234');
+  });
+
   it('finds the copy that was published next', async () => {
     expect(await readAmong(ANOTHER, [ANOTHER, LATER, stored(4, 0, 'right')])).toBe('right');
   });
+});
+
+it('finds every message of a thinned index, in order with one request each, and at random with a few', async () => {
+  const whole = new ExtentIndex(EXTENT_BYTES);
+  const messages = new Map<number, StoredMessage>();
+  const written: { start: number; text: string }[] = [];
+  for (let seq = 1, start = 0; seq <= 300; seq++) {
+    // A sequence that is not part of the journal.
+    if (seq === 100) continue;
+    const text = String(seq).padEnd(seq % 50 === 0 ? 300 : 3 + (seq % 7), '.');
+    messages.set(seq, stored(seq, start, text));
+    written.push({ start, text });
+    whole.add({ seq, start, end: (start += text.length) }, 0);
+  }
+  whole.thinBefore(301);
+  expect(whole.encode().length).toBeLessThan(30);
+  const index = new ExtentIndex(EXTENT_BYTES);
+  index.decode(whole.encode(), 301);
+  const requestsFor = async (wanted: typeof written): Promise<number> => {
+    const get = vi.fn((seq: number) => Promise.resolve(messages.get(seq)));
+    const stream = { get } as unknown as FencedStream;
+    const reader = new Reader({ stream, clock: new ManualClock(), log: silentLog }, NOTHING_RECENT, index);
+    for (const { start, text } of wanted)
+      expect(Buffer.from(await reader.read(start, text.length)).toString()).toBe(text);
+    return get.mock.calls.length;
+  };
+  expect(await requestsFor(written)).toBe(written.length);
+  expect(await requestsFor([{ start: 0, text: written.map(({ text }) => text).join('') }])).toBe(
+    written.length,
+  );
+  for (const one of written) expect(await requestsFor([one])).toBeLessThan(16);
+  expect(index.drop(0, 0)).toEqual([...messages.keys()]);
 });

@@ -7,6 +7,7 @@ import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.js';
 import { readMessage, type ReadParts } from './range.js';
 import type { StoredMessage } from './stream.js';
 import { byVote } from './vote.js';
+import { guessSeq, RunSearch } from './run-search.js';
 
 /** The default size of the cache of fetched messages. */
 const CACHE_BYTES_MAX = 64 << 20;
@@ -21,6 +22,8 @@ const TRIES = 5;
 const WRONG_ANSWERS_MAX = 12;
 /** A message whose publish failed is published again within this many sequences. */
 const COPY_WITHIN = 32;
+/** Enough for any run, because every third guess halves it. */
+const GUESSES_MAX = 64;
 
 type ReaderParts = ReadParts & { readonly cacheBytesMax?: number; readonly log: Log };
 
@@ -40,6 +43,7 @@ export class Reader {
   /** The cache, by sequence, with the least recently used message first. */
   readonly #blocks = new Map<number, Block>();
   readonly #loading = new Map<number, Promise<Block>>();
+  readonly #runs = new RunSearch();
   #bytes = 0;
   #last: Block | undefined;
 
@@ -54,8 +58,9 @@ export class Reader {
     if (last !== undefined) return last;
     const recent = this.#recent.view(position, length);
     if (recent !== undefined) return recent;
-    const place = this.#index.find(position);
-    const block = place === undefined ? undefined : this.#blocks.get(place.seq);
+    const run = this.#index.find(position);
+    const place = run && this.#runs.narrow(run, position);
+    const block = place === undefined || place.count !== undefined ? undefined : this.#blocks.get(place.seq);
     if (block === undefined) return undefined;
     this.#use(block);
     return view(block, position, length);
@@ -73,15 +78,57 @@ export class Reader {
         at += recent.byteLength;
         continue;
       }
-      const place = this.#index.find(at);
-      if (place === undefined) throw missing(position, length);
-      const block = await this.#load(place);
+      const run = this.#index.find(at);
+      const block = run && (await this.#search(run, at));
+      if (block === undefined) throw missing(position, length);
+      const { place } = block;
       this.#use(block);
       const end = Math.min(place.end, position + length);
       parts.push(block.bytes.subarray(at - place.start, end - place.start));
       at = end;
     }
     return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
+  }
+
+  /** Fetches the message that holds `position`. In a run, each message that is fetched narrows the search. */
+  async #search(run: Place, position: Position): Promise<Block | undefined> {
+    if (run.count === undefined) return this.#load(run);
+    for (let attempt = 0; attempt < GUESSES_MAX; attempt++) {
+      const rest = this.#runs.narrow(run, position);
+      if ((rest.count ?? 1) < 1) break;
+      const block = await this.#load(run, guessSeq(rest, position, attempt)).catch((caught: unknown) => {
+        if (BrokerError.from(caught).kind !== 'internal') throw caught;
+      });
+      if (block === undefined) break;
+      this.#runs.learn(run, block.place);
+      if (view(block, position, 1) !== undefined) return block;
+    }
+    return this.#walk(run, position);
+  }
+
+  /** Reads through a run on the stream's leader. A replica that has messages at other sequences can mislead the search. */
+  async #walk(run: Place, position: Position): Promise<Block | undefined> {
+    for (let { seq } = run; seq < run.seq + (run.count ?? 1) + COPY_WITHIN;) {
+      const shown = await this.#parts.stream.next(seq);
+      if (shown === undefined) break;
+      const block = await this.#blockOf(run, shown);
+      if (block !== undefined && view(block, position, 1) !== undefined) return block;
+      seq = shown.seq + 1;
+    }
+    return undefined;
+  }
+
+  /** A run has one writer. A vote settles its epoch, because a replica may hold what another leader wrote at the same positions. */
+  async #blockOf(run: Place, shown: StoredMessage): Promise<Block | undefined> {
+    const agreed = this.#runs.epochOf(run);
+    const isSure = agreed !== undefined && headerAt(run, shown)?.epoch === agreed;
+    const message = isSure ? shown : await byVote(this.#parts, shown);
+    const header = headerAt(run, message);
+    if (header === undefined) return undefined;
+    const bytes = message.payload.subarray(GROUP_HEADER_BYTES);
+    const place = { seq: shown.seq, start: header.start, end: header.start + bytes.byteLength };
+    this.#runs.learn(run, place, header.epoch);
+    return { place, bytes };
   }
 
   /** Evicts the messages that start in [from, to), which have been removed from the stream. */
@@ -98,29 +145,37 @@ export class Reader {
     this.#last = block;
     if (this.#blocks.delete(block.place.seq)) this.#blocks.set(block.place.seq, block);
     if (!isSequential) return;
-    let { end } = block.place;
+    let { end, seq } = block.place;
     for (let i = 0; i < AHEAD; i++) {
       const next = this.#index.find(end);
       if (next === undefined || this.#recent.bytesFrom(next.start) > 0) return;
+      seq = Math.min(Math.max(seq + 1, next.seq), next.seq + (next.count ?? 1) - 1);
       // A failed prefetch is ignored. A read that needs the message fetches it again and gets the error.
-      if (!this.#blocks.has(next.seq)) this.#load(next).catch(() => undefined);
-      end = next.end;
+      if (!this.#blocks.has(seq)) this.#load(next, seq).catch(() => undefined);
+      if (seq + 1 === next.seq + (next.count ?? 1)) end = next.end;
     }
   }
 
-  #load(place: Place): Promise<Block> {
-    const known = this.#blocks.get(place.seq);
+  #load(place: Place, seq = place.seq): Promise<Block> {
+    const known = this.#blocks.get(seq);
     if (known !== undefined) return Promise.resolve(known);
-    const running = this.#loading.get(place.seq);
+    const running = this.#loading.get(seq);
     if (running !== undefined) return running;
-    const loading = this.#fetch(place).finally(() => this.#loading.delete(place.seq));
-    this.#loading.set(place.seq, loading);
+    const loading = this.#fetch(place, seq).finally(() => this.#loading.delete(seq));
+    this.#loading.set(seq, loading);
     return loading;
   }
 
-  async #fetch(place: Place): Promise<Block> {
-    const { payload } = await readPlace(this.#parts, place, TRIES);
-    const block = { place, bytes: payload.subarray(GROUP_HEADER_BYTES) };
+  async #fetch(place: Place, seq: number): Promise<Block> {
+    let block: Block | undefined;
+    if (place.count === undefined) {
+      const { payload } = await readPlace(this.#parts, place, TRIES);
+      block = { place, bytes: payload.subarray(GROUP_HEADER_BYTES) };
+    } else {
+      const shown = await readMessage(this.#parts, seq, TRIES);
+      block = shown && (await this.#blockOf(place, shown));
+    }
+    if (block === undefined) throw missing(place.start, place.end - place.start);
     this.#keep(block);
     return block;
   }
@@ -182,11 +237,16 @@ export async function readPlace(
   throw missing(place.start, place.end - place.start);
 }
 
-/** Returns the header if the message has the expected position and length, and otherwise undefined. */
-function headerAt({ start, end }: Place, message: StoredMessage | undefined): GroupHeader | undefined {
-  const header =
-    message?.payload.byteLength === GROUP_HEADER_BYTES + end - start ? readGroup(message.payload) : undefined;
-  return header?.start === start ? header : undefined;
+/** Returns the header if the message has the expected position and length, or lies within the expected run. */
+function headerAt({ start, end, count }: Place, message: StoredMessage | undefined): GroupHeader | undefined {
+  const header = message && readGroup(message.payload);
+  if (message === undefined || header === undefined) return undefined;
+  const messageEnd = header.start + message.payload.byteLength - GROUP_HEADER_BYTES;
+  const fits =
+    count === undefined
+      ? header.start === start && messageEnd === end
+      : header.start >= start && messageEnd <= end;
+  return fits ? header : undefined;
 }
 
 function view(block: Block, position: Position, length: number): Uint8Array | undefined {

@@ -173,6 +173,7 @@ export class IndexPages {
   add(log: EventLog, page: StoredPage, at = log.pages.length): void {
     log.pages.splice(at, 0, page);
     this.pagedLogs.add(log);
+    this.#core.journal.holdsLongLogs?.();
     this.#account(log, page, 1);
   }
 
