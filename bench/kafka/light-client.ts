@@ -37,6 +37,23 @@ export async function storedRecords(port: number, topic: string): Promise<number
   return partitions.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0);
 }
 
+/** Sends one-record batches, each as soon as the previous one is confirmed, from before `work` begins until it ends. */
+export async function whileProducing(port: number, topic: string, work: () => Promise<void>): Promise<void> {
+  const producer = clientOf(port).producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  const send = () => producer.send({ topic, messages: [{ value: 'a small record' }] });
+  const done = new AbortController();
+  const keepSending = async (): Promise<void> => {
+    while (!done.signal.aborted) await send();
+  };
+  try {
+    await producer.connect();
+    await send();
+    await Promise.all([keepSending(), work().finally(() => done.abort())]);
+  } finally {
+    await producer.disconnect();
+  }
+}
+
 /** Sends one record to a new topic. Resolves with the `performance.now()` at which a new group has received it. */
 export async function firstRecordConsumedAt(port: number): Promise<number> {
   const [topic, value] = ['first', 'Hello'];

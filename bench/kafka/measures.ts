@@ -12,6 +12,7 @@ import { firstRecordConsumedAt } from './light-client.js';
 import { measureRates, PLAIN, SMALL_LZ4 } from './rates.js';
 import { contendersOf } from './servers.js';
 import { produce } from './tools.js';
+import { idleFetchMs } from './idle-consumer.js';
 
 const START_RATIO_MAX = 0.1;
 const STORED = { records: 10_000_000, recordBytes: 100, compression: 'none' } as const;
@@ -22,6 +23,7 @@ export const KAFKA_MEASURES: readonly RealMeasure[] = [
   { id: 'kafka-lz4', slow: true, run: (id, options) => measureRates(id, SMALL_LZ4, options) },
   { id: 'kafka-start', slow: true, run: measureFirstRecord },
   { id: 'kafka-memory', slow: true, run: measureStoredMemory },
+  { id: 'kafka-idle', slow: true, run: measureIdleConsumer },
 ];
 
 /** `figures` has Polymq's, and then Kafka's if it took part. */
@@ -82,4 +84,15 @@ async function measureStoredMemory(id: string, options: BenchOptions) {
   const measure = `Memory with ${records.toLocaleString('en-US')} Kafka records stored`;
   const row: Row = { id, measure, unit: 'MiB', ...comparison(mebibytes, 1) };
   return { rows: [row], details: { records, mebibytes } };
+}
+
+async function measureIdleConsumer(id: string, options: BenchOptions) {
+  const timesMs: number[] = [];
+  for (const contender of contendersOf(options)) {
+    const server = await contender.start();
+    timesMs.push(await idleFetchMs(server).finally(() => server.stop()));
+  }
+  const measure = 'CPU time for an empty Fetch of 3,000 Kafka partitions';
+  const row: Row = { id, measure, unit: 'ms', ...comparison(timesMs, 2) };
+  return { rows: [row], details: { timesMs } };
 }

@@ -3,6 +3,7 @@ import type { Row } from '../harness/report.js';
 import { measureDrainedMemory, measurePerfTest } from './amqp.js';
 import { AWS_SDK, GOOGLE_CLIENT, measureLibrary, SERVICE_BUS_SDK } from './libraries.js';
 import { reasonOf } from './notes.js';
+import { measureLongLog } from '../logs/long-logs.js';
 
 export interface RealMeasure {
   readonly id: string;
@@ -22,6 +23,8 @@ export const REAL_MEASURES: readonly RealMeasure[] = [
     run: (id, options) => measureLibrary(id, SERVICE_BUS_SDK, options),
   },
   { id: 'real-drained', slow: true, run: measureDrainedMemory },
+  { id: 'long-kafka', slow: true, run: (id, options) => measureLongLog(id, 'kafka', options) },
+  { id: 'long-events', slow: true, run: (id, options) => measureLongLog(id, 'events', options) },
 ];
 
 /** A failure becomes a row without a figure, so that the other measurements still run. */
