@@ -107,7 +107,6 @@ class Run {
     this.#limits = limits;
   }
 
-
   async open(image?: MemoryImage): Promise<void> {
     this.journal = new MemoryJournal({ extentBytes: 4096, peekBytesMax: 1000, ...(image && { image }) });
     this.broker = await openBroker({ ...this.parts, journal: this.journal, limits: this.#limits });
@@ -199,7 +198,7 @@ describe(`batch logs against their model (seed ${SEED})`, () => {
         const run = new Run(limits);
         await run.open();
         await createBatchLog(run.broker);
-await run.broker.change([useStoreFeature(INDEX_PAGES)]);
+        await run.broker.change([useStoreFeature(INDEX_PAGES)]);
         for (const one of [...steps, { do: 'crash' } as const]) await run.run(one);
       });
       await fc.assert(property, assertParameters);

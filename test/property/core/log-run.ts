@@ -73,11 +73,10 @@ export class LogRun {
     this.#limits = limits;
   }
 
-
   async start(): Promise<void> {
     await this.#open();
     await this.#broker.change([
-useStoreFeature(INDEX_PAGES),
+      useStoreFeature(INDEX_PAGES),
       { do: 'create-queue', channel: TARGET, settings: { subChannelMarks: ['.g.'] } },
       ...LOGS.map((channel) => ({ do: 'create-log' as const, channel: channel as unknown as ChannelName })),
     ]);
@@ -89,7 +88,12 @@ useStoreFeature(INDEX_PAGES),
   async #open(): Promise<void> {
     forgetInside();
     const [journal, clock] = [this.#journal, this.#clock];
-    this.#broker = await openBroker({ journal, clock, log: silentLog, limits: { ...LIMITS, ...this.#limits } });
+    this.#broker = await openBroker({
+      journal,
+      clock,
+      log: silentLog,
+      limits: { ...LIMITS, ...this.#limits },
+    });
   }
 
   #aim(): void {
@@ -222,7 +226,10 @@ useStoreFeature(INDEX_PAGES),
   /** Retention may have to read an index page first, so this comes a turn after each step. */
   #retainBytes(): void {
     for (const log of LOGS) {
-      const { settings: { retentionBytes }, events } = this.#log(log);
+      const {
+        settings: { retentionBytes },
+        events,
+      } = this.#log(log);
       if (retentionBytes === 0) continue;
       // The stored size is up to the broker, but the log must be within its limit or have only its last event left.
       const stats = this.#broker.logStats(name(log))!;

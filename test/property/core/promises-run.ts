@@ -112,7 +112,11 @@ export class PromisesRun {
       clock: this.#clock,
       log: silentLog,
       // Some rewinds take many ticks.
-      limits: { ...LIMITS, ...(this.#serial % 3 !== 1 && TINY_PAGES), rewindSliceMax: this.#serial % 2 === 0 ? 1000 : 2 },
+      limits: {
+        ...LIMITS,
+        ...(this.#serial % 3 !== 1 && TINY_PAGES),
+        rewindSliceMax: this.#serial % 2 === 0 ? 1000 : 2,
+      },
     });
     this.#broker.registerRouter('test', (rest) => [{ channel: on(rest) }]);
     await this.#broker.change([

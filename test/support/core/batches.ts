@@ -46,9 +46,14 @@ export function batchOf(records: string, more: Partial<NewBatch> = {}): NewBatch
 export async function readAll(broker: OwnBroker, offset = 0, committedOnly = false): Promise<BatchPage> {
   const request = { channel: BATCH_LOG, offset, maxBytes: Infinity, atLeastOne: true, committedOnly };
   const page = await broker.batches.read(request);
-  if (page.next === offset || page.next >= (committedOnly ? page.offsets.stable : page.offsets.end)) return page;
+  if (page.next === offset || page.next >= (committedOnly ? page.offsets.stable : page.offsets.end))
+    return page;
   const rest = await readAll(broker, page.next, committedOnly);
-  return { ...rest, batches: [...page.batches, ...rest.batches], aborted: [...page.aborted, ...rest.aborted] };
+  return {
+    ...rest,
+    batches: [...page.batches, ...rest.batches],
+    aborted: [...page.aborted, ...rest.aborted],
+  };
 }
 
 /** What other protocols read, as `offset:text`. */
