@@ -30,7 +30,10 @@ export async function idleFetchMs({ pid, ports }: Server): Promise<number> {
     else if (ends >= TOPICS * PARTITIONS_PER_TOPIC && line.includes('Received FetchResponse')) fetches++;
   });
   const sampleAt = async (count: number) => {
-    for (; fetches < count; await sleep(20)) kcat.throwIfFailed(kcat.launchedAt + WAIT_MS_MAX);
+    while (fetches < count) {
+      kcat.throwIfFailed(kcat.launchedAt + WAIT_MS_MAX);
+      await sleep(20);
+    }
     return { fetches, seconds: processSeconds(pid) };
   };
   try {

@@ -56,9 +56,14 @@ export class SnapshotJournal extends MemoryJournal {
   }
 
   readAhead(bodies: Iterable<readonly [Position, number]>): void {
-    const remote = [...bodies].filter(([position]) => this.#isRemote(position));
-    this.#source.reader.expect(remote);
-    this.#source.onExpected(remote.reduce((sum, [, length]) => sum + length, 0));
+    let bytes = 0;
+    for (const [, length] of this.#remoteOf(bodies)) bytes += length;
+    this.#source.reader.expect(this.#remoteOf(bodies));
+    this.#source.onExpected(bytes);
+  }
+
+  *#remoteOf(bodies: Iterable<readonly [Position, number]>): Generator<readonly [Position, number]> {
+    for (const body of bodies) if (this.#isRemote(body[0])) yield body;
   }
 
   #isRemote(position: Position): boolean {

@@ -9,8 +9,9 @@ export type FetchRanges = (of: ReadRequest['of'], ranges: readonly ByteRange[]) 
 export class SnapshotReader {
   readonly #fetch: FetchRanges;
   /** The bodies that will be read, in order, and how many of them have been fetched. */
-  #expected: readonly ByteRange[] = [];
-  #fetched = 0;
+  #expected: Iterator<ByteRange, undefined> | undefined;
+  /** The first expected body that has not been fetched. */
+  #next: ByteRange | undefined;
   #cache = new Map<Position, Uint8Array | DamagedBytes>();
 
   constructor(fetch: FetchRanges) {
@@ -21,14 +22,14 @@ export class SnapshotReader {
     return this.#readInParts('state', [0, bytes]);
   }
 
-  expect(bodies: readonly ByteRange[]): void {
-    this.#expected = bodies;
-    this.#fetched = 0;
+  expect(bodies: Iterable<ByteRange, undefined>): void {
+    this.#expected = bodies[Symbol.iterator]();
+    this.#next = this.#expected.next().value;
     this.#cache = new Map();
   }
 
   async readBody(position: Position, length: number): Promise<Uint8Array> {
-    if (this.#expected[this.#fetched]?.[0] === position) await this.#fetchNext();
+    if (this.#next?.[0] === position) await this.#fetchNext();
     const body = this.#cache.get(position) ?? (await this.#readInParts('bodies', [position, length]));
     if (body instanceof DamagedBytes) throw body;
     return body;
@@ -38,12 +39,13 @@ export class SnapshotReader {
   async #fetchNext(): Promise<void> {
     const ranges: ByteRange[] = [];
     let total = 0;
-    for (const range of this.#expected.slice(this.#fetched, this.#fetched + BACKUP_READ_RANGES_MAX)) {
-      total += range[1];
+    while (this.#next !== undefined && ranges.length < BACKUP_READ_RANGES_MAX) {
+      total += this.#next[1];
       if (total > BACKUP_READ_BYTES_MAX) break;
-      ranges.push(range);
+      ranges.push(this.#next);
+      this.#next = this.#expected?.next().value;
     }
-    this.#fetched += Math.max(1, ranges.length);
+    if (ranges.length === 0) this.#next = this.#expected?.next().value;
     this.#cache = new Map();
     if (ranges.length === 0) return;
     const { bytes, damaged } = await this.#fetch('bodies', ranges);

@@ -21,6 +21,8 @@ import {
   type ChannelRecord,
   type CreatedRecord,
 } from '../catalog/records.js';
+import { indexInSorted } from '../../base/binary-search.js';
+import { Bodies } from '../../core/recovery/bodies.js';
 
 /** Returns the routing target (`at`) with which a channel would be created in a cluster. */
 export type TargetOf = (kind: ChannelKind, name: ChannelName) => RoutingTarget | undefined;
@@ -98,9 +100,11 @@ function channelAt({ queues, logs }: PartitionState, target: RoutingTarget): Cha
  * position, so both must be in one journal.
  */
 function* holdersOfCopies(whole: PartitionState): Generator<readonly [GroupedQueue, EventLog]> {
+  const shared = new Float64Array(new Bodies(whole).shared);
   const logsAt = new Map<Position, EventLog>();
   for (const log of whole.logs.byId.values())
-    for (let s = log.index.first; s < log.index.end; s++) logsAt.set(log.index.position(s), log);
+    for (let s = log.index.first; s < log.index.end; s++)
+      if (indexInSorted(shared, log.index.position(s)) >= 0) logsAt.set(log.index.position(s), log);
   for (const groupedQueue of groupedQueuesOf(whole)) {
     const logs = new Set<EventLog | undefined>();
     for (const slot of listedSlots(whole.core, groupedQueue))

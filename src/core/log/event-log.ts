@@ -3,7 +3,8 @@ import { BatchState } from './batches/batch-state.js';
 import { EventIndex } from './event-index.js';
 import type { Subscription } from './subscription.js';
 import { FORGET_POSITION, type FanOutTarget, type LogSettings } from '../log-types.js';
-import { firstPageWhere, type StoredPage } from './pages/stored-page.js';
+import type { StoredPage } from './pages/stored-page.js';
+import { firstIndexWhere } from '../../base/binary-search.js';
 
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog {
@@ -71,7 +72,7 @@ export class EventLog {
 
   /** The place in `pages` of the first page that ends after `key`. */
   pageAt(key: number): number {
-    return firstPageWhere(this.pages, ({ end }) => end > key);
+    return firstIndexWhere(this.pages, ({ end }) => end > key);
   }
 
   /** A name for an event of the index that stays the same when a batch log is renumbered. */

@@ -5,7 +5,7 @@ import { DamagedBytes } from '../ports/journal.js';
 import { readOrDamage } from '../queue/state/damaged-bodies.js';
 import type { EventLog } from './event-log.js';
 import { isOutdated, type IndexPages, type IndexPart } from './pages/index-pages.js';
-import { firstPageWhere } from './pages/stored-page.js';
+import { firstIndexWhere } from '../../base/binary-search.js';
 
 /** What reading a log needs. */
 export interface LogSource {
@@ -59,7 +59,7 @@ export async function readEvents(
 
 /** The key from which on all events were stored at or after `time`. It is a promise only if a page must be read. */
 export function keyAtTime(pages: IndexPages, log: EventLog, time: number): number | Promise<number> {
-  const at = firstPageWhere(log.pages, ({ lastStoredAt }) => lastStoredAt >= time);
+  const at = firstIndexWhere(log.pages, ({ lastStoredAt }) => lastStoredAt >= time);
   const key = log.pages[at - 1]?.end ?? log.firstKey;
   if ((log.pages[at]?.firstStoredAt ?? -Infinity) >= time) return key;
   return pages.withPart(log, key, ({ index, page }) => {

@@ -5,6 +5,7 @@ import type { SlotList } from '../queue/state/slot-list.js';
 import type { EventLog } from './event-log.js';
 import type { CopiesLeft } from '../log-types.js';
 import type { IndexPages } from './pages/index-pages.js';
+import { indexInSorted } from '../../base/binary-search.js';
 
 /** The slots of a queue and its message groups, by state. */
 export interface Content {
@@ -78,7 +79,7 @@ export async function findCopies(
       for (let s = first; s <= last; s++) {
         const sequence = index.endOffset(s) - 1;
         if (sequence > upTo) return false;
-        const at = placeIn(sorted, index.position(s));
+        const at = indexInSorted(sorted, index.position(s));
         if (at < 0) continue;
         isCopy[at] = 1;
         if (sequence === runEnd) runs[runs.length - 1] = (runs.at(-1) as number) + 1;
@@ -90,21 +91,9 @@ export async function findCopies(
   });
   const others: { sequence: number; enqueuedAt: number }[] = [];
   sequences.forEach((sequence, i) => {
-    if (sequence >= 0 && isCopy[placeIn(sorted, positions[i] as number)] === 0)
+    if (sequence >= 0 && isCopy[indexInSorted(sorted, positions[i] as number)] === 0)
       others.push({ sequence, enqueuedAt: times[i] as number });
   });
   others.sort((a, b) => a.sequence - b.sequence);
   return { upTo, runs, ...(others.length > 0 && { others }) };
-}
-
-/** The first place of a value, or -1. */
-function placeIn(sorted: Float64Array, value: number): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] as number) < value) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low] === value ? low : -1;
 }

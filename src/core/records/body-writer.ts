@@ -7,9 +7,9 @@ import { RecordType } from './records.js';
 const ENTRY_BYTES = 1 << 20;
 const AHEAD_BYTES = 16 << 20;
 
-/** Writes message bodies to a journal and records their new positions. */
+/** Writes message bodies to a journal and reports their new positions. */
 export class BodyWriter {
-  readonly places = new Map<Position, Position>();
+  readonly #placed: (from: Position, to: Position) => void;
   readonly #journal: Journal;
   readonly #aheadBytes: number;
   readonly #losses = new Losses();
@@ -19,7 +19,8 @@ export class BodyWriter {
   #ahead = 0;
 
   /** Starts the journal. `writers` is the number of writers that share the `AHEAD_BYTES` budget. */
-  constructor(journal: Journal, writers: number) {
+  constructor(journal: Journal, writers: number, placed: (from: Position, to: Position) => void) {
+    this.#placed = placed;
     this.#journal = journal;
     this.#aheadBytes = Math.max(ENTRY_BYTES, AHEAD_BYTES / writers);
     journal.start(this.#losses);
@@ -49,7 +50,7 @@ export class BodyWriter {
   #close(): void {
     if (this.#open.length === 0) return;
     const base = this.#journal.append(this.#writer.take(), true);
-    for (const { from, offset } of this.#open) this.places.set(from, base + offset);
+    for (const { from, offset } of this.#open) this.#placed(from, base + offset);
     this.#open = [];
     this.#openBytes = 0;
   }

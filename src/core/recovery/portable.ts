@@ -9,6 +9,9 @@ import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoi
 import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.js';
 import { Recovery } from './recovery.js';
 import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
+import { Bodies } from './bodies.js';
+import { IndexTables } from './index-tables.js';
+import { requireExportable } from './whole-indexes.js';
 
 /**
  * One item of an export: a part of the state, or a body that the state refers to. The state comes first, so
@@ -40,9 +43,8 @@ export async function* exportState(parts: StoppedParts): AsyncGenerator<Portable
 async function leaveOutDamaged(state: PartitionState): Promise<void> {
   const { core, logs } = state;
   const { table } = core.queues;
-  const { lengths } = bodiesOf(state, { messages: 0, events: 0, bodies: 0, bytes: 0 });
   const damaged = new Map<Position, DamagedBytes>();
-  const sorted = [...lengths].sort(([a], [b]) => a - b);
+  const sorted = new Bodies(state);
   core.journal.readAhead?.(sorted);
   for (const [position, length] of sorted) {
     const body = core.journal.peek(position, length) ?? (await readOrDamage(core, position, length));
@@ -73,19 +75,19 @@ export async function* exportStates(
   join: () => PartitionState,
 ): AsyncGenerator<PortableItem, PortableStats> {
   const stats = { messages: 0, events: 0, bodies: 0, bytes: 0 };
+  requireExportable(states);
   const sources = states.map((state) => {
-    const bodies = new Map([...bodiesOf(state, stats).lengths].sort(([a], [b]) => a - b));
-    const carried = new Recovery(state);
+    const bodies = bodiesOf(state, stats);
     for (const [position, length] of bodies) {
-      carried.relocate(position, CARRIED_FROM + stats.bytes);
+      bodies.setPlace(position, CARRIED_FROM + stats.bytes);
       stats.bodies++;
       stats.bytes += length;
     }
-    carried.finish();
+    new Recovery(state).finish((position) => bodies.placeOf(position));
     state.core.journal.readAhead?.(bodies);
     return { journal: state.core.journal, bodies };
   });
-  for (const bytes of writeCheckpoint(join(), [])) yield { kind: 'state', bytes };
+  for (const bytes of await checkpointOf(join())) yield { kind: 'state', bytes };
   let next = CARRIED_FROM;
   for (const { journal, bodies } of sources) {
     journal.start(new Losses());
@@ -114,7 +116,15 @@ export async function importStates(
   divide: (whole: PartitionState, allInFirst: boolean) => readonly PartitionState[],
 ): Promise<PortableStats> {
   for (const { journal } of stores) await mustBeEmpty(journal);
-  const writers = stores.map(({ journal }) => new BodyWriter(journal, stores.length));
+  let shares: readonly Share[] | undefined;
+  const placedEarly = new Map<Position, Position>();
+  const writers = stores.map(
+    ({ journal }, i) =>
+      new BodyWriter(journal, stores.length, (from, to) => {
+        if (shares === undefined) placedEarly.set(from, to);
+        else shares[i]?.bodies.setPlace(from, to);
+      }),
+  );
   const stats = { messages: 0, events: 0, bodies: 0, bytes: 0 };
   const described: Uint8Array[] = [];
   const divided = (): readonly Share[] => {
@@ -126,7 +136,6 @@ export async function importStates(
       writer: writers[i] as BodyWriter,
     }));
   };
-  let shares: readonly Share[] | undefined;
   for await (const item of items) {
     if (item.kind === 'state') {
       described.push(item.bytes);
@@ -135,16 +144,17 @@ export async function importStates(
     if (described.length > 0) shares ??= divided();
     if (shares === undefined) await writers[0]?.add(item.position, item.bytes);
     for (const { bodies, writer } of shares ?? [])
-      if (bodies.lengths.has(item.position)) await writer.add(item.position, item.bytes);
+      if (bodies.has(item.position)) await writer.add(item.position, item.bytes);
     stats.bodies++;
     stats.bytes += item.bytes.byteLength;
   }
   shares ??= divided();
+  for (const [from, to] of placedEarly) shares[0]?.bodies.setPlace(from, to);
   for (const share of shares) await place(share);
   for (const { state } of shares.toReversed()) {
     const { journal } = state.core;
     await journal.raiseFormat?.(formatFor(featuresInUse(state.registry)));
-    await journal.writeCheckpoint(journal.position, writeCheckpoint(state, []));
+    await journal.writeCheckpoint(journal.position, await checkpointOf(state));
   }
   return stats;
 }
@@ -167,47 +177,25 @@ interface Share {
 /** Updates the state with the positions at which its bodies were written. */
 async function place({ state, bodies, writer }: Share): Promise<void> {
   await writer.flush();
-  const carried = new Recovery(state);
-  for (const position of bodies.lengths.keys()) {
-    const written = writer.places.get(position);
-    if (written === undefined)
-      throw new BrokerError('invalid-argument', 'The export is incomplete: the body of a message is missing');
-    carried.relocate(position, written);
-  }
+  if (!bodies.areAllPlaced)
+    throw new BrokerError('invalid-argument', 'The export is incomplete: the body of a message is missing');
   // Recompute the shared extents, because the export lists those of its source journal.
   const { live } = state.core.queues;
   for (const extent of [...live.shared]) live.unshare(extent);
   for (const position of bodies.shared) live.share(position);
-  carried.finish();
+  new Recovery(state).finish((position) => bodies.placeOf(position));
 }
 
-interface Bodies {
-  readonly lengths: ReadonlyMap<Position, number>;
-  /** Bodies with more than one reference. */
-  readonly shared: ReadonlySet<Position>;
-}
-
-/** Every body that something refers to. */
 function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
-  const { table } = state.core.queues;
-  const lengths = new Map<Position, number>();
-  const shared = new Set<Position>();
-  const found = (position: Position, length: number): void => {
-    if (lengths.has(position)) shared.add(position);
-    else lengths.set(position, length);
-  };
-  for (let slot = 0; slot < table.end; slot++) {
-    if (table.state(slot) === State.free || table.position(slot) < 0) continue;
-    if (table.state(slot) !== State.groupState) stats.messages++;
-    found(table.position(slot), table.length(slot));
-  }
-  for (const { index } of state.logs.byId.values()) {
-    for (let s = index.first; s < index.end; s++) {
-      // Set aside as damaged.
-      if (index.length(s) === 0) continue;
-      stats.events++;
-      found(index.position(s), index.length(s));
-    }
-  }
-  return { lengths, shared };
+  const bodies = new Bodies(state);
+  stats.messages += bodies.messages;
+  stats.events += bodies.events;
+  return bodies;
+}
+
+/** A long index comes in many parts, because a frame of an export is limited. */
+async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
+  const tables = new IndexTables();
+  await tables.prepare(state.logs);
+  return writeCheckpoint(state, [], [], tables);
 }

@@ -340,10 +340,11 @@ export class Recovery implements RecordVisitor {
     this.#moved.set(from, position);
   }
 
-  /** Call after the last record. Updates the positions of moved bodies and drops empty message groups. */
-  finish(): void {
+  /** Call after the last record. Updates the positions of moved bodies and drops empty message groups. `placeOf` moves further bodies. */
+  finish(placeOf?: (position: number) => number | undefined): void {
     const { core, logs } = this.#parts;
     if (this.#moved.size > 0) relocateBodies(core, logs, (position) => this.#placeOf(position));
+    if (placeOf !== undefined) relocateBodies(core, logs, placeOf);
     this.#staged.dropAll();
     core.queues.keepsEmpty = false;
     for (const queue of core.queues.byId.values()) core.queues.dropIfEmpty(queue);

@@ -4,9 +4,26 @@ import type { EventLog } from '../log/event-log.js';
 import { readOrDamage } from '../queue/state/damaged-bodies.js';
 import { isBatch, readBatch } from '../records/batch-codec.js';
 import type { PartitionState } from './checkpoint.js';
+import { BrokerError } from '../errors.js';
+
+/** An import reads the state into one buffer, which holds at most 4 GiB. */
+const EXPORT_EVENTS_MAX = 100_000_000;
+
+/** Throws `limit` if an export of these states could not be imported. */
+export function requireExportable(states: readonly PartitionState[]): void {
+  let events = 0;
+  for (const { logs } of states)
+    for (const log of logs.byId.values()) events += log.pagedEvents + log.index.size;
+  if (events <= EXPORT_EVENTS_MAX) return;
+  throw new BrokerError(
+    'limit',
+    `Cannot export logs with ${events} events and batches (limit ${EXPORT_EVENTS_MAX}). Shorten their retention, or copy the stopped store instead`,
+  );
+}
 
 /** Reads all index pages back into memory, in a state that is not being served. An export gives every body a new position, so it has no pages. */
 export async function loadWholeIndexes(state: PartitionState): Promise<void> {
+  requireExportable([state]);
   for (const log of [...state.logs.pages.pagedLogs]) await loadWholeIndex(state, log);
 }
 

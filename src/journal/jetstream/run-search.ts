@@ -1,5 +1,6 @@
 import type { Position } from '../../core/ports/journal.js';
 import type { Place } from './extent-index.js';
+import { firstIndexWhere } from '../../base/binary-search.js';
 
 /** The messages whose places are remembered, over all runs. */
 const KNOWN_MAX = 32_768;
@@ -52,12 +53,5 @@ export function guessSeq({ seq, count = 1, start, end }: Place, position: Positi
 }
 
 function firstEndingAfter(places: readonly Place[], position: Position): number {
-  let low = 0;
-  let high = places.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((places[middle] as Place).end <= position) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstIndexWhere(places, ({ end }) => end > position);
 }

@@ -216,7 +216,7 @@ export class LogRun {
     const now = this.#clock.now();
     for (const log of LOGS) {
       const { settings, events } = this.#log(log);
-      const { retentionCount, retentionMs, retentionBytes } = settings;
+      const { retentionCount, retentionMs } = settings;
       if (retentionCount > 0) events.splice(0, Math.max(0, events.length - retentionCount));
       while (retentionMs > 0 && events[0] !== undefined && events[0].storedAt + retentionMs <= now)
         events.shift();

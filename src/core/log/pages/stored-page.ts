@@ -114,15 +114,3 @@ export class StoredPage {
     return page;
   }
 }
-
-/** The place of the first page that passes `test`, which all later ones must pass too. `pages.length` if there is none. */
-export function firstPageWhere(pages: readonly StoredPage[], test: (page: StoredPage) => boolean): number {
-  let low = 0;
-  let high = pages.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (test(pages[middle] as StoredPage)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
