@@ -8,7 +8,7 @@ export type FetchRanges = (of: ReadRequest['of'], ranges: readonly ByteRange[]) 
 /** Reads a snapshot's checkpoint and bodies in requests of a size that does not hold up the broker. */
 export class SnapshotReader {
   readonly #fetch: FetchRanges;
-  /** The bodies that will be read, in order, and how many of them have been fetched. */
+  /** The bodies that will be read, in order. */
   #expected: Iterator<ByteRange, undefined> | undefined;
   /** The first expected body that has not been fetched. */
   #next: ByteRange | undefined;

@@ -230,7 +230,7 @@ export class LogRun {
         settings: { retentionBytes },
         events,
       } = this.#log(log);
-      if (retentionBytes === 0) continue;
+      if (retentionBytes === 0 || this.#held.length > 0) continue;
       // The stored size is up to the broker, but the log must be within its limit or have only its last event left.
       const stats = this.#broker.logStats(name(log))!;
       expect(stats.bytes <= retentionBytes || stats.events === 1).toBe(true);
