@@ -15,12 +15,11 @@ export class EventLog {
   settings: LogSettings;
   /** The tail of the index: the events after those of `pages`. */
   readonly index: EventIndex;
-  /** The old part of the index, in the order of the keys. `IndexPages` keeps it and the next three fields. */
+  /** The old part of the index, in the order of the keys. `IndexPages` keeps it. */
   readonly pages: StoredPage[] = [];
   /** The first sequence, while a log that is not a batch log has pages. */
   pagedFrom = 0;
   pagedEvents = 0;
-  summaryBytes = 0;
   /** Present in a batch log. The sequences of its index then count batches, and readers do not see them. */
   readonly batches: BatchState | undefined;
   /** The last durable sequence of the index. */

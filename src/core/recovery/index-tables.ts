@@ -1,5 +1,5 @@
 import { setU64, type ByteWriter } from '../../base/bytes.js';
-import { nextTurn } from '../../base/turn.js';
+import { Slice } from '../../base/slices.js';
 import type { EventIndex } from '../log/event-index.js';
 import type { LogService } from '../log/log-service.js';
 
@@ -26,7 +26,7 @@ export const BATCH_TABLE: Table = {
   },
 };
 
-/** The rows that are encoded in one turn. */
+/** The rows that are encoded in one step. */
 const SLICE_EVENTS = 65_536;
 /** A shorter tail is not worth a part of its own in the checkpoint. */
 const PREPARED_EVENTS_MIN = 256;
@@ -55,7 +55,7 @@ export class IndexTables {
   }
 
   async prepare(logs: LogService): Promise<void> {
-    let encoded = 0;
+    const slice = new Slice();
     for (const log of [...logs.byId.values()]) {
       const { index, committed } = log;
       if (index.size < PREPARED_EVENTS_MIN) continue;
@@ -68,11 +68,7 @@ export class IndexTables {
           fill(new DataView(bytes.buffer), table, index, first);
           all.push({ table, first, end, revision: index.revision, bytes });
         }
-        encoded += end - first;
-        if (encoded >= SLICE_EVENTS) {
-          encoded = 0;
-          await nextTurn();
-        }
+        if (slice.isSpent()) await slice.next();
         first = Math.max(end, index.first);
       }
     }

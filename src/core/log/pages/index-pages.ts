@@ -10,6 +10,7 @@ import type { EventLog } from '../event-log.js';
 import { PageCache } from './page-cache.js';
 import { decodePage, type PageContent } from './page-codec.js';
 import { StoredPage } from './stored-page.js';
+import { Slice } from '../../../base/slices.js';
 
 /** A run of a log's durable events: a loaded page, or the tail of the index, which is always in memory. */
 export interface IndexPart {
@@ -29,8 +30,10 @@ interface Scan {
   visit(part: IndexPart): boolean;
 }
 
-/** The events that a scan visits, and that loads decode, before other work gets a turn. */
+/** The events that a scan visits before other work gets a turn. */
 const EVENTS_PER_TURN = 32_768;
+/** Decoding such a page costs less than reading it. */
+const SMALL_PAGE_EVENTS = 256;
 
 /** Whether `scan` visits the whole log before it returns. */
 export function isScannedAtOnce({ pages, index }: EventLog): boolean {
@@ -49,8 +52,8 @@ export class IndexPages {
   readonly #cache: PageCache;
   readonly #loading = new Map<StoredPage, Promise<PageContent | undefined>>();
   #summaryBytes = 0;
-  #decoded = 0;
-  #pause: Promise<void> | undefined;
+  /** For decoding the pages of all readers. */
+  readonly #slice = new Slice();
   /** The events in the tails of all logs. */
   readonly tails = { events: 0 };
   readonly pagedLogs = new Set<EventLog>();
@@ -120,11 +123,7 @@ export class IndexPages {
       if (page.isGone) return undefined;
       throw caught;
     });
-    while (this.#decoded >= EVENTS_PER_TURN)
-      await (this.#pause ??= nextTurn().then(() => {
-        this.#decoded = 0;
-        this.#pause = undefined;
-      }));
+    if (page.count > SMALL_PAGE_EVENTS && this.#slice.isSpent()) await this.#slice.next();
     if (bytes === undefined || page.isGone) return undefined;
     if (bytes instanceof DamagedBytes) {
       reportDamagedPage(this.#core, log, page, bytes);
@@ -133,7 +132,6 @@ export class IndexPages {
     }
     const content = decodePage(bytes, page.position);
     const { index } = content;
-    this.#decoded += index.size;
     const damaged = new Set(page.damaged);
     for (let s = index.first; damaged.size > 0 && s < index.end; s++)
       if (damaged.has(index.position(s))) index.clear(s);
@@ -193,7 +191,6 @@ export class IndexPages {
     page.eachExtent(extentBytes, (extent, bytes) => live.add(extent * extentBytes, sign * bytes));
     log.bytes += sign * page.bytes;
     log.pagedEvents += sign * page.count;
-    log.summaryBytes += sign * page.memoryBytes;
     this.#summaryBytes += sign * page.memoryBytes;
     this.storedBytes += sign * page.length * (page.copyPosition < 0 ? 1 : 2);
   }
