@@ -3,6 +3,7 @@ import type { MemoryLimits } from '../base/memory/account.js';
 import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.js';
 import { withinMemory } from './process/memory-limit.js';
 import type { Config } from './settings.js';
+import { EVENT_MEMORY_BYTES } from '../core/log/event-index.js';
 
 /** The share of the heap for unwritten journal data. With its reserve, it can take twice as much. */
 const BACKLOG_PART = 1 / 8;
@@ -12,12 +13,28 @@ export function coreLimits({ store }: Config): Partial<CoreLimits> {
   const heapBytes = getHeapStatistics().heap_size_limit;
   return {
     memoryBytesMax: store.memoryMaxBytes || Infinity,
+    ...indexLimits(store.memoryMaxBytes || Infinity),
     logRetention: {
       retentionMs: store.maxRetention * 60_000,
       retentionCount: store.maxMessages,
       retentionBytes: store.maxQueueSize,
     },
     backlogBytesMax: Math.min(DEFAULT_CORE_LIMITS.backlogBytesMax, Math.floor(heapBytes * BACKLOG_PART)),
+  };
+}
+
+/** The parts of a journal's memory for the tails of log indexes, and for cached pages. Before its first page, a store allows four times the tails. */
+const INDEX_PARTS = { tails: 1 / 32, cache: 1 / 16 } as const;
+
+/** Keeps the indexes of logs well below a small memory limit, or they would raise an alarm that never ends. */
+export function indexLimits(memoryBytes: number): Partial<CoreLimits> {
+  const { indexTailEventsMax, indexCacheBytesMax } = DEFAULT_CORE_LIMITS;
+  return {
+    indexTailEventsMax: Math.min(
+      indexTailEventsMax,
+      Math.ceil((memoryBytes * INDEX_PARTS.tails) / EVENT_MEMORY_BYTES),
+    ),
+    indexCacheBytesMax: Math.min(indexCacheBytesMax, memoryBytes * INDEX_PARTS.cache),
   };
 }
 

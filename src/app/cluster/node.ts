@@ -4,7 +4,7 @@ import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
-import { coreLimits } from '../core-limits.js';
+import { coreLimits, indexLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
 import type { Membership } from './membership.js';
 
@@ -42,6 +42,7 @@ export function createNode(
     openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
     limitsOf: (partition) => ({
       ...limits,
+      ...indexLimits((limits.memoryBytesMax ?? Infinity) / config.nats.partitions),
       checkpointEveryCommits: CHECKPOINT_EVERY_COMMITS,
       ...(partition !== CONTROLLER && { checkpointEveryBytes, backlogBytesMax }),
       ...parts.limits,

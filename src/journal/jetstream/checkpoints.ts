@@ -8,6 +8,7 @@ import type { ReadState } from './log-reader.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
+import { nextTurn } from '../../base/turn.js';
 
 /** Two checkpoints are kept: the newest, and one to fall back to if the newest is damaged. */
 const KEPT = 2;
@@ -180,9 +181,8 @@ export class Checkpoints {
     this.#count += 1;
     const id = idOf(this.#writer, this.#count);
     const subject = this.#names.checkpoint(id);
-    const bytes = Buffer.concat([index, ...parts]);
+    const { bytes, crc } = await joinParts([index, ...parts]);
     const { firstSeq, lastSeq } = await this.#writeParts(subject, bytes);
-    const crc = crc32(bytes);
     const manifest = {
       ...state,
       id,
@@ -411,4 +411,24 @@ async function publishWithRetries(publish: () => Promise<number>): Promise<numbe
 
 function fencedError(cause?: unknown): BrokerError {
   return new BrokerError('unavailable', 'Another leader has written a newer checkpoint', { cause });
+}
+
+/** The bytes that are copied and checksummed in one turn. */
+const JOIN_STEP_BYTES = 8 << 20;
+
+async function joinParts(parts: readonly Uint8Array[]): Promise<{ bytes: Buffer; crc: number }> {
+  const bytes = Buffer.allocUnsafeSlow(parts.reduce((sum, part) => sum + part.length, 0));
+  let crc = 0;
+  let at = 0;
+  let pausedAt = 0;
+  for (const part of parts) {
+    if (part.length === 0) continue;
+    bytes.set(part, at);
+    crc = crc32(part, crc);
+    at += part.length;
+    if (at - pausedAt < JOIN_STEP_BYTES) continue;
+    pausedAt = at;
+    await nextTurn();
+  }
+  return { bytes, crc };
 }
