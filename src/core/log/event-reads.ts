@@ -50,7 +50,7 @@ export async function readEvents(
       bytes += length;
       if (hasMoved) return sequence + 1;
     }
-    return part.page?.end ?? part.last + 1;
+    return part.page?.end ?? Infinity;
   };
   for (let next = from; events.length < limits.max && next <= log.committed && !log.deleted;)
     next = await pages.withPart(log, next, readPart);
