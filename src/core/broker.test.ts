@@ -324,7 +324,7 @@ describe('a broker', () => {
     const journal = createMemoryJournal();
     for (const bytes of [
       Buffer.alloc(32),
-      Buffer.from('PQC1\u0009\u0000\u0000\u0000'.padEnd(32, '\u0000')),
+      Buffer.from('PQC1\u0063\u0000\u0000\u0000'.padEnd(32, '\u0000')),
     ]) {
       await journal.writeCheckpoint(0, [bytes]);
       expect(await kindOf(openBroker({ journal, clock: new ManualClock(), log: silentLog }))).toBe(
