@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { processSeconds } from '../harness/cpu.js';
 import { Child } from '../harness/process.js';
 import type { Server } from '../server/server.js';
-import { createTopic, storedRecords } from './light-client.js';
+import { createTopic } from './light-client.js';
 
 const TOPICS = 10;
 const PARTITIONS_PER_TOPIC = 300;
@@ -17,8 +17,6 @@ export async function idleFetchMs({ pid, ports }: Server): Promise<number> {
   const port = ports['kafka'] ?? 0;
   const topics = Array.from({ length: TOPICS }, (_, i) => `idle-${i}`);
   for (const topic of topics) await createTopic(port, topic, PARTITIONS_PER_TOPIC);
-  // Waits until the partitions have a leader.
-  for (const topic of topics) await storedRecords(port, topic);
   const kcat = new Child({
     command: 'kcat',
     args: ['-b', `127.0.0.1:${port}`, '-d', 'protocol', '-G', 'idle', ...topics],
