@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { residentMiB } from '../harness/cpu.js';
+import { processSeconds, residentMiB } from '../harness/cpu.js';
 import type { BenchOptions } from '../harness/options.js';
 import { benchModule, PRODUCT_FLAGS, productMain } from '../harness/paths.js';
 import { Child } from '../harness/process.js';
@@ -23,6 +23,7 @@ interface Figures {
   writingMiB: number;
   checkpointKiB: number;
   readonly restartMs: number[];
+  readonly restartCpuSeconds: number[];
   readonly restartMiB: number[];
   readonly oldestRates: number[];
   readonly recentRates: number[];
@@ -31,8 +32,7 @@ interface Figures {
 /** Compares a long log with one of a tenth of its length. */
 export async function measureLongLog(id: string, kind: Kind, options: BenchOptions) {
   const events = Math.ceil(LONG_EVENTS * options.scale);
-  const short = await measureOne(kind, Math.ceil(events / 10), options.runs);
-  const long = await measureOne(kind, events, options.runs);
+  const [short, long] = (await measureEach(kind, [Math.ceil(events / 10), events], options.runs)) as [Figures, Figures];
   const subject = `${events.toLocaleString('en-US')} ${kind === 'kafka' ? 'Kafka batches' : 'events'}`;
   const row = (what: string, unit: string, pick: (figures: Figures) => number, ratioMax: number): Row => ({
     id,
@@ -61,34 +61,43 @@ export async function measureLongLog(id: string, kind: Kind, options: BenchOptio
   return { rows, details: { short, long } };
 }
 
-async function measureOne(kind: Kind, events: number, runs: number): Promise<Figures> {
-  const server = polymqLaunch(productMain(), SERVE_ALL, KAFKA_SETTINGS);
+/** The stores take turns, so that other load on the machine affects them alike. */
+async function measureEach(kind: Kind, sizes: readonly number[], runs: number): Promise<Figures[]> {
+  const stores = sizes.map((events) => ({ events, server: polymqLaunch(productMain(), SERVE_ALL, KAFKA_SETTINGS) }));
+  const all: Figures[] = [];
   try {
-    if (kind === 'kafka')
-      await untilKilled(server, async (port) => {
-        await createTopic(port, NAME, 1);
-        await whileProducing(port, NAME, () => Promise.resolve());
-      });
-    const filled = await fill(join(server.cwd, 'store'), kind, events);
-    const figures: Figures = { ...filled, restartMs: [], restartMiB: [], oldestRates: [], recentRates: [] };
-    for (let run = 0; run < runs; run++)
-      await untilKilled(server, async (port, child) => {
-        figures.restartMs.push(performance.now() - child.launchedAt);
-        figures.restartMiB.push(residentMiB(child.pid));
-        if (kind !== 'kafka') return;
-        if ((await storedRecords(port, NAME)) < events)
-          throw new Error('Records are missing after the restart');
-        const records = Math.min(READ_RECORDS, events);
-        await whileProducing(port, NAME, async () => {
-          await readRate(port, -records, records);
-          figures.recentRates.push(await readRate(port, -records, records));
-          figures.oldestRates.push(await readRate(port, 0, records));
+    for (const { server, events } of stores) {
+      if (kind === 'kafka')
+        await untilKilled(server, async (port) => {
+          await createTopic(port, NAME, 1);
+          await whileProducing(port, NAME, () => Promise.resolve());
         });
-      });
-    return figures;
+      const filled = await fill(join(server.cwd, 'store'), kind, events);
+      all.push({ ...filled, restartMs: [], restartCpuSeconds: [], restartMiB: [], oldestRates: [], recentRates: [] });
+    }
+    for (let run = 0; run < runs; run++)
+      for (const [i, { server, events }] of stores.entries())
+        await untilKilled(server, async (port, child) => {
+          const figures = all[i] as Figures;
+          figures.restartMs.push(performance.now() - child.launchedAt);
+          figures.restartCpuSeconds.push(processSeconds(child.pid));
+          figures.restartMiB.push(residentMiB(child.pid));
+          if (kind === 'kafka') await compareReads(port, events, figures);
+        });
+    return all;
   } finally {
-    rmSync(server.cwd, { recursive: true, force: true });
+    for (const { server } of stores) rmSync(server.cwd, { recursive: true, force: true });
   }
+}
+
+async function compareReads(port: number, events: number, figures: Figures): Promise<void> {
+  if ((await storedRecords(port, NAME)) < events) throw new Error('Records are missing after the restart');
+  const records = Math.min(READ_RECORDS, events);
+  await whileProducing(port, NAME, async () => {
+    await readRate(port, -records, records);
+    figures.recentRates.push(await readRate(port, -records, records));
+    figures.oldestRates.push(await readRate(port, 0, records));
+  });
 }
 
 async function untilKilled(
