@@ -32,7 +32,10 @@ interface Figures {
 /** Compares a long log with one of a tenth of its length. */
 export async function measureLongLog(id: string, kind: Kind, options: BenchOptions) {
   const events = Math.ceil(LONG_EVENTS * options.scale);
-  const [short, long] = (await measureEach(kind, [Math.ceil(events / 10), events], options.runs)) as [Figures, Figures];
+  const [short, long] = (await measureEach(kind, [Math.ceil(events / 10), events], options.runs)) as [
+    Figures,
+    Figures,
+  ];
   const subject = `${events.toLocaleString('en-US')} ${kind === 'kafka' ? 'Kafka batches' : 'events'}`;
   const row = (what: string, unit: string, pick: (figures: Figures) => number, ratioMax: number): Row => ({
     id,
@@ -63,7 +66,10 @@ export async function measureLongLog(id: string, kind: Kind, options: BenchOptio
 
 /** The stores take turns, so that other load on the machine affects them alike. */
 async function measureEach(kind: Kind, sizes: readonly number[], runs: number): Promise<Figures[]> {
-  const stores = sizes.map((events) => ({ events, server: polymqLaunch(productMain(), SERVE_ALL, KAFKA_SETTINGS) }));
+  const stores = sizes.map((events) => ({
+    events,
+    server: polymqLaunch(productMain(), SERVE_ALL, KAFKA_SETTINGS),
+  }));
   const all: Figures[] = [];
   try {
     for (const { server, events } of stores) {
@@ -73,7 +79,14 @@ async function measureEach(kind: Kind, sizes: readonly number[], runs: number): 
           await whileProducing(port, NAME, () => Promise.resolve());
         });
       const filled = await fill(join(server.cwd, 'store'), kind, events);
-      all.push({ ...filled, restartMs: [], restartCpuSeconds: [], restartMiB: [], oldestRates: [], recentRates: [] });
+      all.push({
+        ...filled,
+        restartMs: [],
+        restartCpuSeconds: [],
+        restartMiB: [],
+        oldestRates: [],
+        recentRates: [],
+      });
     }
     for (let run = 0; run < runs; run++)
       for (const [i, { server, events }] of stores.entries())

@@ -8,7 +8,7 @@ import { PageDraft } from './page-writer.js';
 /** A store keeps its format until its tails hold this many times `indexTailEventsMax`. */
 const FIRST_USE_FACTOR = 4;
 /** The logs, and the full pages, that share one commit. */
-const LOGS_PER_STEP = 16;
+const LOGS_PER_STEP = 128;
 const PAGES_PER_STEP = 4;
 /** A shorter tail stays in memory, where it takes little more than the summary of a page. */
 const PAGE_SHARE_MIN = 1 / 256;
