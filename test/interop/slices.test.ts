@@ -25,7 +25,7 @@ describe('a send that takes several turns', () => {
     const sender = client.createSender(name);
     await sender.createMessageBatch();
     const peek = async (subscription: string) =>
-      (await client.createReceiver(name, subscription).peekMessages(100)).map(({ body }): unknown => body);
+      (await client.createReceiver(name, subscription).peekMessages(1000)).map(({ body }): unknown => body);
     return { port, sender, peek };
   }
 
@@ -53,14 +53,15 @@ describe('a send that takes several turns', () => {
   });
 
   it('is not overtaken by a later send to its Service Bus topic', async () => {
-    const { sender, peek } = await createTopic('ordered', ['a', 'b']);
-    const bodies = Array.from({ length: 60 }, (_, index) => `m${index}`);
+    const { sender, peek } = await createTopic('ordered', Array.from({ length: 12 }, (_, index) => `s${index}`));
+ // Their copies need several journal entries.
+   const bodies = Array.from({ length: 900 }, (_, index) => `m${index}`);
     shortenSlices(2);
     await Promise.all([
       sender.sendMessages(bodies.map((body) => ({ body }))),
       sender.sendMessages([{ body: 'last' }]),
     ]);
-    expect(await peek('b')).toEqual([...bodies, 'last']);
+    expect(await peek('s9')).toEqual([...bodies, 'last']);
   });
 
   it('reaches the other Service Bus subscriptions if one is deleted meanwhile', async () => {

@@ -62,7 +62,7 @@ export function deadLetterTo(
 }
 
 /** The limits of one journal entry, which are well below the core's. */
-const ENTRY_MESSAGES_MAX = 5_000;
+export const ENTRY_MESSAGES_MAX = 5_000;
 const ENTRY_BYTES_MAX = 128 * 2 ** 20;
 
 /** Splits the copies of a large fan-out into batches that the core accepts. There is always at least one. */

@@ -1,6 +1,6 @@
 import { SESSION_SEPARATOR } from '../../kit/session-groups.js';
 import { TopicOrder } from './topic-order.js';
-import { runAtOnce, type Steps } from '../../../base/slices.js';
+import { runAtOnce, type Slice, type Steps } from '../../../base/slices.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Commit } from '../../../core/commit-types.js';
@@ -14,7 +14,7 @@ import { entityNotFound } from '../errors.js';
 import type { ServiceBusMessage } from '../messages/message.js';
 import { contentOf } from '../tracing/view.js';
 import { checkSend } from './checks.js';
-import { inBatches, outgoingTo } from './outgoing.js';
+import { ENTRY_MESSAGES_MAX, inBatches, outgoingTo } from './outgoing.js';
 import type { Routed, Router } from './router.js';
 import { SingleSends } from './single-sends.js';
 
@@ -39,6 +39,8 @@ export interface Sent {
 
 /** How sends become journal entries. */
 interface Entries {
+  /** For a send to one entity: about this many copies are in memory at a time. */
+  readonly copiesMax?: number;
   readonly split: (sends: readonly OutgoingMessage[]) => readonly (readonly OutgoingMessage[])[];
   readonly write: (broker: Broker, sends: readonly OutgoingMessage[]) => Promise<readonly SendResult[]>;
 }
@@ -51,6 +53,8 @@ interface Job {
 }
 
 interface Begun {
+  /** The results of the first messages, if they have been stored already. */
+  readonly earlier?: readonly Sent[];
   readonly routed: readonly Routed[];
   readonly writes: readonly Promise<readonly Sent[]>[];
 }
@@ -103,7 +107,7 @@ export class Publisher {
         throw error;
       }
     }
-    const [sent = []] = await this.#store(client, [prepared], { split: inBatches, write: sendAll });
+    const [sent = []] = await this.#store(client, [prepared], { split: inBatches, write: sendAll, copiesMax: ENTRY_MESSAGES_MAX });
     return sent;
   }
 
@@ -153,13 +157,13 @@ export class Publisher {
   }
 
   /** Routes the messages, and begins to write their entries. */
-  *#begin(prepared: readonly Prepared[], { split, write }: Entries, job: Job): Steps<Begun> {
+  *#begin(prepared: readonly Prepared[], { split, write, copiesMax }: Entries, job: Job): Steps<Begun> {
     const { clock, ownBroker } = this.#context;
     const sending = { clientId: job.clientId, now: clock.now() };
     const routed: Routed[] = [];
     for (const { entity, messages } of prepared) {
       if (routed.length > 0) yield;
-      routed.push(yield* this.#router.route(entity, messages, sending));
+      routed.push(yield* this.#router.route(entity, messages, sending, copiesMax));
     }
     const isGone = ({ key, id }: Entity): boolean => findEntity(ownBroker.registry, key)?.id !== id;
     const writes: Promise<readonly Sent[]>[] = [];
@@ -181,6 +185,22 @@ export class Publisher {
     return { routed, writes };
   }
 
+  #beginInSlices(prepared: readonly Prepared[], entries: Entries, job: Job, slice: Slice): Begun | Promise<Begun> {
+    const first = slice.run(this.#begin(prepared, entries, job));
+    const { entity, messages } = prepared[0] as Prepared;
+    const countOf = ({ routed }: Begun): number => routed[0]?.places.length ?? 0;
+    if (!(first instanceof Promise) && countOf(first) === messages.length) return first;
+    return Promise.resolve(first).then(async (begun) => {
+      const earlier: Sent[] = [];
+      while (earlier.length + countOf(begun) < messages.length) {
+        for (const sent of (await sequencesOf(begun)).flat()) earlier.push(sent);
+        await slice.next();
+        begun = await slice.run(this.#begin([{ entity, messages: messages.slice(earlier.length) }], entries, job));
+      }
+      return { ...begun, earlier };
+    });
+  }
+
   async #store(
     client: Sender,
     prepared: readonly Prepared[],
@@ -191,13 +211,11 @@ export class Publisher {
     this.#singles.flush();
     const store = async (broker: Broker): Promise<readonly (readonly Sent[])[]> => {
       const job = { broker, clientId: client.clientId, hasPaused: false };
-      const steps = this.#begin(prepared, entries, job);
-      const begun = topics.length === 0 ? runAtOnce(steps) : this.#order.run(topics, steps);
+      const begun = topics.length === 0 ? runAtOnce(this.#begin(prepared, entries, job)) : this.#order.run(topics, (slice) => this.#beginInSlices(prepared, entries, job, slice));
       job.hasPaused = true;
-      const { routed, writes } = await begun;
-      const results = ([] as Sent[]).concat(...(await Promise.all(writes)));
+      const sent = await sequencesOf(await begun);
       for (const { entity, messages } of prepared) this.#onSent(entity, messages.length);
-      return sequencesOf(routed, results);
+      return sent;
     };
     try {
       if (topics.length === 0) return await store(client.broker);
@@ -241,12 +259,13 @@ async function writeWithout(
   return sends.map((send) => (isKept(send) ? results[next++] : undefined) ?? { sequence: 0 });
 }
 
-function sequencesOf(routed: readonly Routed[], results: readonly Sent[]): readonly (readonly Sent[])[] {
+async function sequencesOf({ routed, writes, earlier }: Begun): Promise<readonly (readonly Sent[])[]> {
+  const results = ([] as Sent[]).concat(...(await Promise.all(writes)));
   let offset = 0;
   return routed.map(({ sends, places }) => {
     const sent = places.map((place) => (place < 0 ? undefined : results[offset + place]) ?? { sequence: 0 });
     offset += sends.length;
-    return sent;
+    return earlier === undefined ? sent : [...earlier, ...sent];
   });
 }
 

@@ -27,15 +27,16 @@ export class Router {
 
   /**
    * Call it just before the sends are stored. A topic keeps scheduled messages in its own queue. All messages pass through that queue if
-   * the core must detect their duplicates or number them for a rule.
+   * the core must detect their duplicates or number them for a rule. Beyond `copiesMax` it stops, and the messages without a place are left.
    */
-  *route(entity: Entity, messages: readonly ServiceBusMessage[], sending: Sending): Steps<Routed> {
+  *route(entity: Entity, messages: readonly ServiceBusMessage[], sending: Sending, copiesMax = Infinity): Steps<Routed> {
     const sends: OutgoingMessage[] = [];
     const mayCopy = entity.kind === 'topic' && !entity.settings.requiresDuplicateDetection;
     const subscriptions = mayCopy ? subscriptionsOf(this.#context.ownBroker.registry, entity) : [];
     const copiesAtOnce = mayCopy && !subscriptions.some(({ rules }) => readsSequenceNumber(rules));
     const places: number[] = [];
     for (const message of messages) {
+      if (copiesAtOnce && sends.length > copiesMax) break;
       if (copiesAtOnce && places.length > 0) yield;
       if (!copiesAtOnce || delayOf(message, sending.now) > 0) {
         places.push(sends.push(outgoingTo(entity, message, sending)) - 1);

@@ -1,20 +1,20 @@
-import { Slice, type Steps } from '../../../base/slices.js';
+import { Slice } from '../../../base/slices.js';
 
 /** Runs sends in slices. One that has paused is not overtaken by a later send to the same topic. */
 export class TopicOrder {
   /** For each topic with a paused send, the end of its last send. */
   readonly #last = new Map<string, Promise<unknown>>();
 
-  /** Returns a promise only if the steps had to wait. */
-  run<T>(topics: readonly string[], steps: Steps<T>): T | Promise<T> {
+  /** Returns a promise only if the send had to wait. */
+  run<T>(topics: readonly string[], send: (slice: Slice) => T | Promise<T>): T | Promise<T> {
     const slice = new Slice();
     const earlier = topics.flatMap((topic) => this.#last.get(topic) ?? []);
     const result =
       earlier.length === 0
-        ? slice.run(steps)
+        ? send(slice)
         : Promise.all(earlier).then(async () => {
             if (slice.isSpent()) await slice.next();
-            return slice.run(steps);
+            return send(slice);
           });
     if (!(result instanceof Promise)) return result;
     const forget = (): void => {

@@ -1,3 +1,4 @@
+import { Slice } from '../../../base/slices.js';
 import { countDrops, reportDrop } from '../reports/drops.js';
 import { afterJump } from '../../../base/clock.js';
 import type { ChannelName } from '../../channel-name.js';
@@ -27,6 +28,7 @@ import { isReporting } from '../reports/reporting.js';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
+const UNSLICED_READS = 500;
 /** More than a send can add, so that its sender finds the queue within its limits. A lowered limit can take several turns. */
 const TRIMMED_AT_ONCE_MAX = 20_000;
 
@@ -41,6 +43,7 @@ export class DeadLetters {
   readonly #held: HeldDeadLetterRetries;
   /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
+  readonly #slice = new Slice();
   /** The queues whose trimming has paused. */
   readonly #trimming = new WeakSet<Queue>();
 
@@ -163,7 +166,9 @@ export class DeadLetters {
     const before = this.#reads.get(queue);
     const body = before === undefined ? this.#bodies.peek(slot) : undefined;
     if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
-    const next = (): Promise<Uint8Array> => this.#bodies.read(slot);
+    const readBody = (): Promise<Uint8Array> => this.#bodies.read(slot);
+ // Reads from the cache resolve at once, so a long chain of them would not end the turn.
+ const next = (): Promise<Uint8Array> => queue.picked > UNSLICED_READS && this.#slice.isSpent() ? this.#slice.next().then(readBody) : readBody();
     const reading = before?.then(next, next) ?? next();
     const forget = (): void => {
       if (this.#reads.get(queue) === reading) this.#reads.delete(queue);
