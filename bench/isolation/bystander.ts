@@ -16,6 +16,7 @@ export interface BystanderReport {
   readonly received: number;
   /** From send to receipt, in the slowest flow. */
   readonly p99Ms: number;
+  readonly slowestFlow: string;
 }
 
 const ROUND_SECONDS = 0.02;
@@ -36,7 +37,8 @@ async function report(): Promise<BystanderReport> {
   const flows = [...load.flows.values()];
   const received = flows.reduce((sum, { counts }) => sum + counts.received, 0) - reported;
   reported += received;
-  return { errors, received, p99Ms: Math.max(...flows.map((flow) => flow.takeP99Ms() || 0)) };
+  const p99s = [...load.flows].map(([slowestFlow, flow]) => ({ slowestFlow, p99Ms: flow.takeP99Ms() || 0 }));
+  return { errors, received, ...p99s.reduce((worst, one) => (one.p99Ms > worst.p99Ms ? one : worst)) };
 }
 
 for (const name of protocols) await PROTOCOLS[name]?.(load, (listener) => ports[listener] ?? 0);

@@ -103,7 +103,7 @@ export function missedLimits(result: Result, isSmall: boolean): string[] {
   check('counted memory', peakCountedBytes / MIB, COUNTED_BYTES_MAX / MIB, 'MiB');
   check('counted memory that was not released', keptBytes / MIB, KEPT_BYTES_MAX / MIB, 'MiB');
   if (isSmall) return missed;
-  check("the bystander's p99", bystander.p99Ms, P99_MS_MAX, 'ms');
+  check(`the p99 of the bystander's flow "${bystander.slowestFlow}"`, bystander.p99Ms, P99_MS_MAX, 'ms');
   for (const { name, cpuMs } of steps) check(`the longest turn of "${name}"`, cpuMs, TURN_MS_MAX, 'ms');
   check('peak RSS', (steps.at(-1)?.peakRssBytes ?? 0) / MIB, RSS_BYTES_MAX / MIB, 'MiB');
   return missed;

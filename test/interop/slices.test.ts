@@ -53,9 +53,12 @@ describe('a send that takes several turns', () => {
   });
 
   it('is not overtaken by a later send to its Service Bus topic', async () => {
-    const { sender, peek } = await createTopic('ordered', Array.from({ length: 12 }, (_, index) => `s${index}`));
- // Their copies need several journal entries.
-   const bodies = Array.from({ length: 900 }, (_, index) => `m${index}`);
+    const { sender, peek } = await createTopic(
+      'ordered',
+      Array.from({ length: 12 }, (_, index) => `s${index}`),
+    );
+    // Their copies need several journal entries.
+    const bodies = Array.from({ length: 900 }, (_, index) => `m${index}`);
     shortenSlices(2);
     await Promise.all([
       sender.sendMessages(bodies.map((body) => ({ body }))),

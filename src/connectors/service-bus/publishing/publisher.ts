@@ -107,7 +107,11 @@ export class Publisher {
         throw error;
       }
     }
-    const [sent = []] = await this.#store(client, [prepared], { split: inBatches, write: sendAll, copiesMax: ENTRY_MESSAGES_MAX });
+    const [sent = []] = await this.#store(client, [prepared], {
+      split: inBatches,
+      write: sendAll,
+      copiesMax: ENTRY_MESSAGES_MAX,
+    });
     return sent;
   }
 
@@ -185,7 +189,12 @@ export class Publisher {
     return { routed, writes };
   }
 
-  #beginInSlices(prepared: readonly Prepared[], entries: Entries, job: Job, slice: Slice): Begun | Promise<Begun> {
+  #beginInSlices(
+    prepared: readonly Prepared[],
+    entries: Entries,
+    job: Job,
+    slice: Slice,
+  ): Begun | Promise<Begun> {
     const first = slice.run(this.#begin(prepared, entries, job));
     const { entity, messages } = prepared[0] as Prepared;
     const countOf = ({ routed }: Begun): number => routed[0]?.places.length ?? 0;
@@ -195,7 +204,9 @@ export class Publisher {
       while (earlier.length + countOf(begun) < messages.length) {
         for (const sent of (await sequencesOf(begun)).flat()) earlier.push(sent);
         await slice.next();
-        begun = await slice.run(this.#begin([{ entity, messages: messages.slice(earlier.length) }], entries, job));
+        begun = await slice.run(
+          this.#begin([{ entity, messages: messages.slice(earlier.length) }], entries, job),
+        );
       }
       return { ...begun, earlier };
     });
@@ -211,7 +222,10 @@ export class Publisher {
     this.#singles.flush();
     const store = async (broker: Broker): Promise<readonly (readonly Sent[])[]> => {
       const job = { broker, clientId: client.clientId, hasPaused: false };
-      const begun = topics.length === 0 ? runAtOnce(this.#begin(prepared, entries, job)) : this.#order.run(topics, (slice) => this.#beginInSlices(prepared, entries, job, slice));
+      const begun =
+        topics.length === 0
+          ? runAtOnce(this.#begin(prepared, entries, job))
+          : this.#order.run(topics, (slice) => this.#beginInSlices(prepared, entries, job, slice));
       job.hasPaused = true;
       const sent = await sequencesOf(await begun);
       for (const { entity, messages } of prepared) this.#onSent(entity, messages.length);

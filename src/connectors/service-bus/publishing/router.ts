@@ -29,7 +29,12 @@ export class Router {
    * Call it just before the sends are stored. A topic keeps scheduled messages in its own queue. All messages pass through that queue if
    * the core must detect their duplicates or number them for a rule. Beyond `copiesMax` it stops, and the messages without a place are left.
    */
-  *route(entity: Entity, messages: readonly ServiceBusMessage[], sending: Sending, copiesMax = Infinity): Steps<Routed> {
+  *route(
+    entity: Entity,
+    messages: readonly ServiceBusMessage[],
+    sending: Sending,
+    copiesMax = Infinity,
+  ): Steps<Routed> {
     const sends: OutgoingMessage[] = [];
     const mayCopy = entity.kind === 'topic' && !entity.settings.requiresDuplicateDetection;
     const subscriptions = mayCopy ? subscriptionsOf(this.#context.ownBroker.registry, entity) : [];

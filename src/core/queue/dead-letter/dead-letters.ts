@@ -167,8 +167,9 @@ export class DeadLetters {
     const body = before === undefined ? this.#bodies.peek(slot) : undefined;
     if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
     const readBody = (): Promise<Uint8Array> => this.#bodies.read(slot);
- // Reads from the cache resolve at once, so a long chain of them would not end the turn.
- const next = (): Promise<Uint8Array> => queue.picked > UNSLICED_READS && this.#slice.isSpent() ? this.#slice.next().then(readBody) : readBody();
+    // Reads from the cache resolve at once, so a long chain of them would not end the turn.
+    const next = (): Promise<Uint8Array> =>
+      queue.picked > UNSLICED_READS && this.#slice.isSpent() ? this.#slice.next().then(readBody) : readBody();
     const reading = before?.then(next, next) ?? next();
     const forget = (): void => {
       if (this.#reads.get(queue) === reading) this.#reads.delete(queue);
