@@ -50,6 +50,7 @@ const NO_SLOTS: readonly number[] = [];
 const OPERATION_BYTES = 4096;
 /** Memory per message, on top of its entry bytes (measured: 0.1 KiB in process, 0.35 KiB over AMQP). */
 const MESSAGE_BYTES = 512;
+const LARGE_ENTRY_BYTES = 8 * 1024 * 1024;
 
 /**
  * The write path from the core to its journal. Enqueues are written as entries of their own (`main`,
@@ -72,6 +73,8 @@ export class Pipeline implements JournalListener {
   #messages = 0;
   #setAside = 0;
   #committedBelow: Position | undefined;
+  /** The newest large entry. */
+  #large = { position: -1, bytes: 0 };
   /** The newest entry is unsynced, so its commit does not make it durable. */
   #loose = false;
   #closed: BrokerError | undefined;
@@ -105,6 +108,12 @@ export class Pipeline implements JournalListener {
     return operations * OPERATION_BYTES + this.#messages * MESSAGE_BYTES + entries + this.#setAside;
   }
 
+  /** `backlogBytes` without the newest large entry. One message may exceed the whole limit, and must not stop everybody else. */
+  get commonBacklogBytes(): number {
+    const { position, bytes } = this.#large;
+    return this.backlogBytes - (position >= (this.#committedBelow ?? Infinity) ? bytes : 0);
+  }
+
   /** Whether lost entries await a retry, by the next append or `flushDeferred`, or gradually by `tryAgain`. */
   get writesAgain(): boolean {
     return this.#lost.size > 0;
@@ -128,7 +137,9 @@ export class Pipeline implements JournalListener {
   }
 
   #write(entry: Uint8Array, synced: boolean): Position {
+    const before = entry.length > LARGE_ENTRY_BYTES ? this.#journal.position : undefined;
     const position = this.#journal.append(entry, synced);
+    if (before !== undefined) this.#large = { position, bytes: this.#journal.position - before };
     this.#loose = !synced;
     return position;
   }

@@ -16,7 +16,7 @@ export const BEHIND = 'the store cannot keep up with writes';
 
 /** Whether the write backlog is too large to accept messages or changes. Deliveries continue. */
 export function isBehind({ pipeline, limits }: Bounded): boolean {
-  return pipeline.backlogBytes > limits.backlogBytesMax;
+  return pipeline.commonBacklogBytes > limits.backlogBytesMax;
 }
 
 /** Whether a batch would take the part of the backlog that is kept for small ones. So floods are refused before the alarm stops everybody. */
@@ -33,7 +33,7 @@ export function crowdsOut({ pipeline, limits }: Bounded, batchBytes: number): bo
  * are accepted. Their number is bounded, so a disk that never answers cannot exhaust memory.
  */
 export function isFarBehind({ pipeline, limits }: Bounded): boolean {
-  return pipeline.backlogBytes > limits.backlogBytesMax * RESERVE;
+  return pipeline.commonBacklogBytes > limits.backlogBytesMax * RESERVE;
 }
 
 /** Throws `unavailable` when the write backlog exceeds the hard limit. */
