@@ -6,6 +6,7 @@ const CORE_ORDER = [
   '(batch-types|browse-types|channel-name|commit-types|drop-reasons|errors|group-names|lock-types|log-types|message|message-codec|queue-types|waiting-types)\\.ts$',
   'ports/',
   'records/',
+  'strict/',
   '(queue/|core-context\\.ts$)',
   'log/',
   'registry/',

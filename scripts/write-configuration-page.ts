@@ -1,12 +1,14 @@
-// `npm run generate -- settings`: writes docs/settings.md and the test kit's types from the schema. Tests say when they are out of date.
+// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md and the test kit's types. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { SETTINGS } from '../src/app/settings.js';
 import { configurationPage } from '../src/ops/config/page.js';
 import { CONFIG_TYPES_FILE, configTypes } from './config-types.js';
+import { STRICT_PAGE_FILE, strictPage } from './strict-page.js';
 
 const file = join(import.meta.dirname, '../docs/settings.md');
 const style = await resolveConfig(file);
 writeFileSync(file, await format(configurationPage(SETTINGS), { ...style, parser: 'markdown' }));
 writeFileSync(CONFIG_TYPES_FILE, await configTypes());
+writeFileSync(STRICT_PAGE_FILE, await strictPage());

@@ -80,7 +80,7 @@ describe('the settings', () => {
   it('know their switches', () => {
     for (const key of CONNECTOR_SWITCHES) expect(SETTINGS.find((s) => s.key === key)?.kind).toBe('boolean');
     const others = SETTINGS.filter(
-      (s) => s.path.at(-1) === 'enable' && !/^(auth|namespaces|trace|testApi)/.test(s.key),
+      (s) => s.path.at(-1) === 'enable' && !/^(auth|namespaces|trace|testApi|strict)/.test(s.key),
     ).map((s) => s.key);
     expect([...CONNECTOR_SWITCHES].sort()).toEqual(others.sort());
   });

@@ -19,7 +19,7 @@ import {
   authenticationProblems,
 } from '../ops/config/security.js';
 import { settingsOf } from '../ops/config/setting.js';
-import { testApiSettings } from '../ops/config/test-api.js';
+import { strictSettings, testApiSettings } from '../ops/config/test-api.js';
 import { otelSettings, traceSettings } from '../ops/config/trace.js';
 import { routesSetting } from '../ops/routes/definition.js';
 import type { CONNECTORS } from './connector-list.js';
@@ -41,6 +41,7 @@ const brokerSettings = v.object({
   shutdown: shutdownSettings,
   initScripts: initScriptsSettings,
   testApi: testApiSettings,
+  strict: strictSettings,
   aliases: aliasesSetting,
   routes: routesSetting,
   security: securitySettings,

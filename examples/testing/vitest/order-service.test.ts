@@ -13,7 +13,7 @@ let service: OrderService;
 let running: Promise<void>;
 
 beforeAll(async () => {
-  mq = await startTestBroker({ config: join(import.meta.dirname, '../polymq.yaml') });
+  mq = await startTestBroker({ strict: true, config: join(import.meta.dirname, '../polymq.yaml') });
   Object.assign(process.env, mq.env);
   const sqs = new SQS({ endpoint: mq.env.AWS_ENDPOINT_URL });
   const { QueueUrl = '' } = await sqs.getQueueUrl({ QueueName: 'orders' });

@@ -8,7 +8,7 @@ import { SETTINGS, type Config } from '../settings.js';
 import { addImportOptions, importRequestOf, repeated } from './broker/import-options.js';
 import { CommandFailure, EXIT, type Terminal } from './terminal/output.js';
 
-/** Gives a command `--config`, `--all`, `--only`, `--import` and one flag for every setting. */
+/** Gives a command `--config`, `--all`, `--only`, `--strict`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {
   command.option('--config <file>', 'YAML or JSON configuration file (environment: POLYMQ_CONFIG)');
   command.option('--all', 'enable every connector that is not explicitly disabled');
@@ -17,6 +17,7 @@ export function addSettings(command: Command): Command {
       .argParser(protocolWords)
       .conflicts('all'),
   );
+  command.option('--strict', 'refuse likely mistakes instead of warning (environment: STRICT_ENABLE)');
   command.option(
     '--import <file>',
     'create the resources in a file that `polymq import` can read; repeatable (environment: POLYMQ_IMPORT)',
@@ -78,6 +79,7 @@ function variableWarnings({ environment }: Terminal): readonly ConfigWarning[] {
 export async function configOf(command: Command, terminal: Terminal): Promise<Loaded<Config>> {
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
+  if (given['strict'] === true) flags.set('strict.enable', 'true');
   for (const setting of SETTINGS) {
     const value = given[optionOf(setting).attributeName()];
     if (value !== undefined) flags.set(setting.key, value);

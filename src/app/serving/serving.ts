@@ -36,6 +36,7 @@ import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
 import type { SecuritySource } from '../../ops/api/security.js';
 import type { OwnBroker } from '../../core/own-broker.js';
+import { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -53,6 +54,7 @@ export class Serving {
   readonly traces: Traces;
   readonly backups: Backups;
   readonly memory: MemoryAccount;
+  readonly #strict: StrictMode;
   readonly #routes: RouteHost;
   /** Message time. Only with the test API does it differ from the clock that the broker was given. */
   readonly clock: Clock;
@@ -83,6 +85,7 @@ export class Serving {
       () => this.#serves().broker.registry,
       this.addresses,
     );
+    this.#strict = new StrictMode(parts.config.strict.enable, parts.log);
     const isTesting = parts.config.testApi.enable;
     this.clock = isTesting ? new MovableClock(parts.clock) : parts.clock;
     this.events = new MessageEvents((error) =>
@@ -179,6 +182,7 @@ export class Serving {
         this.#faults = await store().broker.loadFaults();
         this.testApi = new TestApi({
           faults: this.#faults,
+          strict: this.#strict,
           ...store(),
           clock,
           connectors,
@@ -222,6 +226,7 @@ export class Serving {
       ...this.#serves(),
       events: this.events,
       faults: this.#faults,
+      strict: this.#strict,
       lifetime: this.#lifetime,
       nodes: this.nodes,
       bridge: this.#bridge,

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { plainDataProblem, queryProblem } from '../../ops/test-api/plain-data.js';
-import type { Answer, Call } from './thread.js';
+import type { Answer, Call, Warning } from './thread.js';
 
 const THREAD_FILE = join(dirname(fileURLToPath(import.meta.url)), 'thread.js');
 
@@ -42,7 +42,11 @@ export class Connection {
     thread.once('error', onCrash);
     // Values cross as text, so that the test gets objects of its own realm, which Jest's strict matchers require.
     port1.on('message', (text: string) => {
-      const answer = parseExactJson(text) as Answer;
+      const answer = parseExactJson(text) as Answer | Warning;
+      if ('warning' in answer) {
+        process.emitWarning(answer.warning, 'PolymqWarning');
+        return;
+      }
       this.#waiting.get(answer.id)?.(answer);
       this.#waiting.delete(answer.id);
     });

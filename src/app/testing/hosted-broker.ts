@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { SystemClock } from '../../base/clock.js';
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { SystemIds } from '../../base/ids.js';
-import { silentLog } from '../../base/log.js';
+import { silentLog, type Log } from '../../base/log.js';
 import { readTextFile } from '../../input/files/read-file.js';
 import type { Environment } from '../../input/files/variables.js';
 import { isTable, readShape } from '../../input/schemas/read.js';
@@ -30,14 +30,21 @@ const optionsShape = structure({
     v.union([v.string(), v.custom(isTable)], 'must be settings, or the path of a file with settings'),
   ),
   protocols: v.optional(v.array(v.string('must be the name of a protocol'), 'must be a list of protocols')),
+  strict: v.optional(v.boolean('must be true or false')),
 });
 
 export type HostedBroker = Awaited<ReturnType<typeof startHostedBroker>>;
 
-/** Starts a test broker in this thread. Its methods take and return plain data. */
-export async function startHostedBroker(options: unknown) {
+/** Starts a test broker in this thread. Its methods take and return plain data. `warn` gets the warnings of strict mode. */
+export async function startHostedBroker(options: unknown, warn?: (warning: string) => void) {
+  const log: Log = {
+    ...silentLog,
+    warn(message, fields) {
+      if (fields?.['strictPoint'] !== undefined) warn?.(message);
+    },
+  };
   const config = configOf(options);
-  const root = new SingleNodeRoot({ config, clock: new SystemClock(), ids: new SystemIds(), log: silentLog });
+  const root = new SingleNodeRoot({ config, clock: new SystemClock(), ids: new SystemIds(), log });
   await root.start().catch((error: unknown) => {
     throw explainListenFailure(error, config);
   });
@@ -75,7 +82,7 @@ function configOf(options: unknown): Config {
   const read = readShape(optionsShape, options);
   if (!('value' in read))
     throw new TypeError(`startTestBroker: ${[...read.problems[0].path, read.problems[0].text].join(' ')}`);
-  const { config = {}, protocols } = read.value;
+  const { config = {}, protocols, strict } = read.value;
   const given =
     typeof config === 'string'
       ? yamlSource(config, readTextFile('config', config), SETTINGS)
@@ -88,7 +95,10 @@ function configOf(options: unknown): Config {
     ...(protocols && switchesFor(protocols)),
   };
   return configOfSources([
-    valuesSource('flag', new Map(Object.entries({ profile: 'dev', 'testApi.enable': true }))),
+    valuesSource(
+      'flag',
+      new Map(Object.entries({ profile: 'dev', 'testApi.enable': true, 'strict.enable': strict })),
+    ),
     given,
     valuesSource('default', new Map(Object.entries(defaults))),
   ]);

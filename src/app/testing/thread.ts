@@ -15,12 +15,18 @@ export interface Answer {
   readonly error?: { readonly message: string; readonly details?: object };
 }
 
+export interface Warning {
+  readonly warning: string;
+}
+
 /** The entry of the thread that runs the test brokers. Each port that it is sent belongs to one broker. */
 parentPort?.on('message', (port: MessagePort) => {
   let broker: HostedBroker | undefined;
   const run = async ({ method, input }: Call): Promise<unknown> => {
     if (method !== 'start') return broker?.methods[method](input);
-    broker = await startHostedBroker(input);
+    broker = await startHostedBroker(input, (warning) =>
+      port.postMessage(JSON.stringify({ warning } satisfies Warning)),
+    );
     return { env: broker.env, endpoints: broker.endpoints, ports: broker.ports };
   };
   port.on('message', (text: string) => {

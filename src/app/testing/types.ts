@@ -15,6 +15,8 @@ export interface TestBrokerOptions {
   readonly config?: TestBrokerConfig | string | undefined;
   /** The protocols to serve, in the words of `--protocol`, such as `['sqs', 'amqp']`. Default: all. An `enable` in `config` ranks above it. */
   readonly protocols?: readonly string[] | undefined;
+  /** Makes likely mistakes fail, such as a check on an unknown channel. Default: they get a process warning. See docs/strict-mode.md. */
+  readonly strict?: boolean | undefined;
 }
 
 export type MessageEventKind =

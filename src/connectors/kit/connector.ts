@@ -20,6 +20,7 @@ import type { PortGuest } from '../../transport/net/shared-port.js';
 import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
 import type { OwnBroker } from '../../core/own-broker.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -106,6 +107,8 @@ export interface ConnectorContext {
   readonly events: MessageEvents;
   /** Absent: the test API is off. A client's broker applies them, so they are needed only for calls that do not reach it. */
   readonly faults?: Faults | undefined;
+  /** Where the connector says that it accepts something which the real service refuses. */
+  readonly strict: StrictMode;
   readonly identity: Identity;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;

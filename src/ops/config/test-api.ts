@@ -10,3 +10,9 @@ export const testApiSettings = v.object({
     true,
   ),
 });
+
+export const strictSettings = v.object({
+  enable: switchSetting(
+    'Strict mode: refuses likely mistakes that otherwise get a warning, such as a check on an unknown channel. `--strict` is short for it.',
+  ),
+});

@@ -21,6 +21,7 @@ import {
 import { Waits } from './waits.js';
 import { FaultApi } from './fault-api.js';
 import type { RouteHost } from '../routes/host.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** A reset empties the broker again while messages that were on their way between queues arrive, but at most this often. */
 const EMPTYINGS_MAX = 5;
@@ -28,6 +29,7 @@ const EMPTYINGS_MAX = 5;
 export interface TestApiParts {
   readonly broker: OpenBroker;
   readonly faults: Faults;
+  readonly strict: StrictMode;
   readonly clock: MovableClock;
   readonly tracer: Tracer;
   /** Filled when the connectors start. */

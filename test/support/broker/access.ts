@@ -12,6 +12,7 @@ import { openConnector, type ConnectorHost } from '../../../src/app/serving/open
 import { configFrom } from '../../../src/app/read-config.js';
 import type { Config } from '../../../src/app/settings.js';
 import type { OwnBroker } from '../../../src/core/own-broker.js';
+import { StrictMode } from '../../../src/core/strict/strict-mode.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: OwnBroker) {
@@ -42,6 +43,7 @@ export async function startConnector(
       gate: new OpenGate(host.broker),
       ids: new SystemIds(),
       host: '127.0.0.1',
+      strict: new StrictMode(false, host.log),
       ...host,
     },
   );

@@ -98,6 +98,11 @@ export interface TestBrokerConfig {
         readonly enable?: boolean | undefined;
       }
     | undefined;
+  readonly strict?:
+    | {
+        readonly enable?: boolean | undefined;
+      }
+    | undefined;
   readonly aliases?:
     | readonly {
         readonly alias?: string | undefined;

@@ -1,0 +1,34 @@
+import { join } from 'node:path';
+import { format, resolveConfig } from 'prettier';
+import { STRICT_POINTS, type StrictPoint } from '../src/core/strict/points.js';
+import { STRICT_LIMITS } from '../src/core/strict/strict-mode.js';
+
+export const STRICT_PAGE_FILE = join(import.meta.dirname, '../docs/strict-mode.md');
+
+const HEAD = `# Strict mode
+
+<!-- Written by \`npm run generate -- settings\` from src/core/strict/points.ts; do not edit. -->
+
+By default, Polymq accepts some things that are probably mistakes, such as a check on a misspelt channel, which can only pass.
+In strict mode they fail. Turn it on for new tests, with \`startTestBroker({ strict: true })\`, \`polymq dev --strict\` or
+\`STRICT_ENABLE=true\`. A new release may add points to this page.
+
+Without strict mode, the broker warns once for each point and resource, for up to ${STRICT_LIMITS.resourcesMax} resources of a point. The warning is
+in the broker's log. With \`startTestBroker\`, it is a process warning of the type \`PolymqWarning\`, which Node.js prints.
+The HTTP test API also has it in the field \`warnings\` of each response that it applies to.
+`;
+
+/** The manual's list of strict mode's points, as Markdown. */
+export async function strictPage(): Promise<string> {
+  const points = Object.entries<StrictPoint>(STRICT_POINTS);
+  const sections = [...new Set(points.map(([, { area }]) => area))].flatMap((area) => [
+    `\n## ${area}\n`,
+    '| Point | In strict mode | Otherwise | Source |',
+    '| - | - | - | - |',
+    ...points
+      .filter(([, point]) => point.area === area)
+      .map(([name, { rule, otherwise, source }]) => `| \`${name}\` | ${rule} | ${otherwise} | ${source} |`),
+  ]);
+  const style = await resolveConfig(STRICT_PAGE_FILE);
+  return format([HEAD, ...sections].join('\n'), { ...style, parser: 'markdown' });
+}
