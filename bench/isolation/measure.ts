@@ -5,6 +5,8 @@ import { COUNTED_BYTES_MAX, KEPT_BYTES_MAX, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN
 import type { ProbeReport, Rig } from './rig.js';
 
 const REPEAT_MS = 3000;
+/** For the compilation of the code that the bystander uses. */
+const WARM_UP_MS = 2000;
 const SMALL_REPEATS = 2;
 const SAMPLE_MS = 1000;
 const POLL_MS = 100;
@@ -71,6 +73,7 @@ export async function measure(rig: Rig, { run }: Case): Promise<Result> {
     metric: (name) => rig.metric(name),
   };
 
+  if (!isSmall) await sleep(WARM_UP_MS);
   const before = await sample();
   await rig.askProbe();
   if (!isSmall) await rig.askBystander();

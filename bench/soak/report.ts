@@ -2,7 +2,8 @@ import type { Load } from './load.js';
 import type { Minute, Sample } from './recorder.js';
 import { MINUTES_MIN, TOLERANCES, trend, type Tolerance } from './verdict.js';
 
-const DRAINED_MIB_MAX = 150;
+/** Most of it is Node.js and the compiled code of all protocols, which no drain returns. */
+const DRAINED_MIB_MAX = 200;
 
 export interface Check {
   readonly name: string;

@@ -5,7 +5,7 @@ import { nextTurn } from './turn.js';
 let now = 0;
 beforeEach(async () => {
   await nextTurn();
-  now = Math.ceil(performance.now());
+  now = Math.max(now, Math.ceil(performance.now()));
   vi.spyOn(performance, 'now').mockImplementation(() => now);
   return nextTurn;
 });
@@ -34,7 +34,7 @@ describe('slices', () => {
       await nextTurn();
     }
     await Promise.all(jobs);
-    expect(Math.max(...turns)).toBe(15);
+    expect(Math.max(...turns)).toBeLessThanOrEqual(30);
   });
 
   it('let a light user overtake those that have used much', async () => {
@@ -44,6 +44,16 @@ describe('slices', () => {
     await new Slice().next();
     expect(now - askedAt).toBeLessThanOrEqual(20);
     await Promise.all(heavy);
+  });
+
+  it('let a user who has needed little run in a turn that new jobs have filled', async () => {
+    const light = new Slice();
+    light.isSpent();
+    now += 0.1;
+    await nextTurn();
+    const jobs = Array.from({ length: 20 }, () => runInSlices(work(2, 20)));
+    expect([new Slice().isSpent(), light.isSpent()]).toEqual([true, false]);
+    await Promise.all(jobs);
   });
 
   it('keep the order of the steps that queue for one slice', async () => {

@@ -3,35 +3,44 @@ import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers';
 import { Timeouts } from './scheduler.js';
 
-/** What one slice may use of a turn, and what all heavy users that have waited may use together. */
+/** What one slice may use of a turn. */
 const SLICE_MS = 5;
-/** No step begins once a turn has lasted this long. */
+/** While slices wait: what each may use, and the part of a turn in which those that are not light may begin. */
+const SHORT_SLICE_MS = 2;
+/** Only light slices begin later in a turn. They may use as much again. */
 const TURN_MS = 15;
-/** After a step that took a whole turn, heavy users sit out this many. An answer to another client takes several. */
-const REST_TURNS = 8;
+/** Only light slices are woken in this many short turns after a round of the others. An answer to a client takes several. */
+const REST_TURNS = 3;
 const WAKES_PER_TURN_MAX = 256;
-/** A heavy user ranks as if it had come later by this many times its debt. */
-const HANDICAP = 5;
-const LIGHT_DEBT_MS_MAX = 2 * SLICE_MS;
-const DEBT_MS_MAX = 200;
-/** What is left of a debt after a turn in which the slice was enough. */
-const DEBT_DECAY = 0.9;
+/** A slice is light if it usually needs less of a turn. A new one has yet to show that. */
+const LIGHT_MS = 1.5;
+/** The weight of the latest turn in a slice's usual time. */
+const LATEST_WEIGHT = 0.2;
+/** A slice is heavy once it has used a whole short slice in this many of its turns in a row. */
+const HEAVY_TURNS = 3;
+/** The others rank as if they had come later by this many times their usual time. */
+const HANDICAP = 500;
 /** Reading the time costs as much as a cheap item. */
 const ITEMS_PER_STEP = 16;
 
 interface Use {
   turn: number;
   turnMs: number;
-  /** The time of its recent turns in which it used up its slice. */
-  debtMs: number;
+  usualMs: number;
+  fullTurns: number;
 }
 
-const waitingLight = new Timeouts();
-const waitingHeavy = new Timeouts();
+const waiting = { light: new Timeouts(), medium: new Timeouts(), heavy: new Timeouts() };
+let waitingCount = 0;
 let scheduledWakes = 0;
 let turn = 0;
-let restsUntilTurn = 0;
 let turnStartedAt: number | undefined;
+/** What light slices have used of this turn. */
+let lightMs = 0;
+/** The latest time in which medium and heavy slices were woken. */
+const round = { turn: -Infinity, endsAt: -Infinity, isHeavyFirst: false };
+const woken = { turn: -Infinity, at: -Infinity };
+let acceptTurn = -Infinity;
 /** Whoever began the last step pays for the time until the next check, which covers the promise callbacks of that step. */
 let running: Use | undefined;
 let checkedAt = 0;
@@ -40,7 +49,7 @@ function chargeRunning(): void {
   const now = performance.now();
   if (running !== undefined) {
     running.turnMs += now - checkedAt;
-    if (running.turnMs >= TURN_MS && turn > restsUntilTurn) restsUntilTurn = turn + REST_TURNS;
+    if (running.usualMs < LIGHT_MS) lightMs += now - checkedAt;
   }
   running = undefined;
   checkedAt = now;
@@ -58,24 +67,47 @@ function checkTime(): number {
 
 function endTurn(): void {
   chargeRunning();
+  if (turn === round.turn) round.endsAt = checkedAt;
   turn++;
   turnStartedAt = undefined;
+  lightMs = 0;
   wakeFirst();
 }
 
-/** Heavy users share the beginning of a turn, and light ones have the rest, so neither can starve the other. */
+/** Light slices and the others have separate budgets, and medium and heavy ones go first in turn, so no kind can starve another. */
 function wakeFirst(): void {
-  const heavy = waitingHeavy.deadlines;
-  if (heavy.size + waitingLight.deadlines.size === 0) return;
-  const elapsedMs = checkTime();
-  if (heavy.size > 0 && elapsedMs < SLICE_MS && turn > restsUntilTurn) waitingHeavy.runFirst();
-  else if (waitingLight.deadlines.size > 0 && elapsedMs < TURN_MS) waitingLight.runFirst();
+  if (waitingCount === 0) return;
+  const { light, medium, heavy } = waiting;
+  checkTime();
+  if (turn - acceptTurn <= 1 && turn !== woken.turn && checkedAt - woken.at < TURN_MS) return;
+  if (light.deadlines.size > 0 && lightMs < SLICE_MS) wake(light);
+  else if (light.deadlines.size < waitingCount && hasTimeForOthers()) {
+    const [first, second] = round.isHeavyFirst ? [heavy, medium] : [medium, heavy];
+    wake(first.deadlines.size > 0 ? first : second);
+  }
+}
+
+function wake(queue: Timeouts): void {
+  woken.turn = turn;
+  woken.at = checkedAt;
+  waitingCount--;
+  queue.runFirst();
+}
+
+/** A round lasts as long as the gap before it, within bounds. So it is short beside a few light slices, and gets its half beside many. */
+function hasTimeForOthers(): boolean {
+  if (turn === round.turn) return checkedAt < round.endsAt;
+  const gapMs = checkedAt - round.endsAt;
+  if (turn <= round.turn + REST_TURNS && gapMs < SLICE_MS) return false;
+  round.turn = turn;
+  round.endsAt = checkedAt + Math.min(Math.max(gapMs, SHORT_SLICE_MS), TURN_MS);
+  round.isHeavyFirst = !round.isHeavyFirst;
+  return true;
 }
 
 /** Each has an immediate of its own, because the work that it resumes runs in the promise callbacks after it. */
 function scheduleWakes(): void {
-  const waiting = waitingLight.deadlines.size + waitingHeavy.deadlines.size;
-  for (; scheduledWakes < Math.min(waiting, WAKES_PER_TURN_MAX); scheduledWakes++)
+  for (; scheduledWakes < Math.min(waitingCount, WAKES_PER_TURN_MAX); scheduledWakes++)
     setImmediate(() => {
       scheduledWakes--;
       wakeFirst();
@@ -83,15 +115,28 @@ function scheduleWakes(): void {
     });
 }
 
-function debtOf({ debtMs, turnMs }: Use): number {
-  if (turnMs >= SLICE_MS) return Math.min(debtMs + turnMs, DEBT_MS_MAX);
-  return turnMs > 0 ? debtMs * DEBT_DECAY : debtMs;
+function usualMsOf({ usualMs, turnMs }: Use): number {
+  return turnMs === 0 ? usualMs : usualMs + (Math.min(turnMs, TURN_MS) - usualMs) * LATEST_WEIGHT;
 }
 
 function renew(use: Use): void {
-  use.debtMs = debtOf(use);
+  if (use.turnMs > 0) use.fullTurns = use.turnMs >= SHORT_SLICE_MS ? use.fullTurns + 1 : 0;
+  use.usualMs = usualMsOf(use);
   use.turn = turn;
   use.turnMs = 0;
+}
+
+function hasTime({ usualMs, turnMs }: Use, elapsedMs: number): boolean {
+  if (turnMs >= (waitingCount > 0 ? SHORT_SLICE_MS : SLICE_MS)) return false;
+  if (usualMs < LIGHT_MS)
+    return lightMs < (turnMs === 0 && waiting.light.deadlines.size > 0 ? SLICE_MS : TURN_MS);
+  if (waitingCount === 0) return elapsedMs < TURN_MS;
+  return turnMs > 0 || elapsedMs - lightMs < SHORT_SLICE_MS;
+}
+
+/** Node.js accepts one connection for each port and turn, so the turns are kept short while more may be waiting. */
+export function noteNewConnection(): void {
+  acceptTurn = turn;
 }
 
 /** Work that may be paused at each `yield`. */
@@ -99,7 +144,7 @@ export type Steps<T = void> = Generator<void, T>;
 
 /** One connection's or one job's share of each turn. Before each step: `if (slice.isSpent()) await slice.next()`. */
 export class Slice {
-  readonly #use: Use = { turn: -1, turnMs: 0, debtMs: 0 };
+  readonly #use: Use = { turn: -1, turnMs: 0, usualMs: LIGHT_MS, fullTurns: 0 };
   #waiters: (() => void)[] | undefined;
 
   /** Whether the next step has to wait. If not, the time from now on is charged to this slice. */
@@ -107,7 +152,7 @@ export class Slice {
     const elapsedMs = checkTime();
     const use = this.#use;
     if (use.turn !== turn) renew(use);
-    if (elapsedMs >= TURN_MS || use.turnMs >= SLICE_MS) return true;
+    if (!hasTime(use, elapsedMs)) return true;
     running = use;
     return false;
   }
@@ -148,8 +193,8 @@ export class Slice {
   #queue(): void {
     checkTime();
     const use = this.#use;
-    const debtMs = debtOf(use);
-    const wake = (): void => {
+    const usualMs = usualMsOf(use);
+    const resume = (): void => {
       const waiters = this.#waiters ?? [];
       waiters.shift()?.();
       if (waiters.length > 0) this.#queue();
@@ -157,8 +202,11 @@ export class Slice {
       renew(use);
       running = use;
     };
-    if (debtMs > LIGHT_DEBT_MS_MAX) waitingHeavy.set(checkedAt + debtMs * HANDICAP, wake);
-    else waitingLight.set(checkedAt, wake);
+    const rank = checkedAt + Math.min(usualMs, SLICE_MS) * HANDICAP;
+    waitingCount++;
+    if (usualMs < LIGHT_MS && use.turnMs < SHORT_SLICE_MS) waiting.light.set(rank, resume);
+    else if (use.fullTurns >= HEAVY_TURNS) waiting.heavy.set(checkedAt, resume);
+    else waiting.medium.set(rank, resume);
     scheduleWakes();
   }
 }
