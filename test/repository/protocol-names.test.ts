@@ -48,6 +48,7 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
   },
   'src/app/serving/port-guests.ts': TRANSPORT_PATH,
   'src/connectors/kit/descriptor.ts': TRANSPORT_PATH,
+  'src/connectors/kit/quotas/paced-link.ts': TRANSPORT_PATH,
   'src/input/files/other-formats.ts': {
     words: /./,
     reason: "It recognizes other products' files, to explain a mistake.",

@@ -5,7 +5,7 @@ it.each([
   ['home/+', 'home/kitchen/temp', 'more levels'],
   ['home/+/temp', 'home/kitchen', 'too few levels'],
   ['Home/#', 'home/kitchen', 'case-sensitive'],
-  ['/home/#', 'home/kitchen', 'empty level'],
+  ['/house/#', 'house/kitchen', 'empty level'],
   ['home/kitchen', 'home/kitchen/', 'empty level'],
   ['#', '$device/1', "begins with '$'"],
   ['home/+', 'home.kitchen', 'separated'],
