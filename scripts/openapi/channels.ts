@@ -1,5 +1,6 @@
 import { newAlias } from '../../src/ops/api/aliases.js';
 import { listQuery } from '../../src/ops/api/channels.js';
+import { watchQuery } from '../../src/ops/api/watch.js';
 import { streamQuery } from '../../src/ops/api/event-streams.js';
 import { eventsQuery } from '../../src/ops/api/logs.js';
 import { newMessages, prefixQuery } from '../../src/ops/api/message-json.js';
@@ -153,6 +154,20 @@ export const LOGS: Topic = {
       summary: 'Publish live events to whoever listens now',
       body: NEW_MESSAGES,
       responses: { 200: ['Published.', 'LivePublishResult'] },
+    },
+    'GET /api/v1/watch': {
+      id: 'watchMessages',
+      summary: 'Watch the messages that arrive at any channel, without consuming them',
+      query: query(watchQuery, {
+        channel: 'A name, a topic filter, or a pattern in which `*` matches any text.',
+      }),
+      responses: {
+        200: [
+          'One message or notice on each line, and empty lines as heartbeats. If the broker ends the stream, the last line is an error.',
+          'WatchLine',
+          'application/x-ndjson',
+        ],
+      },
     },
     'GET /api/v1/events/{channel}': {
       id: 'watchLiveEvents',

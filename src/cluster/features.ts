@@ -20,6 +20,7 @@ const NODE_FEATURES = [
   'ops.history',
   'ops.trace',
   'ops.trace-search',
+  'ops.watch',
   // Services at a routing target (`Placement`).
   'admin.resources',
   'admin.typed-publish',

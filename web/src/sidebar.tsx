@@ -21,7 +21,7 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
       ['dead-letters', 'Dead letters', 'deadLetter'],
       ['trace', 'Traces', 'trace'],
       ['captures', 'Captured', 'mail'],
-      ['live', 'Live events', 'live'],
+      ['live', 'Live messages', 'live'],
     ],
     Broker: [
       ['connections', 'Connections', 'plug'],

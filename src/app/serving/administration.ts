@@ -6,8 +6,11 @@ import type { Peers } from '../../ops/peers.js';
 import { ResourceService } from '../../ops/resources/resource-service.js';
 import type { ResourceServiceParts } from '../../ops/resources/types.js';
 import type { TestApi } from '../../ops/test-api/test-api.js';
+import type { WatchParts } from '../../ops/watch/types.js';
+import { Watches } from '../../ops/watch/watches.js';
 
 type Parts = HistoryParts &
+  WatchParts &
   Omit<ResourceServiceParts, 'history'> & {
     readonly peers: Peers | undefined;
     readonly testApi: TestApi | undefined;
@@ -16,7 +19,8 @@ type Parts = HistoryParts &
 export interface Administration {
   readonly resourceAdmin: ResourceAdmin;
   readonly connections: Connections;
-  stop(): void;
+  readonly watches: Watches;
+  readonly stop: () => void;
 }
 
 /** Starts the parts of the admin API that work before its first request: the history, and the answers to other nodes. */
@@ -26,12 +30,15 @@ export function startAdministration(parts: Parts): Administration {
   const own = new History(parts);
   const history = new ClusterHistory(own, parts.gate, peers);
   const service = new ResourceService({ ...parts, history });
+  const watches = new Watches(parts, peers);
   parts.testApi?.onReset(() => own.clear());
   void own.start();
   return {
     resourceAdmin: { service, history },
     connections: new Connections(parts, peers),
+    watches,
     stop() {
+      watches.stop();
       own.stop();
       service.stop();
     },

@@ -353,13 +353,15 @@ export class Serving {
         const open = () => this.openResources();
         this.traces.decodeWith(async () => (await open()).decoders);
         const protocols = protocolCatalog(config);
-        const administration = startAdministration({
+        const { stop, ...administration } = startAdministration({
           ...this.#serves(),
           open,
           protocols,
           connectors: this.#running,
           routes: this.#routes,
           peers: this.#peers,
+          events: this.events,
+          memory: this.memory,
           testApi,
           clock: this.clock,
           log,
@@ -369,8 +371,7 @@ export class Serving {
           port: config.api.port,
           gate,
           resources: { broker, open, protocols },
-          resourceAdmin: administration.resourceAdmin,
-          connections: administration.connections,
+          ...administration,
           connectors: this.connectors,
           identity: security.identity,
           access: this.#securitySource(),
@@ -395,7 +396,7 @@ export class Serving {
         });
         close = async () => {
           metrics.stop();
-          administration.stop();
+          stop();
           await this.backups.stop();
           await api.stop();
         };

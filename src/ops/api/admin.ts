@@ -46,6 +46,8 @@ import { reportRefusedSends } from './refused-sends.js';
 import type { ProbeOptions } from './probes.js';
 import { securityRoutes, type SecuritySource } from './security.js';
 import { userRoutes } from './users.js';
+import { watchRoute } from './watch.js';
+import type { Watches } from '../watch/watches.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -74,6 +76,8 @@ export interface AdminOptions extends ApiAccess {
   readonly events?: MessageEvents | undefined;
   /** Absent: there are no trace routes. */
   readonly traces?: Traces | undefined;
+  /** Absent: messages cannot be watched. */
+  readonly watches?: Watches | undefined;
   /** Absent: there are no backup routes. */
   readonly backups?: Backups | undefined;
   /** Absent: there are no routes for users, the audit log and the sign-in. */
@@ -157,9 +161,18 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);
   addSecurity(app, clients, options);
-  const streams = new EventStreams(clients, options.clock);
-  streams.addTo(app, options.resources);
-  return { app, streams };
+  return { app, streams: addStreams(app, clients, options) };
+}
+
+function addStreams(
+  app: FastifyInstance,
+  clients: ApiClients,
+  { clock, resources, watches, ids }: AdminOptions,
+): EventStreams {
+  const streams = new EventStreams(clients, clock);
+  streams.addTo(app, resources);
+  if (watches !== undefined) watchRoute(app, clients, { watches, streams, ids });
+  return streams;
 }
 
 function addSecurity(

@@ -1,4 +1,4 @@
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { ServerResponse } from 'node:http';
 import * as v from 'valibot';
 import type { Clock, Timer } from '../../base/clock.js';
@@ -18,11 +18,13 @@ export const EVENT_STREAMS_MAX = 100;
 
 export const streamQuery = v.object({ group: v.optional(v.string(), ''), ...DECODE_QUERY });
 
+type OpenStream = Pick<EventStream, 'end' | 'leave'>;
+
 /** Streams live events over HTTP, one JSON line each, until the client disconnects. */
 export class EventStreams {
   readonly #clients: ApiClients;
   readonly #clock: Clock;
-  readonly #open = new Set<EventStream>();
+  readonly #open = new Set<OpenStream>();
   #isClosed = false;
 
   constructor(clients: ApiClients, clock: Clock) {
@@ -51,18 +53,23 @@ export class EventStreams {
         // Subscribe before hijacking the reply, so that a refusal gets an ordinary error response.
         stream.subscribe(live, request.params.pattern, group);
         reply.hijack();
-        this.#open.add(stream);
-        const forget = this.#clients.watch(request, (refusal) => stream.end(refusal));
-        reply.raw.once('close', () => {
-          forget();
-          stream.leave();
-          this.#open.delete(stream);
-        });
+        this.track(request, reply.raw, stream);
         // The headers tell the client that it is subscribed, so every node must know the subscription before they are sent.
         await live.announced();
         stream.begin();
       },
     );
+  }
+
+  /** Ends a stream when its client leaves, its token expires or the broker stops. */
+  track(request: FastifyRequest, response: ServerResponse, stream: OpenStream): void {
+    this.#open.add(stream);
+    const forget = this.#clients.watch(request, (refusal) => stream.end(refusal));
+    response.once('close', () => {
+      forget();
+      stream.leave();
+      this.#open.delete(stream);
+    });
   }
 
   /** Ends every stream with an error line. Idempotent. */

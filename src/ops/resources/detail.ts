@@ -61,6 +61,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     ...(resource.partitions !== undefined && (await partitionDetails(view, resource, readers))),
     ...(role === 'reader' && (await readerDetails(view, resource))),
     aliases: aliases.filter((alias) => alias !== channel),
+    watchChannel: hasMessages(view, resource) ? channel : undefined,
     consumers:
       (role === 'queue' ? view.parts.broker.queueStats(channel, true)?.activity?.receivers : undefined) ?? [],
     receivers: receivers?.map((one) => ({
@@ -76,6 +77,14 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
               .filter(({ node }) => node.isMissing)
               .map(({ link, node }) => missingTarget(node, link.relation === 'dead-letter')),
   };
+}
+
+/** Messages arrive at an exchange too, although it has no channel of its own. */
+function hasMessages({ manager }: ResourceView, resource: Resource): boolean {
+  return (
+    showsChannel(resource) ||
+    (resource.name !== '' && manager.collection(resource.kind).publish !== undefined)
+  );
 }
 
 function relationOf(owner: Resource, link: ResourceLink): Related['relation'] {

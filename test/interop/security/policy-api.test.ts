@@ -247,6 +247,17 @@ const ROWS: readonly PolicyCase[] = [
       await unsubscribed(server().running);
     },
   },
+  {
+    ...row('GET /api/v1/watch', [queue('q', 'Read')], ''),
+    run: async () => {
+      const url = `${urlOf(server().running, 'api')}/api/v1/watch?channel=q`;
+      const answer = await fetch(url, { headers: { 'x-client-id': 'somebody' } });
+      if (answer.status === 403)
+        throw new Denied({ status: 403, error: ((await answer.json()) as { error: string }).error });
+      expect(answer.status).toBe(200);
+      await answer.body?.cancel();
+    },
+  },
   row('POST /api/v1/aliases', [...both('q'), ...both('q-alias')], '/api/v1/aliases', {
     alias: 'q-alias',
     channel: 'q',

@@ -166,7 +166,7 @@ describe('polymq tail --events', () => {
 
 describe('what tail cannot do', () => {
   it.each([
-    [['tail.*'], 'Patterns work only with live events. Add --events.'],
+    [['tail.*'], 'Patterns work only with new messages. Add --watch, or --events for live events.'],
     [['tail.x', '--group', 'g'], '--group works only with live events. Add --events.'],
     [
       ['tail.x', '-e', '-n', '5'],
@@ -190,7 +190,7 @@ describe('what tail cannot do', () => {
     );
     expect((await quick(['tail', '-e', 'a b'])).error).toMatch(/white space/);
     expect((await quick(['tail', 'tail.none'])).error).toBe(
-      "polymq: Log 'tail.none' does not exist. To watch live events, add --events.\n",
+      "polymq: Log 'tail.none' does not exist. To see new messages, add --watch, or --events for live events.\n",
     );
   });
 });

@@ -462,9 +462,9 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     await expectRows([expect.stringContaining('refund')]);
     await go('#/live');
     await page.getByLabel('Channel or pattern').fill('now');
-    await press('Listen');
+    await press('Watch');
     const { live } = server().broker;
-    await expect.poll(() => live.activity('events').map(({ channel }) => channel), PATIENCE).toEqual(['now']);
+    await page.getByText('Waiting for messages…').waitFor();
     live.publish({
       id: '1',
       clientId: 'c',

@@ -4,6 +4,7 @@ import { DRIVERS } from '../../conformance/drivers/index.js';
 import { connect, openQueue, takeAll } from '../../conformance/support/clients.js';
 import { folderWith } from '../../support/broker/dev.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
+import { openWatch } from '../../support/clients/watch.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { askLines } from '../../support/lines-connector/client.js';
 import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
@@ -58,6 +59,23 @@ describe.skipIf(natsMissing !== undefined)('every connector in a cluster', () =>
     await controller.stop(0);
     await expect.poll(() => load.mock.calls.length, PATIENT).toBe(2);
     await expect.poll(() => askLines(other, 'TAKE a').catch(String), PATIENT).toMatch(/^OK word red/);
+  });
+
+  it('Watched: either node shows the messages of all nodes once, and says when a node is gone', async () => {
+    const environment = await newCluster();
+    const controller = await startBroker(environment);
+    const other = await startBroker(environment);
+    const watches = [await openWatch(controller, '*'), await openWatch(other, '*')] as const;
+    const expected = new Set<string>();
+    for (const driver of DRIVERS) {
+      const { client, name, channel, entry } = await openQueue(driver, other);
+      await client.send(name, 'hello', 'red');
+      await client.close();
+      expected.add(`${entry} hello`).add(`${channel} hello`);
+    }
+    for (const { lines } of watches) await expect.poll(() => lines().sort()).toEqual([...expected].sort());
+    await other.stop(0);
+    await expect.poll(() => watches[0].warnings[0], PATIENT).toMatch(/node \S+ (has left|are not shown)/i);
   });
 
   it('Declared: the controller creates the native channels of the configuration', async () => {

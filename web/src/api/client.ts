@@ -1,4 +1,4 @@
-import type { LogEvent } from './types.js';
+import type { WatchLine } from './types.js';
 
 /** An error response of the admin API. */
 export class ApiError extends Error {
@@ -60,9 +60,9 @@ export function queuePath(channel: string): string {
   return `queues/${encodeURIComponent(channel)}`;
 }
 
-/** The live events that match a pattern, until `signal` or the broker ends the stream. */
-export async function* liveEvents(pattern: string, signal: AbortSignal): AsyncGenerator<LogEvent> {
-  const { body } = await call(`events/${encodeURIComponent(pattern)}?decode=true`, { signal });
+/** The lines of a live watch, until `signal` or the broker ends the stream. */
+export async function* watchLines(pattern: string, signal: AbortSignal): AsyncGenerator<WatchLine> {
+  const { body } = await call(`watch?channel=${encodeURIComponent(pattern)}`, { signal });
   if (body === null) return;
   let rest = '';
   for await (const text of body.pipeThrough(new TextDecoderStream())) {
@@ -72,7 +72,7 @@ export async function* liveEvents(pattern: string, signal: AbortSignal): AsyncGe
     rest = lines.pop() ?? '';
     for (const line of lines) {
       if (line === '') continue;
-      const event = JSON.parse(line) as LogEvent | { readonly error: string; readonly message: string };
+      const event = JSON.parse(line) as WatchLine | { readonly error: string; readonly message: string };
       if ('error' in event) throw new ApiError(503, event.message);
       yield event;
     }

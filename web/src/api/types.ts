@@ -2,6 +2,7 @@
 import type * as api from './gen/responses.js';
 
 export type {
+  LogEvent,
   Message,
   MessageEvent as TraceEvent,
   Overview,
@@ -17,6 +18,8 @@ export type {
   TracedMessage,
   TraceSettings,
   Waiting,
+  WatchedMessage,
+  WatchLine,
 } from './gen/responses.js';
 
 export type Pairs = Readonly<Record<string, string>>;
@@ -30,9 +33,6 @@ export type TopologyEdge = api.Topology['edges'][number];
 
 /** One step of browsing or searching. Without a cursor, it is the last. */
 export type MessageStep = api.BrowsePage & Partial<api.SearchStep>;
-
-/** A stored or live event. */
-export type LogEvent = (api.LogEvent | api.LiveEvent) & Partial<api.LogEvent & api.LiveEvent>;
 
 export interface MessageFilter {
   readonly text?: string;

@@ -14,8 +14,7 @@ import { PairsSection } from './pairs-section.js';
 
 const NEWEST = 100;
 
-/** Stored or live events. */
-export function EventTable({ events }: { readonly events: readonly LogEvent[] }) {
+function EventTable({ events }: { readonly events: readonly LogEvent[] }) {
   const [opened, setOpened] = useState<LogEvent>();
   const columns: readonly Column<LogEvent>[] = [
     {
@@ -23,20 +22,13 @@ export function EventTable({ events }: { readonly events: readonly LogEvent[] })
       look: 'main',
       show: (event) => <BodyButton body={event.body} decoded={event.decoded} open={() => setOpened(event)} />,
     },
-    events[0]?.sequence === undefined
-      ? { title: 'Channel', look: 'text', show: ({ channel }) => channel }
-      : { title: 'Sequence', look: 'number', show: ({ sequence }) => sequence },
-    { title: 'Time', show: ({ storedAt, sentAt }) => moment(storedAt ?? sentAt) },
+    { title: 'Sequence', look: 'number', show: ({ sequence }) => sequence },
+    { title: 'Time', show: ({ storedAt }) => moment(storedAt) },
     { title: 'Trace', look: 'control', show: ({ id }) => <a href={linkTo('trace', id)}>Trace</a> },
   ];
   return (
     <>
-      <Table
-        label="Events"
-        columns={columns}
-        rows={events}
-        keyOf={({ sequence }, index) => String(sequence ?? index)}
-      />
+      <Table label="Events" columns={columns} rows={events} keyOf={({ sequence }) => String(sequence)} />
       {opened && (
         <Dialog title="Message" isDrawer close={() => setOpened(undefined)}>
           <div class="dialog-body">

@@ -9,6 +9,7 @@ import { useApi } from '../lib/use-api.js';
 import { MessageBrowser } from '../messages/browser.js';
 import { StoredEvents } from '../messages/events.js';
 import { SendDialog } from '../messages/send-dialog.js';
+import { LiveWatch } from '../messages/watch.js';
 import { RecordBrowser } from '../partitions/record-browser.js';
 import { ResetDialog } from '../partitions/reset-dialog.js';
 import { RecentEvents } from '../trace/trace-page.js';
@@ -137,7 +138,7 @@ function Views({
   readonly params: Pairs;
   readonly revision: number;
 }) {
-  const { kind, id, channel, stats } = resource;
+  const { kind, id, watchChannel: channel = resource.channel, stats } = resource;
   if (channel === undefined) return <Details resource={resource} fields={fields} />;
   const stored = stats.ready ?? stats.events;
   const delayedTab = presentationOf(kind)?.delayedTab;
@@ -145,6 +146,7 @@ function Views({
     { tab: '', title: 'Overview' },
     ...(stored === undefined ? [] : [{ tab: 'messages', title: 'Messages', badge: count(stored) }]),
     ...(delayedTab === undefined ? [] : [{ tab: 'delayed', title: delayedTab }]),
+    { tab: 'live', title: 'Live' },
     { tab: 'activity', title: 'Activity' },
   ];
   const current = views.find(({ tab }) => tab === params['tab'])?.tab ?? '';
@@ -172,6 +174,7 @@ function Views({
       {current === 'delayed' && (
         <MessageBrowser key={revision} kind={kind} onlyState="delayed" channel={channel} params={params} />
       )}
+      {current === 'live' && <LiveWatch channel={channel} isFixed />}
       {current === 'activity' && (
         <Card>
           <RecentEvents channel={channel} />

@@ -28,7 +28,10 @@ export class Warnings {
   }
 }
 
-const description = v.object({ ...warningsField, ...fieldsOf(responses.ChannelDescription, 'topic') });
+const description = v.object({
+  ...warningsField,
+  ...v.partial(v.object(fieldsOf(responses.ChannelDescription, 'topic', 'isLog', 'resources'))).entries,
+});
 
 /** A topic with partitions, and the partition that a channel name has chosen. */
 export type NamedTopic = NonNullable<v.InferOutput<typeof description>['topic']>;

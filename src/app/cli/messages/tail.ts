@@ -1,13 +1,13 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { tryParseJson } from '../../../base/json.js';
 import { addApi, ApiClient, ApiRefusal, inPath } from '../client/api-client.js';
 import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
 import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
 import { decodedField, readableBody } from '../terminal/readable-body.js';
 import { addRecordOptions, rejectRecordOptions, tailRecords, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
-import { warnOfNamesakes } from '../broker/warnings.js';
+import { describeChannel, warnOfNamesakes } from '../broker/warnings.js';
+import { streamedValues, watchMessages } from './watch.js';
 
 const logEvents = v.object({
   events: v.array(v.looseObject({ ...message.entries, ...decodedField, storedAt: v.number() })),
@@ -16,13 +16,13 @@ const logEvents = v.object({
 const liveEvent = v.looseObject(
   fieldsOf(responses.LiveEvent, 'id', 'body', 'bodyEncoding', 'decoded', 'channel', 'sentAt'),
 );
-/** Why the broker ended a stream. */
-const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));
 
 const LINES = 10;
 const NOT_FOUND = 404;
 
 interface TailOptions extends RecordOptions {
+  readonly watch?: boolean;
+  readonly max?: number;
   readonly events?: boolean;
   readonly group?: string;
   readonly lines?: number;
@@ -35,8 +35,15 @@ interface TailOptions extends RecordOptions {
 export function tailCommand(program: Command, terminal: Terminal): void {
   const command = addRecordOptions(addApi(program.command('tail <channel>'), terminal), terminal)
     .description(
-      'print the last events of a log, such as a topic that keeps its messages, or watch live events',
+      'print the last events of a log, or watch new messages on any channel without consuming them',
     )
+    .addOption(
+      new Option(
+        '-w, --watch',
+        'watch new messages on a queue, topic, filter, exchange, bus, log or pattern (the default for a resource that is no log)',
+      ).conflicts(['events', 'group', 'lines', 'from', 'partition', 'offset', 'since', 'recordKey']),
+    )
+    .option('--max <count>', 'with --watch: exit after this many messages', whole)
     .option(
       '-n, --lines <count>',
       `number of events to print (default: ${LINES}, at most ${CALL_MESSAGES_MAX})`,
@@ -46,7 +53,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     .option('-f, --follow', 'keep printing new events until interrupted')
     .option(
       '-e, --events',
-      'watch the live events of a channel or a pattern such as "orders.*" or "orders.>"',
+      'subscribe to the native live events of a channel or a pattern such as "orders.*" or "orders.>"',
     )
     .option('--group <name>', 'with --events: share the events with the other subscribers in this group')
     .option('--json', 'print each event with all its fields, as one JSON object per line')
@@ -55,6 +62,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
       const problem = problemOf(channel, options);
       if (problem !== undefined) throw new CommandFailure(EXIT.usage, [problem]);
       const api = new ApiClient(command);
+      if (options.watch === true) return watchMessages(api, terminal, channel, options);
       const topic = options.events === true ? undefined : await warnOfNamesakes(api, terminal, channel);
       if (topic !== undefined) {
         const { lines = LINES, follow = false, from } = options;
@@ -65,13 +73,25 @@ export function tailCommand(program: Command, terminal: Terminal): void {
       }
       rejectRecordOptions(channel, options);
       if (options.events === true) await tailEvents(api, terminal, { channel, options });
+      else if (await hasNoLog(api, channel, options)) await watchMessages(api, terminal, channel, options);
       else await tailLog(api, terminal, { log: channel, options });
     });
 }
 
-function problemOf(channel: string, { events, group, lines, from, follow }: TailOptions): string | undefined {
+/** Whether the name is that of a resource which can only be watched, and no earlier messages were asked for. */
+async function hasNoLog(api: ApiClient, channel: string, { lines = 0, from }: TailOptions): Promise<boolean> {
+  if (lines > 0 || from !== undefined) return false;
+  const found = await describeChannel(api, channel);
+  return found?.isLog === false && (found.resources ?? []).length > 0;
+}
+
+function problemOf(channel: string, options: TailOptions): string | undefined {
+  const { watch, max, events, group, lines, from, follow } = options;
+  if (watch === true) return undefined;
+  if (max !== undefined) return '--max works only with --watch.';
   if (events !== true) {
-    if (/[*>]/.test(channel)) return 'Patterns work only with live events. Add --events.';
+    if (/[*>]/.test(channel))
+      return 'Patterns work only with new messages. Add --watch, or --events for live events.';
     return group === undefined ? undefined : '--group works only with live events. Add --events.';
   }
   if (lines === undefined && from === undefined && follow === undefined) return undefined;
@@ -109,7 +129,9 @@ async function tailLog(
 /** A live channel is easily mistaken for a log. */
 function hinted(error: unknown): unknown {
   if (!(error instanceof ApiRefusal) || error.status !== NOT_FOUND) return error;
-  return new CommandFailure(EXIT.failed, [`${error.message} To watch live events, add --events.`]);
+  return new CommandFailure(EXIT.failed, [
+    `${error.message} To see new messages, add --watch, or --events for live events.`,
+  ]);
 }
 
 async function tailEvents(
@@ -118,20 +140,11 @@ async function tailEvents(
   { channel, options }: { readonly channel: string; readonly options: TailOptions },
 ): Promise<void> {
   const { group = '', json } = options;
-  const interrupted = terminal.interruption?.();
   const path = `events/${inPath(channel)}?group=${encodeURIComponent(group)}&decode=${String(json !== true)}`;
-  for await (const line of api.lines(path, interrupted)) {
-    const value = tryParseJson(line);
-    const end = v.safeParse(ending, value);
-    if (end.success) throw new CommandFailure(EXIT.failed, [end.output.message]);
-    const event = v.safeParse(liveEvent, value);
-    if (!event.success) throw api.strange();
-    const { sentAt, channel: name } = event.output;
-    terminal.out(json === true ? `${line}\n` : lineOf(sentAt, name, event.output));
-    await written(terminal);
+  for await (const event of streamedValues(api, terminal, path)) {
+    if (!v.is(liveEvent, event)) throw api.strange();
+    terminal.out(json === true ? `${JSON.stringify(event)}\n` : lineOf(event.sentAt, event.channel, event));
   }
-  if (interrupted?.aborted !== true)
-    throw new CommandFailure(EXIT.failed, ['The broker closed the event stream.']);
 }
 
 /** One line for each event, whatever is in it. */

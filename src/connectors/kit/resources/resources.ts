@@ -89,6 +89,8 @@ export interface Resource {
   readonly usesLog: boolean;
   /** A topic that nobody has to create, because every name is one. */
   readonly isImplicit?: boolean;
+  /** Of a topic filter: whether it takes the messages of a channel. */
+  readonly covers?: (channel: string) => boolean;
   /** Of a topic that is divided into batch logs: their names, by partition. The first is `channel`. */
   readonly partitions?: () => readonly ChannelName[];
   /** Set by `find` for the name of a further partition, which need not exist. A publish then goes to that partition. */

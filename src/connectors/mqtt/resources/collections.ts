@@ -17,7 +17,14 @@ import type { SessionRecord } from '../sessions/session.js';
 import type { ShareRecord } from '../sessions/shares.js';
 import { recordsWith } from '../store/queues.js';
 import type { RetainedMessage } from '../store/retained.js';
-import { filterProblem, hasWildcards, parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
+import {
+  filterProblem,
+  hasWildcards,
+  matcherOf,
+  parseFilter,
+  sharedFilter,
+  textProblem,
+} from '../topics/filters.js';
 import {
   INBOX_CHANNEL,
   keyOf,
@@ -50,10 +57,14 @@ function topicResource(name: string, services: Services | undefined): Resource {
     (hasWildcards(name) ? [] : (services?.parts.tree.match(name) ?? [])).flatMap(({ filter }) =>
       filter === name ? [] : [{ relation: 'target', kind: TOPIC, id: filter } as const],
     );
+  const covers = (channel: string): boolean => {
+    const topic = topicOfChannel(channel);
+    return topic !== undefined && matcherOf(parseFilter(name).filter)(topic);
+  };
   return {
     ...basicsOf(TOPIC, name, topicChannel(name)),
     isImplicit: true,
-    ...(hasWildcards(name) && { type: 'MQTT topic filter' }),
+    ...(hasWildcards(name) && { type: 'MQTT topic filter', covers }),
     describe: () => ({ definition: { name }, links: links() }),
     routing: () => ({ links: links(), isBuiltIn: links().length === 0 }),
   };

@@ -157,6 +157,7 @@ export const ResourceDetail = object({
   ),
   relatedTotal: integer('The number of related resources before the list was cut.'),
   aliases: list(text()),
+  watchChannel: v.optional(text('The `channel` with which its messages can be watched.')),
   consumers: list(object({ name: text('Empty if unknown.'), kind: choice(['consumer', 'receive']) })),
   receivers: v.optional(list(Receiver, "A queue's consumers and pollers. Absent if its node cannot say.")),
   problems: PROBLEMS,

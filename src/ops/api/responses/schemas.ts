@@ -10,3 +10,4 @@ export * from './security.js';
 export * from './testing.js';
 export * from './traces.js';
 export * from './waiting.js';
+export * from './watch.js';

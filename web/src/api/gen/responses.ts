@@ -630,6 +630,7 @@ export type ResourceDetail = {
   }>;
   /** The number of related resources before the list was cut. */ readonly relatedTotal: number;
   readonly aliases: ReadonlyArray<string>;
+  /** The `channel` with which its messages can be watched. */ readonly watchChannel?: string;
   readonly consumers: ReadonlyArray<{
     /** Empty if unknown. */ readonly name: string;
     readonly kind: "consumer" | "receive";
@@ -976,4 +977,27 @@ export type WaitTimeout = {
   /** When the wait ends by itself. Unix time in milliseconds. */ readonly until?: number;
   /** The ready messages before it, in its queue or group. */ readonly ahead?: number;
   /** It will probably stay until somebody acts. */ readonly isStuck: boolean;
+};
+export type WatchLine = WatchedMessage | WatchNotice;
+/** A line with one of these fields. */ export type WatchNotice = {
+  /** The first line. Messages that are sent after it are shown. */ readonly watching?: string;
+  /** This many messages are left out here, because they came faster than they were read. */ readonly missed?: number;
+  /** A reason why messages may not be shown. */ readonly warning?: string;
+};
+export type WatchedMessage = {
+  /** When it arrived. Unix time in milliseconds. */ readonly at: number;
+  /** Where it arrived, by the name that access rules use. */ readonly channel: string;
+  /** The kind that access rules use. */ readonly resourceKind: "queue" | "log" | "events" | "commands" | "queries";
+  readonly messageId: string;
+  /** The topic, exchange or queue that it came from. */ readonly source?: string;
+  /** Who published it. */ readonly client?: string;
+  /** Of a copy that is delayed. */ readonly delayMs?: number;
+  readonly body: string;
+  /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+  /** The size of the whole body. */ readonly bytes: number;
+  /** `body` is only the beginning. */ readonly truncated?: boolean;
+  readonly decoded?: DecodedBody;
+  /** Attributes, headers or tags. */ readonly attributes: Readonly<Record<string, string>>;
+  /** Other fields, under the protocol's names. */ readonly properties: Readonly<Record<string, string>>;
+  /** Present if the body and the attributes are not known: the reason. */ readonly note?: string;
 };
