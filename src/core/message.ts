@@ -66,11 +66,17 @@ export interface Provenance {
   readonly traceContext?: string | undefined;
   /** Its sender is a part of the broker that keeps the message if the send is refused, so a refusal is no drop. */
   readonly isKept?: true | undefined;
+  /** It is a dead letter or an archive's copy, so it does not show that the message has gone from `source` to its receivers. */
+  readonly isSideCopy?: true | undefined;
 }
 
 /** Use it whether or not events are observed, because drops are always counted. */
 export function keptBySender(provenance: Provenance | undefined): Provenance {
   return { ...provenance, isKept: true };
+}
+
+export function asSideCopy(provenance: Provenance | undefined): Provenance | undefined {
+  return provenance && { ...provenance, isSideCopy: true };
 }
 
 /** Whether `message` can refer to what was stored for `stored`. */

@@ -57,11 +57,12 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
     ports: Object.fromEntries(root.addresses.map(({ name, port }) => [name, port])),
     methods: {
       waitForMessage: (input: unknown) => api.waitForMessage(input),
-      expectNoMessage: (input: unknown) => api.expectNoMessage(input),
-      waitUntilIdle: (input: unknown) => api.waitUntilIdle(input),
+      expectNoMessage: (input: unknown) => api.expectNoMessage(input).then(() => undefined),
+      waitUntilIdle: (input: unknown) => api.waitUntilIdle(input).then(() => undefined),
       trace: async (query: unknown) =>
         (await import('./trace-query.js')).traceOf(query, root.broker, {
           traces: root.traces,
+          checkChannel: (channel) => api.checkTraced(channel),
           resources: { open: () => root.openResources() },
           clock: { now: () => api.now().now },
         }),

@@ -5,7 +5,7 @@ import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import { readBody } from '../../ops/api/message-json.js';
 import type { Json } from '../../ops/api/responses/json.js';
-import { journeyJson, realName, searchJson, type TraceParts } from '../../ops/api/trace.js';
+import { journeyJson, searchJson, type TraceParts } from '../../ops/api/trace.js';
 import { hasConditions } from '../../ops/trace/search/matches.js';
 
 /** Most messages that a search returns. */
@@ -28,7 +28,9 @@ const searchShape = structure({
 export async function traceOf(
   query: unknown,
   broker: Broker,
-  parts: Omit<TraceParts, 'gate'>,
+  parts: Omit<TraceParts, 'gate'> & {
+    readonly checkChannel: (channel: string) => Promise<readonly string[]>;
+  },
 ): Promise<object> {
   if (query === '' || (typeof query !== 'string' && (typeof query !== 'object' || query === null)))
     throw new TypeError(
@@ -52,13 +54,14 @@ export async function traceOf(
     filter,
     onlyProblems: problems,
     max: FOUND_MAX,
-    channel: channel && realName(channel, client),
+    channel,
   };
   const found = await searchJson(wanted, client, { ...parts, gate });
   if (found.messages?.length !== 0) return resultOf(found);
+  const unknown = channel === undefined ? [] : await parts.checkChannel(channel);
   return resultOf({
     ...found,
-    warnings: [...new Set([...(found.warnings ?? []), ...(journey?.warnings ?? [])])],
+    warnings: [...new Set([...unknown, ...(found.warnings ?? []), ...(journey?.warnings ?? [])])],
   });
 }
 

@@ -37,13 +37,13 @@ export type MessageEventKind =
 
 /** All given conditions must hold, and none may be undefined. The decoded body, such as the message inside gzip or an SNS notification, matches too. */
 export interface MessageQuery {
-  /** Such as `sqs.orders`. `*` matches any text. */
+  /** Such as `sqs.orders`, or a protocol's own address, such as an ARN or an MQTT filter. `*` matches any text. */
   readonly channel?: string | undefined;
   /** Default: the message has reached the queue, or has gone from the topic or exchange to a queue or a subscriber. */
   readonly event?: MessageEventKind | undefined;
   /** Copies of the message match too. */
   readonly messageId?: string | undefined;
-  /** A part of the JSON body, or the whole body as a string. Give large integers as bigints. */
+  /** A part of the JSON body, or the whole body as a string. Null matches a tombstone. Give large integers as bigints. */
   readonly body?: unknown;
   /** Text that the body contains. */
   readonly text?: string | undefined;
@@ -85,6 +85,8 @@ export interface FoundMessage<Json = unknown> extends MessageEvent {
   readonly body: string;
   /** Only for a body that is not valid UTF-8. */
   readonly bodyBase64?: string;
+  /** Present for a record without a value. Its `body` is empty. */
+  readonly tombstone?: true;
   /** Undefined when the body is not JSON. An integer that a number cannot hold is a bigint. */
   readonly json: Json;
   readonly attributes: Readonly<Record<string, string>>;
@@ -154,6 +156,8 @@ export interface Fault extends FaultInput {
   readonly id: string;
   /** How often it has applied. */
   readonly applied: number;
+  /** In the result of `add`: why the fault may never apply. Strict mode rejects instead. */
+  readonly warnings?: readonly string[];
 }
 
 /** The variables that point clients at the broker. Those of a disabled connector are absent. */

@@ -45,8 +45,11 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   readonly #working = new Set<Promise<void>>();
   readonly #delays: DelayQueues;
   #connectionIds = 0;
+  /** That of STOMP's `/topic/` destinations. */
+  readonly #topicExchange: string;
 
-  constructor(context: ServerContext, config: AmqpConfig) {
+  constructor(context: ServerContext, config: AmqpConfig, topicExchange: string) {
+    this.#topicExchange = topicExchange;
     this.#context = context;
     const mapping = new QueueChannelMapping({
       defaultVhost: config.defaultVhost,
@@ -164,7 +167,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async loadResources(): Promise<ConnectorResources> {
-    return (await import('./declared/topology.js')).runningResources(this.#shared);
+    const { runningResources } = await import('./declared/topology.js');
+    const { readAddress } = await import('./mapping/addresses.js');
+    return {
+      ...runningResources(this.#shared),
+      readAddress: (text) => readAddress(this.#shared.config, this.#topicExchange, text),
+    };
   }
 
   saveResources(): SavedResources {

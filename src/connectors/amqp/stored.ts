@@ -13,6 +13,8 @@ import { withShovels } from './shovels/resources.js';
 import { deadLetterRouter } from './topology/dead-letter-router.js';
 import { Topology } from './topology/topology.js';
 import { EMPTY_TABLE } from './wire/field-table.js';
+import { readAddress } from './mapping/addresses.js';
+import type { StompConfig } from './stomp/config.js';
 
 /** Its timers never fire, so no queue expires. */
 const STOPPED_CLOCK: Clock = { now: () => 0, after: () => ({ cancel: () => undefined }) };
@@ -28,11 +30,14 @@ const TRANSIENT_QUEUE = {
 /** Each follows its broker's registry from its first use on. */
 const topologies = new WeakMap<Broker, Topology>();
 
-export const stored: StoredData<{ readonly connectors: { readonly amqp: AmqpConfig } }> = {
+export const stored: StoredData<{
+  readonly connectors: { readonly amqp: AmqpConfig; readonly stomp: StompConfig };
+}> = {
   translators: { [ORIGIN_PROTOCOL]: neutralView },
 
-  resources: (broker, { connectors: { amqp } }) =>
-    withShovels(
+  resources: (broker, { connectors: { amqp, stomp } }) => ({
+    readAddress: (text) => readAddress(amqp, stomp.topicExchange, text),
+    ...withShovels(
       withOperations(
         amqpResources(
           amqp,
@@ -48,6 +53,7 @@ export const stored: StoredData<{ readonly connectors: { readonly amqp: AmqpConf
       ),
       broker.registry,
     ),
+  }),
 
   // A message that a full queue refuses has to reach the queue's dead-letter exchange.
   restoreRouting: ([controller]) =>

@@ -18,7 +18,10 @@ export const AWS_HOOKS: CoreHooks = {
     ...EVENT_CHANNELS,
     [SQS_PREFIX]: { view: SQS_VIEW, guaranteesOf },
     [SNS_PREFIX]: { view: SNS_VIEW, guaranteesOf },
-    [GROUP_PREFIX]: { view: PLAIN_VIEW, guaranteesOf: () => ({ ordered: false, exactlyOnce: false }) },
+    [GROUP_PREFIX]: {
+      view: { ...PLAIN_VIEW, transitOf: () => 'internal' },
+      guaranteesOf: () => ({ ordered: false, exactlyOnce: false }),
+    },
   },
   // SNS has no rules here, because its operations are checked before they run.
   registryRules: {

@@ -43,6 +43,7 @@ import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
 import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
 import { queueUrl } from './urls.js';
 import { functionNameOfArn, LAMBDA } from './triggers/function-arn.js';
+import { readAddress } from './addresses.js';
 
 /** The topic and the subscription id in the name of a subscription's delivery queue or replay queue. */
 const SUBSCRIPTION_QUEUE = /^(.+)\.[sr]\.([^.]+)$/;
@@ -111,6 +112,7 @@ export function awsResources(
     ],
     decoders: AWS_DECODERS,
     patterns: async () => (await import('./events/patterns/body-patterns.js')).compileBodyPattern,
+    readAddress: (text) => readAddress({ config, queues: { find: (key) => queues.get(key) } }, text),
     find(channel) {
       if (channel.startsWith(SQS_PREFIX)) return queues.get(channel.slice(SQS_PREFIX.length));
       if (channel.startsWith(GROUP_PREFIX)) return groupQueue(registry, config, channel);

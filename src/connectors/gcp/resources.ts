@@ -21,6 +21,7 @@ import {
 } from './registry/records.js';
 import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.js';
 import { schemaDecoder } from './schemas/body-decoder.js';
+import { readAddress } from './names/addresses.js';
 
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {
@@ -56,6 +57,7 @@ export function gcpResources(registry: RegistryView, projects: Projects): Connec
       },
     ],
     decoders: [schemaDecoder(registry)],
+    readAddress: (text) => readAddress(projects, text),
     find(channel) {
       const [, isSubscription, id] = /^gcp\.(sub\.)?(.+)$/.exec(channel) ?? [];
       return id === undefined ? undefined : (isSubscription === undefined ? topics : subscriptions).get(id);

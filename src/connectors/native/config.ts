@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { LIVE_LIMITS } from '../../core/live/limits.js';
-import { PLAIN_NAME, writtenWith } from '../../input/files/form.js';
 import {
   declarationsSetting,
   inDev,
@@ -15,11 +14,11 @@ export const channelDefinition = structure({ name: filledText });
 /** The native channels in the configuration, for gRPC and REST alike. */
 export const declaredChannelsSchema = v.object({
   queues: declarationsSetting(
-    writtenWith(channelDefinition, PLAIN_NAME),
+    channelDefinition,
     'Native queues to create at every start if they are missing. Each is a name, or has `name`.',
   ),
   logs: declarationsSetting(
-    writtenWith(channelDefinition, PLAIN_NAME),
+    channelDefinition,
     'Events Store channels to create at every start if they are missing. Each is a name, or has `name`.',
   ),
 });

@@ -16,13 +16,13 @@ export class FaultRule {
   #offers = 0;
   #applied = 0;
 
-  constructor(id: string, input: FaultInput) {
+  constructor(id: string, input: FaultInput, matches: FaultRule['matches']) {
     this.id = id;
     this.input =
       input.probability === undefined
         ? input
         : { ...input, seed: input.seed ?? randomInt(RANDOM_SEED_BOUND) };
-    this.matches = globMatcher(input.channel);
+    this.matches = matches;
   }
 
   get isSpent(): boolean {
@@ -61,14 +61,14 @@ export class FaultRules {
     return this.#all;
   }
 
-  add(input: FaultInput): FaultRule {
+  add(input: FaultInput, matches = globMatcher(input.channel)): FaultRule {
     if (this.#all.length >= FAULTS_MAX) this.#all = this.#all.filter((rule) => !rule.isSpent);
     if (this.#all.length >= FAULTS_MAX)
       throw new BrokerError(
         'limit',
         `Cannot add the fault: ${FAULTS_MAX} faults are active. Remove some first.`,
       );
-    const rule = new FaultRule(`fault-${++this.#added}`, input);
+    const rule = new FaultRule(`fault-${++this.#added}`, input, matches);
     this.#all = [...this.#all, rule];
     return rule;
   }

@@ -16,6 +16,12 @@ import { FaultRules, type FaultRule } from './fault-rules.js';
 import { FaultScope, type DescribeChannel } from './fault-scope.js';
 import { MessageMarks, type Publication } from './message-marks.js';
 
+/** What the `channel` of a fault stands for: a pattern that covers those channels, and the exact test. */
+interface ResolvedChannel {
+  readonly channel: string;
+  readonly matches: (name: string) => boolean;
+}
+
 function publicationTo(topic: ChannelName): Publication {
   return { topic, decisions: new Map() };
 }
@@ -52,10 +58,15 @@ export class Faults {
     return this.#rules.all.length > 0;
   }
 
-  /** Throws `invalid-argument` for a fault that can never apply, and `limit`. */
-  add(input: FaultInput): Fault {
-    this.#scope.requirePossible(input);
-    const rule = this.#rules.add(input);
+  /** Throws `invalid-argument` for a fault that can never apply. */
+  requirePossible(input: FaultInput, resolved?: ResolvedChannel): void {
+    this.#scope.requirePossible({ ...input, channel: resolved?.channel ?? input.channel });
+  }
+
+  /** Throws as `requirePossible` does, and `limit`. */
+  add(input: FaultInput, resolved?: ResolvedChannel): Fault {
+    this.requirePossible(input, resolved);
+    const rule = this.#rules.add(input, resolved?.matches);
     // The hooks stay when the faults are removed, because held messages and duplicates outlive their fault.
     this.#core.faults ??= this.#hooks();
     this.calls.disconnectListeners(rule);

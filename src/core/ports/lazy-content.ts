@@ -27,6 +27,10 @@ export abstract class LazyContent implements MessageContent {
     return this.#decoded().readProperties;
   }
 
+  get details(): MessageContent['details'] {
+    return this.#decoded().details;
+  }
+
   get stored(): MessageContent['stored'] {
     return this.#decoded().stored;
   }

@@ -1,6 +1,6 @@
 import type { BrokerError } from '../errors.js';
 import { DROP_REASONS, refusedCopyReason, type DropReason } from '../drop-reasons.js';
-import { isInternal, type ChannelName } from '../channel-name.js';
+import { isInternal, isTapName, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
 import type { LogReaders } from './log-readers.js';
 import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
@@ -28,6 +28,9 @@ export type MessageEventKind = (typeof MESSAGE_EVENT_KINDS)[number];
 export type PlainEventKind = Exclude<MessageEventKind, 'dropped' | 'purged'>;
 
 export type { ConsumerConnection };
+
+/** A queue that the broker reads itself: one of its own, or one of a user's that passes all messages on. */
+export type TransitQueue = 'internal' | 'forwarding';
 
 /** Something that happened to a message. Events are diagnostics: they are not stored, and losing one never affects a message. */
 export interface MessageEvent {
@@ -79,6 +82,13 @@ export interface MessageEvent {
   /** Tells apart the messages in queues, whatever their ids. Another message may get the slot once this one has left. */
   readonly queueSlot?: number | undefined;
   /**
+   * Why an `enqueued` or `delivered` event does not show that a client can receive the message. An `unreached` endpoint has not got
+   * the request, and an `unanswered` request may have reached it.
+   */
+  readonly transit?: TransitQueue | 'unreached' | 'unanswered' | undefined;
+  /** See `Provenance.isSideCopy`. */
+  readonly isSideCopy?: true | undefined;
+  /**
    * Reads the message. Present at least on `published`, `enqueued` and `delivered`, and on `refused` if the message was read. It may be
    * called only during `observe`, and an observer must copy what it keeps.
    */
@@ -115,6 +125,20 @@ export interface MessageContent {
   readonly readProperties?: (() => PropertyTexts) | undefined;
   /** The message that this content shows, so that the view of an alias can show it too. */
   readonly stored?: StoredMessage | undefined;
+  /** An observer may keep it. Most messages of a protocol share one. */
+  readonly details?: ContentDetails | undefined;
+}
+
+/** What conditions on a message's attributes and properties must know besides their values. */
+export interface ContentDetails {
+  /** The names that SDKs have for properties, where they differ by more than letter case, hyphens and underscores. */
+  readonly propertyAliases?: Readonly<Record<string, string>>;
+  /** The values of properties that are absent. */
+  readonly propertyDefaults?: PropertyTexts;
+  /** Properties that clients see and events lack, such as those of one delivery. */
+  readonly untracedProperties?: readonly string[];
+  /** Further values by name: those of a repeated attribute, and the second text form of bytes. */
+  readonly otherValues?: readonly (readonly [string, string])[];
 }
 
 export type PropertyTexts = Readonly<Record<string, string | undefined>>;
@@ -171,6 +195,8 @@ export function newEvent(
     traceContext: undefined,
     publication: undefined,
     queueSlot: undefined,
+    transit: undefined,
+    isSideCopy: undefined,
     content: undefined,
     missed: undefined,
     routingKey: undefined,
@@ -181,8 +207,8 @@ export function newEvent(
 export interface ProtocolView extends ProtocolTerms {
   /** The resource that a queue or log belongs to. Undefined for one that holds the connector's own state, which has no events. */
   resourceOf(channel: ChannelName): ChannelName | undefined;
-  /** Whether a queue holds messages that have yet to be routed. They have not arrived anywhere. */
-  readonly isBeforeRouting?: (channel: ChannelName) => boolean;
+  /** Says if the queues of a resource are read by the broker and not by clients. It is asked for each traced message. */
+  readonly transitOf?: (resource: ChannelName) => TransitQueue | undefined;
   /** A channel's name with its resource spelled as clients spell it. Absent: channel names have that spelling. */
   readonly decodedNameOf?: (channel: ChannelName) => string;
   /** A message group as clients name it, from the part of its channel after the separator. Absent: that part itself. */
@@ -219,6 +245,8 @@ export interface EventPlace {
   readonly resource: ChannelName;
   readonly resourceKind: 'log' | undefined;
   readonly view: ProtocolView;
+  /** It holds the copies of a route. */
+  readonly isTap: boolean;
 }
 
 /** Runs inside the broker's tick, so it must be fast and must not call the broker. */
@@ -327,7 +355,7 @@ export class MessageEvents {
   placeNamed(name: ChannelName, resourceKind?: 'log'): EventPlace | undefined {
     const view = this.viewOf(name);
     const resource = view.resourceOf(name);
-    return resource === undefined ? undefined : { resource, resourceKind, view };
+    return resource === undefined ? undefined : { resource, resourceKind, view, isTap: isTapName(resource) };
   }
 
   viewOf(name: ChannelName): ProtocolView {

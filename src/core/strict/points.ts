@@ -14,9 +14,15 @@ export interface StrictPoint {
 export const STRICT_POINTS = {
   'unknown-channel': {
     area: 'Test kit',
-    rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has existed since the last reset.',
+    rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has had a message since the last reset.',
     otherwise: 'The check passes, and the trace is empty.',
     source: '[Channel names](testing.md#channel-names)',
+  },
+  'untraced-property': {
+    area: 'Test kit',
+    rule: '`expectNoMessage` must not depend on a property that the trace lacks, such as `deliveryCount`.',
+    otherwise: 'The property matches no value, so the check passes.',
+    source: '[Properties](testing.md#properties)',
   },
   'inapplicable-fault': {
     area: 'Test kit',

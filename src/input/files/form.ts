@@ -57,6 +57,15 @@ export function writtenWith<S extends v.GenericSchema>(schema: S, map: Partial<M
 /** For `writtenWith`: the entry `orders` stands for `{ name: orders }`. */
 export const PLAIN_NAME: Partial<MapForm> = { fromName: (name) => ({ name }) };
 
+/** Lets a structure that needs only a name be written as that name. */
+export function orPlainName<S extends v.GenericSchema>(schema: S) {
+  const { entries = {} } = partsOf(schema).find((part) => part.entries !== undefined) ?? {};
+  const required = Object.entries(entries).filter(
+    ([, field]) => !partsOf(field).some(({ type }) => type === 'optional'),
+  );
+  return required.length === 1 && required[0]?.[0] === 'name' ? writtenWith(schema, PLAIN_NAME) : schema;
+}
+
 export function formOf(schema: Part): Form {
   const parts = partsOf(schema);
   const notes = Object.assign({}, ...parts.map(({ metadata }) => metadata)) as FormNotes;

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { writtenAs } from '../files/form.js';
+import { orPlainName, writtenAs } from '../files/form.js';
 import { oneOf, whole } from './shapes.js';
 
 /** What a setting, or a group of them, is besides its value. */
@@ -116,5 +116,5 @@ export function listSetting<S extends v.GenericSchema>(item: S, description: str
 
 /** What is made at every start: a list of structures. */
 export function declarationsSetting<S extends v.GenericSchema>(item: S, description: string) {
-  return listSetting(item, description, { declarations: true });
+  return listSetting(orPlainName(item), description, { declarations: true });
 }

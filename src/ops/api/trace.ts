@@ -1,7 +1,6 @@
 import type { FastifyInstance } from 'fastify';
 import * as v from 'valibot';
 import type { Clock } from '../../base/clock.js';
-import { globMatcher } from '../../base/glob.js';
 import { tryParseJson } from '../../base/json.js';
 import { filledList, structure } from '../../input/schemas/shapes.js';
 import type { Client, Gatekeeper } from '../../core/access/gatekeeper.js';
@@ -29,6 +28,8 @@ import type { Json } from './responses/json.js';
 import type { ResourceSource } from './resources.js';
 import { plannedMatches } from '../trace/search/planned.js';
 import { runInSlices } from '../../base/slices.js';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
+import { addressMatcher, resolveAddress } from '../resources/resolve-address.js';
 
 /** Most patterns in one rule. */
 const PATTERNS_MAX = 100;
@@ -85,7 +86,7 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
           'unavailable',
           `This node is already running ${SEARCHES_MAX} searches of the trace. Try again.`,
         );
-      const wanted = { filter, onlyProblems, max, channel: channel && realName(channel, client) };
+      const wanted = { filter, onlyProblems, max, channel };
       searches++;
       return searchJson(wanted, client, parts).finally(() => searches--);
     }
@@ -96,7 +97,8 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
         'invalid-argument',
         'Give either messageId or channel, or search with text, field, attribute or problems=true.',
       );
-    const matches = globMatcher(realName(channel, client));
+    const address = await addressOf(channel, client, parts.resources);
+    const matches = addressMatcher(address);
     // An event that is found by a name which the client may not see would give that name away.
     const isOpenlyAt = ({ resource, target, suggestion }: TracedEvent): boolean =>
       matches(resource) ||
@@ -104,13 +106,18 @@ export function traceRoutes(app: FastifyInstance, clients: ApiClients, parts: Tr
         (name) => name !== undefined && (client.sees('queue', name) || client.sees('log', name)),
       );
     const { next, ...trace } = await traces.recent({
-      channel: realName(channel, client),
+      channel: address.channel,
       max,
       after: cursorOf(after),
-      accepts: (event) => mayRead(client, event) && isOpenlyAt(event) && !isHiddenRoute(event, client),
+      accepts: (event) =>
+        isInFilter(event, address) &&
+        mayRead(client, event) &&
+        isOpenlyAt(event) &&
+        !isHiddenRoute(event, client),
     });
     const cursor = Buffer.from(JSON.stringify(next)).toString('base64url');
-    return { ...traceJson(trace, client, traces.tracer.rule), next: cursor };
+    const json = traceJson(trace, client, traces.tracer.rule);
+    return withWarnings({ ...json, next: cursor }, [...(json.warnings ?? []), ...partWarnings(address)]);
   });
 
   app.get('/api/v1/trace/settings', async () => ruleJson(traces.tracer));
@@ -154,16 +161,19 @@ export async function journeyJson(messageId: string, client: Client, traces: Tra
 }
 
 export async function searchJson(
-  wanted: SearchRequest,
+  given: SearchRequest,
   client: Client,
   { traces, gate, resources, clock }: TraceParts,
 ): Promise<Json<'Trace'>> {
+  const address = given.channel === undefined ? undefined : await addressOf(given.channel, client, resources);
+  const wanted = { ...given, channel: address?.channel };
   const search = new TraceSearch(traces, wanted, {
     mayRead: gate.enabled ? (place) => mayRead(client, place) : undefined,
     visibleOf: (journey) => readableInJourney(journey, client),
     waitingOf: (events) => allWaitingOf(events, client, traces),
   });
-  const { found, truncated } = await search.run();
+  const { found: all, truncated } = await search.run();
+  const found = all.filter(({ events }) => events.some((event) => isInFilter(event, address)));
   const isMissing = found.length === 0 && !wanted.onlyProblems && resources !== undefined;
   const planned = isMissing
     ? await runInSlices(plannedMatches(await resources.open(), wanted, client, clock.now()))
@@ -177,7 +187,11 @@ export async function searchJson(
       truncated,
       forgotten: search.gaps.forgotten,
     },
-    [...planned, ...search.gaps.warnings(traces.tracer, hasConditions(wanted.filter))],
+    [
+      ...planned,
+      ...partWarnings(address),
+      ...search.gaps.warnings(traces.tracer, hasConditions(wanted.filter)),
+    ],
   );
 }
 
@@ -194,8 +208,32 @@ function pairsOf(parameter: string, given: string | readonly string[] = []): Rec
 }
 
 /** Events are reported under the channel behind an alias. */
-export function realName(channel: string, client: Client): string {
-  return channelNameProblem(channel) === undefined ? client.broker.baseOf(channel as ChannelName) : channel;
+async function addressOf(
+  text: string,
+  { broker }: Client,
+  resources: TraceParts['resources'],
+): Promise<ChannelAddress> {
+  const address =
+    resources === undefined ? { channel: text } : resolveAddress(text, broker, await resources.open());
+  const { channel } = address;
+  return channelNameProblem(channel) === undefined
+    ? { ...address, channel: broker.baseOf(channel as ChannelName) }
+    : address;
+}
+
+/** Nodes are asked for a pattern, which may match more than the filter that it was made from. */
+function isInFilter(
+  { resource, target = resource }: TracedEvent,
+  address: ChannelAddress | undefined,
+): boolean {
+  return address?.filter === undefined || [resource, target].some(address.filter.matches);
+}
+
+function partWarnings(address: ChannelAddress | undefined): readonly string[] {
+  if (address?.part === undefined) return [];
+  return [
+    `This covers all of ${address.channel}. To narrow it, search for the attribute ${address.part.property}.`,
+  ];
 }
 
 function cursorOf(text: string | undefined): TraceCursor | undefined {

@@ -14,6 +14,7 @@ import { placeName, tracedAs } from './message.js';
 import { writeNote } from './note.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, routeLabel, type RouteRecord } from './records.js';
+import { asSideCopy } from '../../core/message.js';
 
 /** A message passes at most this many routes. The next one dead-letters it. */
 const HOPS_MAX = 16;
@@ -91,7 +92,7 @@ export class Planner {
       tags,
       metadata: message.properties.metadata,
       note: writeNote(message, { hops, seen: [] }, 'everything'),
-      provenance: tracedAs(this.#parts, taken.stored),
+      provenance: asSideCopy(tracedAs(this.#parts, taken.stored)),
     };
     return {
       taken,

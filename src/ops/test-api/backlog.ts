@@ -54,12 +54,22 @@ export class Backlog {
     return [...this.#untraced];
   }
 
-  observe({ event, resource, source, target, queueSlot, publication, messageId }: MessageEvent): void {
+  observe({
+    event,
+    resource,
+    source,
+    target,
+    queueSlot,
+    publication,
+    messageId,
+    isSideCopy,
+  }: MessageEvent): void {
     if (event === 'dead-lettered' && target !== undefined)
       this.#deadLetterWays.set(`${resource} ${target}`, true);
     const isDeadLetter =
       source !== undefined &&
-      (this.#deadLetterWays.get(`${source} ${resource}`) ??
+      (isSideCopy ??
+        this.#deadLetterWays.get(`${source} ${resource}`) ??
         this.#deadLetterPublications.get(String(publication))) === true;
     if (event === 'published' && isDeadLetter) this.#deadLetterPublications.set(String(publication), true);
     if (queueSlot === undefined) {

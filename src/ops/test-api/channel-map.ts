@@ -2,12 +2,21 @@ import { closestName } from '../../input/files/suggest.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Broker } from '../../core/broker-api.js';
-import { isInternal, type ChannelName } from '../../core/channel-name.js';
+import { isInternal, isTapName, type ChannelName } from '../../core/channel-name.js';
 import type { MessageEventKind } from '../../core/ports/observer.js';
 import { routingOf } from '../resources/view.js';
 import type { Tracer } from '../trace/tracer.js';
-import { eventsAt, LIVE_EVENTS, LOG_EVENTS } from './possible-events.js';
+import { eventsAt, LIVE_EVENTS, LOG_EVENTS, TOPIC_EVENTS } from './possible-events.js';
 import { spellingTest, type Spelled } from './spellings.js';
+import type { ChannelPattern } from './channel-pattern.js';
+import {
+  ALL_TARGETS,
+  faultTargetsAt,
+  STREAM_TARGETS,
+  TOPIC_TARGETS,
+  type FaultTarget,
+} from './possible-faults.js';
+import { deadLetterQueueOf } from '../routes/records.js';
 
 const LIVE_KINDS = ['events', 'commands', 'queries'] as const;
 const RESOURCES_PER_STEP = 100;
@@ -30,6 +39,10 @@ export class ChannelMap {
   readonly #prefixed = new Map<string, Spelled>();
   /** By real name. A channel that is not listed may have any event. */
   readonly #events = new Map<string, Set<MessageEventKind>>();
+  /** Likewise, what faults can act on. */
+  readonly #faultTargets = new Map<string, readonly FaultTarget[]>();
+  /** The exchanges: channels that only pass messages on. */
+  readonly #routers = new Set<string>();
   readonly #builtIn = new Set<string>();
   readonly #feeds = new Map<string, Set<string>>();
   /** For each exchange, the exchanges and queues that pass messages to it. No event records that. */
@@ -45,19 +58,24 @@ export class ChannelMap {
     const map = new ChannelMap(sources);
     const aliases = broker.aliases();
     for (const name of [...broker.queues(''), ...broker.logs(''), ...aliases.map(({ alias }) => alias)])
-      if (!isInternal(name)) map.#names.add(name);
+      if (!isInternal(name) && !isTapName(name)) map.#names.add(name);
     // Through an alias, another protocol can send to any queue, and read any log.
     for (const { channel } of aliases)
       if (broker.logStats(channel) !== undefined) map.#allow(channel, LOG_EVENTS);
       else if (manager.find(channel)?.role === 'queue') map.#allow(channel, ['published']);
+    for (const { channel } of aliases) map.#allowFaults(channel, ALL_TARGETS);
     for (const kind of LIVE_KINDS)
       for (const { channel } of broker.live.activity(kind)) {
         map.#names.add(channel);
         map.#consumed.add(channel);
         map.#allow(channel, LIVE_EVENTS[kind]);
+        map.#allowFaults(channel, kind === 'events' ? STREAM_TARGETS : []);
       }
     for (const name of [...broker.queues(''), ...broker.logs('')])
-      if (!isInternal(name) && tracer.resourceOf(name) !== name) map.#allow(name, []);
+      if (!isInternal(name) && tracer.resourceOf(name) !== name) {
+        map.#allow(name, []);
+        if (tracer.resourceOf(name) === undefined) map.#allowFaults(name, []);
+      }
     let read = 0;
     for (const kind of manager.kinds) {
       const collection = manager.collection(kind);
@@ -67,6 +85,36 @@ export class ChannelMap {
       }
     }
     return map;
+  }
+
+  has({ text, address, matches }: ChannelPattern): boolean {
+    return text === '*' || address.isBuiltIn === true || [...this.#names].some(matches);
+  }
+
+  /** Present if the pattern matches topics that nobody has to create. */
+  implicitTopicOf({ address }: ChannelPattern): { readonly hasSubscribers: boolean } | undefined {
+    const sample = address.filter?.sample ?? address.channel.replaceAll('*', 'x');
+    const topic = this.#sources.manager.find(sample as ChannelName);
+    return topic?.isImplicit === true ? { hasSubscribers: routingOf(topic).links.length > 0 } : undefined;
+  }
+
+  isImplicitTopic(channel: ChannelName): boolean {
+    return !this.#routers.has(channel) && this.#sources.manager.find(channel)?.isImplicit === true;
+  }
+
+  /** What faults can act on in the matching channels. Undefined: anything, as far as is known. */
+  faultTargetsOf(pattern: ChannelPattern): ReadonlySet<FaultTarget> | undefined {
+    const all = [...this.#names]
+      .filter(pattern.matches)
+      .map((name) => this.#faultTargets.get(this.#sources.broker.baseOf(name as ChannelName)));
+    if (this.implicitTopicOf(pattern) !== undefined) all.push(TOPIC_TARGETS);
+    if (pattern.text === '*' || all.length === 0 || all.includes(undefined)) return undefined;
+    return new Set(all.flatMap((targets) => targets ?? []));
+  }
+
+  /** The channels that the matching exchanges feed. */
+  routedBy(isChannel: (name: string) => boolean): ReadonlySet<string> {
+    return this.fedBy((name) => this.#routers.has(name) && isChannel(name));
   }
 
   /** The channels that get messages from the topics and exchanges that match, directly or through others. Dead letters aside. */
@@ -82,17 +130,16 @@ export class ChannelMap {
   }
 
   /** The events that the matching channels can have. Undefined: any event, because none exists yet or one is of an unknown kind. */
-  possibleEvents(
-    pattern: string,
-    isChannel: (name: string) => boolean,
-  ): ReadonlySet<MessageEventKind> | undefined {
+  possibleEvents(pattern: ChannelPattern): ReadonlySet<MessageEventKind> | undefined {
     const { broker } = this.#sources;
     // A pattern is not meant for the exchanges that every broker has.
     const isMeant = (name: string): boolean =>
-      isChannel(name) && (name === pattern || !this.#builtIn.has(name));
+      pattern.matches(name) && (name === pattern.address.channel || !this.#builtIn.has(name));
     const all = [...this.#names]
       .filter(isMeant)
       .map((name) => this.#events.get(broker.baseOf(name as ChannelName)));
+    if (!pattern.text.includes('*') && this.implicitTopicOf(pattern) !== undefined)
+      all.push(new Set(TOPIC_EVENTS));
     if (all.length === 0 || all.includes(undefined)) return undefined;
     return new Set(all.flatMap((events) => [...(events ?? [])]));
   }
@@ -134,15 +181,30 @@ export class ChannelMap {
     if (!this.#events.has(real)) this.#events.set(real, new Set());
   }
 
+  #allowFaults(channel: ChannelName, targets: readonly FaultTarget[]): void {
+    const real = this.#sources.broker.baseOf(channel);
+    this.#faultTargets.set(real, [...new Set([...(this.#faultTargets.get(real) ?? []), ...targets])]);
+  }
+
   #add(resource: Resource): void {
     const { broker, manager, tracer } = this.#sources;
     const { channel, name, role, kind, usesLog } = resource;
-    const { description } = manager.collection(kind);
+    const collection = manager.collection(kind);
+    const { description } = collection;
     const routing = routingOf(resource);
     const { links, endpoints = [] } = routing;
     this.#names.add(channel);
     if (routing.isBuiltIn === true) this.#builtIn.add(channel);
-    this.#allow(channel, eventsAt(resource, routing, { manager, view: tracer.viewOf(channel) }));
+    const view = tracer.viewOf(channel);
+    const events = eventsAt(resource, routing, { manager, view });
+    this.#allow(channel, events);
+    if (description.edge === 'route') this.#names.add(deadLetterQueueOf(name));
+    else
+      this.#allowFaults(
+        channel,
+        faultTargetsAt(resource, routing, { collection, view, isSentTo: events.includes('published') }),
+      );
+    if (role === 'route' && description.edge === undefined) this.#routers.add(channel);
     if (description.edge === undefined && name !== channel)
       this.#prefixed.set(channel, { channel, name, kind });
     // A stream is a log that consumers read, and has the kind of a queue.

@@ -3,6 +3,8 @@ import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ProtocolView } from '../../core/ports/observer.js';
 import type { Tracer } from '../trace/tracer.js';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
+import { addressMatcher } from '../resources/resolve-address.js';
 
 /** What is known about the names of channels. */
 export type Naming = Pick<Broker, 'aliases' | 'baseOf' | 'resolve'> & Pick<Tracer, 'viewOf'>;
@@ -10,6 +12,7 @@ export type Naming = Pick<Broker, 'aliases' | 'baseOf' | 'resolve'> & Pick<Trace
 /** The `channel` of a wait. It matches a channel by any of its names: the real one or an alias, encoded or not. */
 export class ChannelPattern {
   readonly text: string;
+  readonly address: ChannelAddress;
   readonly #naming: Naming;
   readonly #matches: (name: string) => boolean;
   /** Some protocols' channel names are in lower case. */
@@ -17,10 +20,15 @@ export class ChannelPattern {
   /** The queue of the message group that the text names. */
   readonly #queue: string | undefined;
 
-  constructor(text: string, naming: Naming) {
+  /** `address` is what `resolveAddress` has made of the text. */
+  constructor(text: string, naming: Naming, address: ChannelAddress = { channel: text }) {
+    this.address = address;
     this.text = text;
     this.#naming = naming;
-    this.#matches = globMatcher(text);
+    const isAddressed = addressMatcher(address);
+    const isSpelled = globMatcher(text);
+    // A native channel with that very name may be created later.
+    this.#matches = address.channel === text ? isSpelled : (name) => isAddressed(name) || isSpelled(name);
     this.#hasCapitals = text !== text.toLowerCase();
     const base = text.includes('*') ? undefined : naming.baseOf(text as ChannelName);
     this.#queue = base === naming.resolve(text as ChannelName) ? undefined : base;
@@ -33,12 +41,17 @@ export class ChannelPattern {
   get realPatterns(): readonly string[] {
     const aliases = this.#naming.aliases().filter(({ alias }) => this.#isNamed(alias));
     const real = aliases.map(({ channel }) => this.#naming.baseOf(channel));
-    const isAlias = aliases.length > 0 && !this.text.includes('*');
-    return isAlias ? real : [this.#queue ?? this.text, ...real];
+    const isAlias = aliases.length > 0 && !this.address.channel.includes('*');
+    return isAlias ? real : [this.#queue ?? this.address.channel, ...real];
   }
 
-  isBeforeRouting(channel: ChannelName): boolean {
-    return this.#naming.viewOf(channel).isBeforeRouting?.(channel) === true;
+  /** Whether the text names a message group, and so stands for the group's whole queue. */
+  get isGroup(): boolean {
+    return this.#queue !== undefined;
+  }
+
+  isInTransit(channel: ChannelName): boolean {
+    return this.#naming.viewOf(channel).transitOf?.(channel) !== undefined;
   }
 
   isSameChannel(one: ChannelName, other: ChannelName): boolean {

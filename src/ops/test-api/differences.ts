@@ -7,11 +7,16 @@ import type { KeptContent } from '../trace/store.js';
 import {
   boundedJsonOf,
   decodedReadingsOf,
+  isTombstone,
   readingsOf,
   TOO_COMPLEX,
   type DecodedReading,
+  type Reading,
 } from './message-view.js';
 import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
+import { attributeValues, isUntracedProperty } from '../trace/attribute-values.js';
+import { opaqueTo } from './opaque-bodies.js';
 
 /** Longer values are cut in an error. */
 export const SHOWN_LENGTH_MAX = 200;
@@ -31,59 +36,71 @@ type Difference = () => string;
 
 const UNPARSED: Difference = () => NOT_PARSED;
 const UNDECODED: Difference = () => NOT_DECODED;
+const OPAQUE: Difference = () =>
+  'its body is in a format that the broker cannot decode. Match on `attributes`, or on `text` if the format keeps strings as they are';
+const UNPLACED: Difference = () =>
+  'the trace does not say which part of the channel it is in. Name the whole channel';
+/** The differences that leave open whether a message matches. */
+const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED];
 /** Only an exact reading can tell whether this is a difference. */
 const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
 
 /** The conditions of a query on body, text and attributes. */
 export class ContentConditions {
   readonly isEmpty: boolean;
+  /** A name in `attributes` for which a compared message has a property that the trace lacks. */
+  untracedProperty: string | undefined;
+  readonly #part: ChannelAddress['part'];
   readonly #query: MessageQuery;
   readonly #findText: TextFinder | undefined;
   readonly #decoders: () => readonly BodyDecoder[];
 
-  constructor(query: MessageQuery, decoders: () => readonly BodyDecoder[]) {
+  constructor(query: MessageQuery, decoders: () => readonly BodyDecoder[], part: ChannelAddress['part']) {
+    this.#part = part;
     this.#decoders = decoders;
     const { body, text, attributes = {} } = query;
-    this.isEmpty = body === undefined && text === undefined && Object.keys(attributes).length === 0;
+    this.isEmpty =
+      part === undefined && body === undefined && text === undefined && Object.keys(attributes).length === 0;
     this.#query = query;
     this.#findText = text === undefined ? undefined : textFinder(text);
   }
 
-  verdictOn(content: KeptContent | undefined): Verdict {
+  verdictOn(content: KeptContent | undefined, messageId: string): Verdict {
     if (this.isEmpty) return true;
     if (content === undefined) return { unknown: NOT_KEPT };
-    const firsts = this.#compare(content, 1).map(([first]) => first);
+    const firsts = this.#compare(content, messageId, 1).map(([first]) => first);
     if (firsts.includes(undefined)) return true;
-    if (firsts.includes(UNDECODED)) return { unknown: NOT_DECODED };
-    return firsts.includes(UNPARSED) && { unknown: NOT_PARSED };
+    const doubt = DOUBTS.find((one) => firsts.includes(one));
+    return doubt !== undefined && { unknown: doubt() };
   }
 
   /** Where a message differs, in words. Empty when it matches. */
-  differencesOf(content: KeptContent | undefined): readonly string[] {
+  differencesOf(content: KeptContent | undefined, messageId: string): readonly string[] {
     if (this.isEmpty) return [];
     if (content === undefined) return [NOT_KEPT];
-    const all = this.#compare(content, DIFFERENCES_MAX);
+    const all = this.#compare(content, messageId, DIFFERENCES_MAX);
     return all.some((differences) => differences.length === 0)
       ? []
       : (all[0] ?? []).map((inWords) => inWords());
   }
 
   /** The first `max` differences of each reading, beginning with the one that people would read. */
-  #compare(content: KeptContent, max: number): readonly (readonly Difference[])[] {
-    const firstOf = (one: DecodedReading): Difference[] => {
+  #compare(content: KeptContent, messageId: string, max: number): readonly (readonly Difference[])[] {
+    const firstOf = (one: DecodedReading, opaque = { body: false, text: false }): Difference[] => {
       const differences: Difference[] = [];
-      for (const difference of this.#differences(one, content))
+      for (const difference of this.#differences(one, content, { messageId, opaque }))
         if (differences.push(difference) === max) break;
       return differences;
     };
     const compare = (parse?: typeof boundedJsonOf): readonly (readonly Difference[])[] => {
       const readings = readingsOf(content, parse);
-      const raw = readings.map((reading) => firstOf({ reading, searched: reading, isCut: false }));
-      if (raw.some((differences) => differences.length === 0)) return raw;
-      return [
-        ...decodedReadingsOf(decodeBody(content, this.#decoders()), readings[0], parse).map(firstOf),
-        ...raw,
-      ];
+      const stored = readings.map((reading) => ({ reading, searched: reading, isCut: false }));
+      if (stored.some((one) => firstOf(one).length === 0)) return [[]];
+      const decoded = decodeBody(content, this.#decoders());
+      const opaque = opaqueTo(this.#query.body, decoded, content);
+      return [...decodedReadingsOf(decoded, readings[0], parse), ...stored].map((one) =>
+        firstOf(one, opaque),
+      );
     };
     const rounded = compare();
     return rounded.flat().includes(ROUNDED) ? compare(boundedJsonOf) : rounded;
@@ -92,21 +109,60 @@ export class ContentConditions {
   /** The cheapest conditions come first, so that most bodies are never parsed. */
   *#differences(
     { reading, searched, isCut }: DecodedReading,
-    { properties }: KeptContent,
+    content: KeptContent,
+    { messageId, opaque }: { readonly messageId: string; readonly opaque: ReturnType<typeof opaqueTo> },
   ): Generator<Difference> {
-    const { body, text, attributes } = this.#query;
-    // A name that no attribute has stands for the property of that name.
-    if (attributes !== undefined)
-      yield* partialDifferences(attributes, { ...properties, ...reading.attributes }, 'attributes');
+    const { body, text } = this.#query;
+    const part = this.#part;
+    const place = part && content.properties[part.property];
+    if (place !== undefined && part?.matches(place) === false)
+      yield () => `its ${part.property} is ${shown(place)}`;
+    yield* this.#attributeDifferences(reading, content, messageId);
     if (this.#findText?.(searched.body) === -1)
-      yield isCut ? UNDECODED : () => `the body does not contain ${shown(text)}`;
+      yield isCut ? UNDECODED : opaque.text ? OPAQUE : () => `the body does not contain ${shown(text)}`;
     if (body !== undefined && isCut) yield UNDECODED;
-    if (body === undefined || body === reading.body || isCut) return;
-    const { json } = reading;
-    if (json !== undefined && json !== TOO_COMPLEX) yield* partialDifferences(body, json, 'body');
-    else if (typeof body === 'string') yield () => `the body is not ${shown(body)}`;
-    else yield json === undefined ? () => 'the body is not JSON' : UNPARSED;
+    else if (body !== undefined)
+      for (const difference of bodyDifferences(body, reading, content)) {
+        yield opaque.body ? OPAQUE : difference;
+        if (opaque.body) break;
+      }
+    if (part !== undefined && place === undefined) yield UNPLACED;
   }
+
+  *#attributeDifferences(
+    { attributes, envelope }: Reading,
+    content: KeptContent,
+    messageId: string,
+  ): Generator<Difference> {
+    if (this.#query.attributes === undefined) return;
+    const subject = envelope?.['Subject'];
+    const message = {
+      attributes: new Map(Object.entries(attributes)),
+      properties: typeof subject === 'string' ? { ...content.properties, subject } : content.properties,
+      details: content.details,
+    };
+    for (const [name, wanted] of Object.entries(this.#query.attributes)) {
+      const values = attributeValues(name, message, messageId);
+      if (values.includes(wanted)) continue;
+      if (values.length > 0) yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(wanted)}`;
+      else if (isUntracedProperty(name, content)) {
+        this.untracedProperty = name;
+        yield () => `attributes.${name} is missing, and the trace does not have the property of that name`;
+      } else yield () => `attributes.${name} is missing`;
+    }
+  }
+}
+
+function* bodyDifferences(wanted: unknown, reading: Reading, content: KeptContent): Generator<Difference> {
+  if (isTombstone(content)) {
+    if (wanted !== null) yield () => 'it is a tombstone, which `body: null` matches';
+    return;
+  }
+  if (wanted === reading.body) return;
+  const { json } = reading;
+  if (json !== undefined && json !== TOO_COMPLEX) yield* partialDifferences(wanted, json, 'body');
+  else if (typeof wanted === 'string') yield () => `the body is not ${shown(wanted)}`;
+  else yield json === undefined ? () => 'the body is not JSON' : UNPARSED;
 }
 
 /** An object may have more fields than the wanted one. A list must have the same length. */

@@ -41,11 +41,9 @@ export function doubtsAbout(
     doubts.push(
       `${stored} had messages before the broker started, and those are not traced. Reset the broker first`,
     );
-  const canPassSilently = (isArrival || event === 'dropped') && !pattern.text.includes('*');
-  const feeders = canPassSilently ? channels.silentFeedersOf(pattern.matches) : new Set();
-  if (feeders.size > 0 && hasPassedOn(tracer, (name) => feeders.has(name)))
+  if ((isArrival || event === 'dropped') && hasPassedSilently(pattern, channels, tracer))
     doubts.push(
-      'messages that reach an exchange from another exchange or as dead letters are not traced there. Name a queue that is bound to it',
+      'messages that reach an exchange from another exchange, from MQTT or as dead letters are not traced there. Name a queue that is bound to it',
     );
   return doubts;
 }
@@ -66,10 +64,11 @@ export function requireOwnSpelling(
 
 /** Why no message can match the channel and the event of a search, and where to look instead. Undefined if one can. */
 export function whyImpossible(
-  { pattern: { text, matches }, query: { event } }: MessageSearch,
+  { pattern, query: { event } }: MessageSearch,
   channels: ChannelMap,
 ): string | undefined {
-  const possible = text === '*' ? undefined : channels.possibleEvents(text, matches);
+  const { text, matches } = pattern;
+  const possible = text === '*' ? undefined : channels.possibleEvents(pattern);
   if (possible?.size === 0)
     return `${text} holds a connector's own state and has no events. Name its topic or stream.`;
   if (possible === undefined || event === undefined || possible.has(event)) return undefined;
@@ -80,6 +79,26 @@ export function whyImpossible(
   const listed = MESSAGE_EVENT_KINDS.filter((kind) => possible.has(kind)).join(', ');
   const where = others.length === 0 ? '' : ` ${advice}: ${others.slice(0, LISTED_MAX).join(', ')}.`;
   return `${text} never has the event ${event}. Its events are: ${listed}.${where}`;
+}
+
+function hasPassedSilently(
+  { address, matches }: ChannelPattern,
+  channels: ChannelMap,
+  tracer: Tracer,
+): boolean {
+  if (address.channel === '*') return false;
+  // A pattern that also matches where a message began has seen it there.
+  const isSeen = (name: string): boolean => address.channel.includes('*') && matches(name);
+  const feeders = channels.silentFeedersOf(matches);
+  if (feeders.size > 0 && hasPassedOn(tracer, (name) => feeders.has(name) && !isSeen(name))) return true;
+  const routed = channels.routedBy(matches);
+  const isBridged = ({ event, resource, source }: TracedEvent): boolean =>
+    event === 'enqueued' &&
+    source !== undefined &&
+    routed.has(resource) &&
+    !isSeen(resource) &&
+    channels.isImplicitTopic(source);
+  return routed.size > 0 && tracer.store.select(isBridged, 1).length > 0;
 }
 
 function hasPassedOn({ store }: Tracer, isFeeder: (name: string) => boolean): boolean {

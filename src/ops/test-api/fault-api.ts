@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { oneOf, structure, whole } from '../../input/schemas/shapes.js';
-import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Faults } from '../../core/faults/faults.js';
 import {
@@ -11,6 +10,7 @@ import {
   type FaultInput,
 } from '../../core/ports/faults.js';
 import { readRequest } from './requests.js';
+import type { Waits } from './waits.js';
 
 /** The longest delay that a fault can add: 14 days, which is as long as SQS can keep a message. */
 const FAULT_DELAY_MS_MAX = 14 * 24 * 60 * 60 * 1000;
@@ -31,22 +31,27 @@ export const faultInput = structure({
 /** The faults of the test API, for input that has not been checked. Methods throw BrokerError. */
 export class FaultApi {
   readonly #faults: Faults;
-  readonly #requireChannel: (channel: string) => Promise<void>;
+  readonly #waits: Waits;
 
-  constructor(faults: Faults, requireChannel: (channel: string) => Promise<void>) {
+  constructor(faults: Faults, waits: Waits) {
     this.#faults = faults;
-    this.#requireChannel = requireChannel;
+    this.#waits = waits;
   }
 
   add(given: unknown): Fault {
     return this.#faults.add(readFault(given));
   }
 
-  /** Like `add`, and also refuses another spelling of a channel that exists. */
-  async addChecked(given: unknown): Promise<Fault> {
+  /** Like `add`, and also resolves and checks the channel. */
+  async addChecked(given: unknown): Promise<Fault & { readonly warnings?: readonly string[] }> {
     const input = readFault(given);
-    await this.#requireChannel(input.channel);
-    return this.#faults.announce(this.#faults.add(input));
+    const pattern = await this.#waits.resolve(input.channel);
+    const { address, matches } = pattern;
+    const resolved = address.part === undefined ? { channel: address.channel, matches } : undefined;
+    this.#faults.requirePossible(input, resolved);
+    const warnings = await this.#waits.checkFault(input, pattern);
+    const fault = await this.#faults.announce(this.#faults.add(input, resolved));
+    return warnings.length === 0 ? fault : { ...fault, warnings };
   }
 
   list(): Fault[] {
@@ -70,10 +75,7 @@ function readFault(given: unknown): FaultInput {
 }
 
 /** What is wrong with the combination of fields, if anything. */
-function problemOf({ channel, kind, probability, seed, operation, delayMs }: FaultInput): string | undefined {
-  const nameProblem = channelNameProblem(channel.replaceAll('*', 'x'));
-  if (nameProblem !== undefined)
-    return `channel: must be a channel name, in which * stands for any text, but ${nameProblem}`;
+function problemOf({ kind, probability, seed, operation, delayMs }: FaultInput): string | undefined {
   if (seed !== undefined && probability === undefined) return 'seed: applies only with a probability';
   if (operation !== undefined && !CALL_FAULT_KINDS.some((one) => one === kind))
     return `operation: applies only to the kinds ${CALL_FAULT_KINDS.join(', ')}`;

@@ -1,14 +1,13 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import type { MessageEventKind } from '../../core/ports/observer.js';
 import { eventOf, NO_EVENT } from '../trace/slot.js';
 import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelPattern } from './channel-pattern.js';
 import { ContentConditions, type Verdict } from './differences.js';
 import { viewOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
+import { ARRIVAL_EVENTS, Arrivals, type Arrival } from '../trace/arrivals.js';
+import { isTapName } from '../../core/channel-name.js';
 
-/** The events that a query without an event needs. */
-export const ARRIVALS: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered'];
 /** Events that are read in one step, unless one of them needs its content compared. */
 const EVENTS_PER_STEP = 500;
 
@@ -37,8 +36,9 @@ export class MessageSearch {
   readonly #store: TraceStore;
   /** The wanted id and the ids of its copies. */
   readonly #ids: Set<string> | undefined;
-  /** The publishes that have been counted, by sequence, and the messages, by channel and id. */
+  /** The arrivals that have been counted, by their key and by channel and id. */
   readonly #counted = new Set<number | string>();
+  readonly #arrivals: Arrivals;
   #next: number;
   #hasMissedEvents = false;
   /** Events that may match. One without an id stands for any number. */
@@ -48,7 +48,8 @@ export class MessageSearch {
 
   constructor(query: MessageQuery, pattern: ChannelPattern, store: TraceStore) {
     this.query = query;
-    this.conditions = new ContentConditions(query, () => this.decoders);
+    this.conditions = new ContentConditions(query, () => this.decoders, pattern.address.part);
+    this.#arrivals = new Arrivals(store, pattern);
     this.pattern = pattern;
     this.isChannel = pattern.matches;
     this.#store = store;
@@ -60,7 +61,12 @@ export class MessageSearch {
   /** Why messages may have matched that were not counted. Empty when the count is certain. */
   get doubts(): readonly string[] {
     const isOpen = this.matches + this.#undecided >= this.query.count;
-    return [...(this.#hasMissedEvents ? [FORGOTTEN] : []), ...(isOpen ? [this.#whyUndecided ?? ''] : [])];
+    const changed = [...this.#arrivals.forwardingQueues].find((queue) => !this.pattern.isInTransit(queue));
+    return [
+      ...(this.#hasMissedEvents || this.#arrivals.hasLostTrack ? [FORGOTTEN] : []),
+      ...(changed === undefined ? [] : [`${changed} stopped forwarding while it held messages`]),
+      ...(isOpen ? [this.#whyUndecided ?? ''] : []),
+    ];
   }
 
   /** Reads a few of the events before the sequence `end`. Returns whether it has to read more. */
@@ -76,14 +82,22 @@ export class MessageSearch {
     return this.#next < end && this.found === undefined;
   }
 
+  hasCounted(message: Pick<TraceEntry, 'resource' | 'messageId'>): boolean {
+    return this.#counted.has(keyOf(message));
+  }
+
   hasId(messageId: string): boolean {
     return this.#ids?.has(messageId) ?? true;
   }
 
   /** An event with a target, such as a move or an SNS subscription's filter, is at both ends of its way. So is any other filter. */
-  isAt({ event, resource, source, target }: TracedEvent): boolean {
+  isAt({ event, resource, source, target, sequence }: TracedEvent): boolean {
     const otherEnd = target ?? (event === 'filtered' ? source : undefined);
-    return this.isChannel(resource) || (otherEnd !== undefined && this.isChannel(otherEnd));
+    const place =
+      isTapName(resource) && resource !== this.pattern.text ? this.#tappedTopicAt(sequence) : resource;
+    return (
+      (place !== undefined && this.isChannel(place)) || (otherEnd !== undefined && this.isChannel(otherEnd))
+    );
   }
 
   /** The message of an event, as each of the matching names of its channel shows it. The channel's own view replaces a missing one. */
@@ -92,11 +106,18 @@ export class MessageSearch {
     return this.pattern.viewsAt(entry.resource).map((view) => (view && own?.aliased?.get(view)) ?? own);
   }
 
+  /** What a route does with its copy of a message is an event of the topic that it reads. The copy itself is none. */
+  #tappedTopicAt(sequence: number): string | undefined {
+    const entry = this.#store.at(sequence);
+    const first = entry?.event === 'enqueued' ? undefined : this.#store.at(entry?.contentAt ?? NO_EVENT);
+    return first?.event === 'published' ? first.resource : first?.source;
+  }
+
   #noteForgotten(): void {
     const { event } = this.query;
     const index = this.#store.forgottenIndex;
     this.#hasMissedEvents ||=
-      index.includes(this.isChannel, event === undefined ? ARRIVALS : [event]) ||
+      index.includes(this.isChannel, event === undefined ? ARRIVAL_EVENTS : [event]) ||
       (this.#ids !== undefined && index.hasIdChanges);
   }
 
@@ -105,36 +126,21 @@ export class MessageSearch {
       this.#ids.add(entry.messageId);
     if (this.query.event !== undefined) {
       if (entry.event === this.query.event && this.isAt(entry)) this.#offer(entry);
-    } else if (
-      (entry.event === 'enqueued' || entry.event === 'delivered') &&
-      !this.pattern.isBeforeRouting(entry.resource)
-    )
-      this.#readArrival(entry);
+    } else for (const arrival of this.#arrivals.read(entry)) this.#count(arrival);
   }
 
-  /** A publish counts only when an event shows that its message has arrived somewhere, and then once for all its copies. */
-  #readArrival(entry: TraceEntry): void {
-    const published = this.#store.at(entry.publishedAt);
-    if (
-      published !== undefined &&
-      this.isChannel(published.resource) &&
-      !this.#counted.has(published.sequence)
-    )
-      if (this.#offer(published)) this.#counted.add(published.sequence).add(keyOf(published));
-    if (this.found !== undefined || !this.isChannel(entry.resource)) return;
-    const isCountedAsPublish =
-      published !== undefined &&
-      this.pattern.isSameChannel(published.resource, entry.resource) &&
-      this.#counted.has(published.sequence);
-    // The deliveries of an SNS topic wait in queues that are reported as the topic.
-    const isNew = entry.event === 'enqueued' && entry.source !== entry.resource;
-    if (isCountedAsPublish || (!isNew && this.#counted.has(keyOf(entry)))) return;
-    if (this.#offer(entry)) this.#counted.add(keyOf(entry));
+  #count({ entry, key = keyOf(entry), isCertain }: Arrival): void {
+    if (this.found !== undefined || this.#counted.has(key)) return;
+    if (this.#offer(entry, isCertain)) this.#counted.add(key).add(keyOf(entry));
   }
 
   /** Counts the event if its message meets the conditions. */
-  #offer(entry: TraceEntry): boolean {
-    const verdict = this.#verdictOn(entry);
+  #offer(entry: TraceEntry, isCertain = true): boolean {
+    const compared = this.#verdictOn(entry);
+    const verdict =
+      compared === true && !isCertain
+        ? { unknown: 'its endpoint did not answer, and may or may not have got it' }
+        : compared;
     if (typeof verdict === 'object') {
       this.#undecided += entry.messageId === '' ? Infinity : 1;
       this.#whyUndecided ??= `the message ${entry.messageId || 'without a known id'} was ${entry.event} at ${entry.resource}, but ${verdict.unknown}`;
@@ -147,7 +153,9 @@ export class MessageSearch {
     if (++this.matches < this.query.count) return true;
     const contents = this.contentsOf(entry);
     const content =
-      contents.length === 1 ? contents[0] : contents.find((one) => this.conditions.verdictOn(one) === true);
+      contents.length === 1
+        ? contents[0]
+        : contents.find((one) => this.conditions.verdictOn(one, entry.messageId) === true);
     this.found = {
       channel: entry.resource,
       ...reported(entry),
@@ -175,11 +183,11 @@ export class MessageSearch {
     const own = this.#store.contentOf(entry);
     const needsAttributes = Object.keys(this.query.attributes ?? {}).length > 0;
     const verdicts = this.pattern.viewsAt(entry.resource).map((view): Verdict => {
-      if (view === undefined || own === undefined) return this.conditions.verdictOn(own);
+      if (view === undefined || own === undefined) return this.conditions.verdictOn(own, entry.messageId);
       const shown = own.aliased?.get(view);
       return shown === undefined && needsAttributes
         ? { unknown: NO_ALIAS_VIEW }
-        : this.conditions.verdictOn(shown ?? own);
+        : this.conditions.verdictOn(shown ?? own, entry.messageId);
     });
     const refused = entry.event === 'refused' ? this.#store.ownContentAt(entry.sequence) : undefined;
     if (refused !== undefined && refused.body.length < refused.bodyBytes)
@@ -188,7 +196,7 @@ export class MessageSearch {
   }
 }
 
-function keyOf({ resource, messageId }: TraceEntry): string {
+function keyOf({ resource, messageId }: Pick<TraceEntry, 'resource' | 'messageId'>): string {
   return `${resource} ${messageId}`;
 }
 

@@ -14,6 +14,8 @@ export interface MessageView {
   readonly body: string;
   /** Only for a body that is not valid UTF-8. */
   readonly bodyBase64?: string | undefined;
+  /** Present for a record without a value. Its `body` is empty. */
+  readonly tombstone?: true;
   /** Undefined when the body is not JSON. */
   readonly json: unknown;
   readonly attributes: Readonly<Record<string, string>>;
@@ -124,11 +126,16 @@ export function viewOf(content: KeptContent, decoders: readonly BodyDecoder[]): 
   const encodings = decoded.layers.map(({ encoding }) => encoding);
   return {
     ...textsOf(outer),
+    ...(isTombstone(content) && { tombstone: true }),
     bodyBase64: envelope !== undefined || isUtf8(content.body) ? undefined : content.body.toString('base64'),
     attributes,
     envelope,
     ...(inner && { decoded: { encodings, ...textsOf(inner.reading), notes: decoded.notes } }),
   };
+}
+
+export function isTombstone({ properties }: KeptContent): boolean {
+  return properties['tombstone'] === 'true';
 }
 
 function textsOf({ body, json }: Reading): Pick<MessageView, 'body' | 'json'> {
@@ -156,7 +163,8 @@ function parsed(text: string, parse: (text: string) => unknown, isTooComplex: ()
   // An exception costs more than parsing a small body.
   if (!/[[{"\dtfn-]/.test(first)) return undefined;
   try {
-    return '[{'.includes(first) && isTooComplex() ? TOO_COMPLEX : parse(text);
+    // Trimming also removes the byte order mark that .NET's writers add.
+    return '[{'.includes(first) && isTooComplex() ? TOO_COMPLEX : parse(text.trimStart());
   } catch (error) {
     return error instanceof SyntaxError ? undefined : TOO_COMPLEX;
   }

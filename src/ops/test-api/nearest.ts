@@ -44,9 +44,10 @@ export function* nearestTo(search: MessageSearch, store: TraceStore): Generator<
     const body = beginningOf(store.contentOf(entry), search.decoders);
     const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed, search.isChannel);
     const wanted = search.query.event;
-    const hasIt = events.some(
-      (one) => one.event === (wanted ?? 'enqueued') && search.isAt({ ...one, sequence }),
-    );
+    const hasIt =
+      wanted === undefined
+        ? search.hasCounted({ resource: channel, messageId })
+        : events.some((one) => one.event === wanted && search.isAt({ ...one, sequence }));
     const absence = entry.event === 'refused' ? REFUSED : 'it has not arrived';
     const lacking = wanted === undefined ? absence : `it has not been ${wanted} here`;
     const all = differences.length > 0 || hasIt ? differences : [lacking];
@@ -133,7 +134,7 @@ function* rank(
     const differences = [
       ...(isHere ? [] : [ELSEWHERE]),
       ...(search.hasId(entry.messageId) ? [] : ['it has another id']),
-      ...(isCompared ? conditions.differencesOf(content) : [NOT_COMPARED]),
+      ...(isCompared ? conditions.differencesOf(content, entry.messageId) : [NOT_COMPARED]),
     ];
     candidates.push({ sequence, differences, distance: differences.length });
   }

@@ -10,7 +10,7 @@ const QUEUE_EVENTS: Events = MESSAGE_EVENT_KINDS.filter(
   (event) => event !== 'published' && event !== 'filtered',
 );
 const ROUTE_EVENTS: Events = ['published', 'dropped', 'fault', 'refused'];
-const TOPIC_EVENTS: Events = [...ROUTE_EVENTS, 'filtered', 'moved'];
+export const TOPIC_EVENTS: Events = [...ROUTE_EVENTS, 'filtered', 'moved'];
 /** A log does not track what its readers do with a message, and does not report what its retention removes. */
 export const LOG_EVENTS: Events = ['published', 'enqueued', 'delivered', 'moved', 'fault', 'refused'];
 const REQUEST_EVENTS: Events = ['published', 'dropped', 'delivered', 'acked', 'nacked', 'expired', 'refused'];

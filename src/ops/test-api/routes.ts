@@ -50,7 +50,7 @@ function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
 
 /** The handler of a wait, which ends when its client goes away. */
 function waiting(
-  wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'>> | Promise<void>,
+  wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'> | Json<'Done'> | undefined>,
 ) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
     // Conditions in the address would be ignored, and a wait without conditions matches every message.

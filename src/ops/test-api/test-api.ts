@@ -26,6 +26,13 @@ import type { StrictMode } from '../../core/strict/strict-mode.js';
 /** A reset empties the broker again while messages that were on their way between queues arrive, but at most this often. */
 const EMPTYINGS_MAX = 5;
 
+/** The result of a check that has passed. */
+type Passed = { readonly warnings: readonly string[] } | undefined;
+
+function passed(warnings: readonly string[]): Passed {
+  return warnings.length === 0 ? undefined : { warnings };
+}
+
 export interface TestApiParts {
   readonly broker: OpenBroker;
   readonly faults: Faults;
@@ -57,10 +64,10 @@ export class TestApi {
 
   constructor(parts: TestApiParts) {
     this.#parts = parts;
-    this.faults = new FaultApi(parts.faults, (channel) => this.#waits.requireFaultChannel(channel));
+    this.#waits = new Waits(parts);
+    this.faults = new FaultApi(parts.faults, this.#waits);
     this.onReset(() => this.faults.clear());
     this.#hasLeftovers = parts.hasStoredData;
-    this.#waits = new Waits(parts);
   }
 
   /** Call it when the connectors have created the declared resources. */
@@ -135,12 +142,17 @@ export class TestApi {
     return this.#waits.forMessage(readQuery(waitRequest, input), signal);
   }
 
-  async expectNoMessage(input: unknown, signal?: AbortSignal): Promise<void> {
-    await this.#waits.forNoMessage(readQuery(noMessageRequest, input), signal);
+  async expectNoMessage(input: unknown, signal?: AbortSignal): Promise<Passed> {
+    return passed(await this.#waits.forNoMessage(readQuery(noMessageRequest, input), signal));
   }
 
-  async waitUntilIdle(input: unknown, signal?: AbortSignal): Promise<void> {
-    await this.#waits.untilIdle(readRequest(idleRequest, input), signal);
+  async waitUntilIdle(input: unknown, signal?: AbortSignal): Promise<Passed> {
+    return passed(await this.#waits.untilIdle(readRequest(idleRequest, input), signal));
+  }
+
+  /** For the channel of a search of the trace that has found nothing. Resolves with the warnings. */
+  checkTraced(channel: string): Promise<readonly string[]> {
+    return this.#waits.checkTraced(channel);
   }
 
   /** Ends the running waits. */

@@ -18,6 +18,10 @@ import { nearestTo, nearLines, refusalLines } from './nearest.js';
 import { TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
 import type { RouteHost } from '../routes/host.js';
 import { withRoutes } from './busy-routes.js';
+import { checkApplicable, checkKnown, type NameParts } from './name-checks.js';
+import { resolveAddress } from '../resources/resolve-address.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
+import type { FaultInput } from '../../core/ports/faults.js';
 
 /** How long the broker must stay idle. Clients may have messages on the way that it cannot see yet. */
 const QUIET_MS = 50;
@@ -28,6 +32,7 @@ const BUSY_LISTED_MAX = 10;
 interface WaitsParts {
   readonly broker: Broker;
   readonly tracer: Tracer;
+  readonly strict: StrictMode;
   readonly clock: MovableClock;
   readonly openResources: () => Promise<ResourceManager>;
   readonly routes: Pick<RouteHost, 'running'>;
@@ -64,7 +69,7 @@ export class Waits {
     if (search.found !== undefined) return search.found;
     const nearest = await runInSlices(nearestTo(search, store));
     const channels = await this.#channels();
-    const meant = channels.suggestionFor(search.pattern.text, search.isChannel);
+    const meant = channels.suggestionFor(search.pattern.address.channel, search.isChannel);
     const impossible = whyImpossible(search, channels);
     const what = search.matches === 0 ? 'No message' : `Only ${search.matches} of ${query.count} events`;
     const lines = [
@@ -81,7 +86,8 @@ export class Waits {
     throw new ExpectationFailed('timeout', lines.join('\n'), { nearest });
   }
 
-  async forNoMessage(query: MessageQuery, signal?: AbortSignal): Promise<void> {
+  /** Resolves with its warnings, as the other checks do. */
+  async forNoMessage(query: MessageQuery, signal?: AbortSignal): Promise<readonly string[]> {
     const search = await this.#search(query, signal);
     const { found } = search;
     if (found !== undefined) {
@@ -101,15 +107,26 @@ export class Waits {
         'precondition',
         `Cannot know whether a message matched ${describe(query)}: ${doubts.join('; ')}.`,
       );
+    const {
+      pattern,
+      conditions: { untracedProperty },
+    } = search;
+    if (untracedProperty !== undefined) {
+      const problem = `Cannot know whether a message matched ${describe(query)}: the trace does not have the property ${untracedProperty}.`;
+      return [this.#parts.strict.hit('untraced-property', pattern.text, problem)];
+    }
+    // A send can be refused at a name that does not exist.
+    return query.event === 'refused'
+      ? []
+      : checkKnown(pattern, this.#nameParts(channels), query.event === undefined);
   }
 
   /** Resolves when no message is in flight or ready, no running reader of a log lags, and no event has happened for a moment. Delayed messages and dead letters do not count. */
-  async untilIdle(query: IdleQuery, signal?: AbortSignal): Promise<void> {
-    const pattern = this.#patternOf(query);
-    const { isIdle, busy } = await this.#whileRunning(signal, (ended) =>
-      this.#pollUntilIdle(query, pattern, ended),
+  async untilIdle(query: IdleQuery, signal?: AbortSignal): Promise<readonly string[]> {
+    const { isIdle, busy, warnings } = await this.#whileRunning(signal, async (ended) =>
+      this.#pollUntilIdle(query, await this.#patternOf(query), ended),
     );
-    if (isIdle) return;
+    if (isIdle) return warnings;
     const lines = [
       `The broker did not become idle within ${query.timeoutMs} ms.`,
       ...busy
@@ -125,10 +142,24 @@ export class Waits {
     throw new ExpectationFailed('timeout', lines.join('\n'), { busy });
   }
 
-  /** Rejects if a fault's channel is another spelling of one that exists. Faults go by channel names and aliases, and decode nothing. */
-  async requireFaultChannel(text: string): Promise<void> {
-    const pattern = { text, matches: globMatcher(text) };
-    requireOwnSpelling(pattern, await this.#channels(), 'this fault would never apply');
+  /** Rejects if a fault's channel is a message group, or another spelling of a channel that exists. */
+  async checkFault(fault: FaultInput, pattern: ChannelPattern): Promise<readonly string[]> {
+    const { text, isGroup } = pattern;
+    const channels = await this.#channels();
+    requireOwnSpelling(
+      isGroup ? { text, matches: globMatcher(text) } : pattern,
+      channels,
+      'this fault would never apply',
+    );
+    return checkApplicable(fault, pattern, this.#nameParts(channels));
+  }
+
+  async checkTraced(channel: string): Promise<readonly string[]> {
+    const address = resolveAddress(channel, this.#parts.broker, await this.#manager());
+    return checkKnown(
+      new ChannelPattern(channel, this.#naming, address),
+      this.#nameParts(await this.#channels()),
+    );
   }
 
   /** Forgets what has happened. Call it when the broker has been emptied. */
@@ -146,11 +177,12 @@ export class Waits {
   /** Resolves when the search has found its message, or has read every event up to the timeout. */
   #search(query: MessageQuery, signal: AbortSignal | undefined): Promise<MessageSearch> {
     const { store } = this.#parts.tracer;
-    const search = new MessageSearch(query, this.#patternOf(query), store);
-    return this.#whileRunning(signal, (ended) => {
-      return new Promise((resolve, reject) => {
+    return this.#whileRunning(signal, async (ended) => {
+      const search = new MessageSearch(query, await this.#patternOf(query), store);
+      search.decoders = (await this.#manager()).decoders;
+      ended.throwIfAborted();
+      return new Promise<MessageSearch>((resolve, reject) => {
         let end = Infinity;
-        let hasDecoders = false;
         let isSearching = false;
         function* steps(): Steps {
           while (!ended.aborted && search.step(Math.min(end, store.next))) yield;
@@ -158,7 +190,7 @@ export class Waits {
           if (!ended.aborted && (search.found !== undefined || end < Infinity)) resolve(search);
         }
         const wake = (): void => {
-          if (isSearching || !hasDecoders) return;
+          if (isSearching) return;
           isSearching = true;
           runInSlices(steps()).catch((error: unknown) => reject(BrokerError.from(error)));
         };
@@ -171,11 +203,7 @@ export class Waits {
           unfollow();
           timer.cancel();
         });
-        this.#manager().then(({ decoders }) => {
-          search.decoders = decoders;
-          hasDecoders = true;
-          wake();
-        }, reject);
+        wake();
       });
     });
   }
@@ -184,7 +212,7 @@ export class Waits {
     query: IdleQuery,
     pattern: ChannelPattern,
     ended: AbortSignal,
-  ): Promise<{ isIdle: boolean; busy: readonly BusyQueue[] }> {
+  ): Promise<{ isIdle: boolean; busy: readonly BusyQueue[]; warnings: readonly string[] }> {
     const { matches } = pattern;
     const giveUpAt = this.#clock.now() + query.timeoutMs + QUIET_MS;
     let channels = query.channel === undefined ? undefined : await this.#channels();
@@ -213,8 +241,11 @@ export class Waits {
       quietPolls = busy.length > 0 || isPushing ? 0 : quietPolls + 1;
       // A slow machine may reach the timeout before it has polled often enough.
       const isIdle = quietPolls * IDLE_POLL_MS >= QUIET_MS || (isLate && quietPolls > 0);
-      if (isIdle && channels !== undefined) requireOwnSpelling(pattern, channels);
-      if (isIdle || isLate) return { isIdle, busy };
+      if (isIdle && channels !== undefined) {
+        requireOwnSpelling(pattern, channels);
+        return { isIdle, busy, warnings: checkKnown(pattern, this.#nameParts(channels)) };
+      }
+      if (isIdle || isLate) return { isIdle, busy, warnings: [] };
     }
   }
 
@@ -244,19 +275,29 @@ export class Waits {
     }
   }
 
-  #patternOf({ channel = '*' }: IdleQuery): ChannelPattern {
+  #patternOf({ channel = '*' }: IdleQuery): Promise<ChannelPattern> {
     if (!this.#parts.tracer.rule.enable)
       throw new BrokerError(
         'precondition',
         'Cannot wait for messages, because tracing is off. Set TRACE_ENABLE=true.',
       );
-    const fault = channelNameProblem(channel.replaceAll('*', 'x'));
+    return this.resolve(channel);
+  }
+
+  /** Rejects with `invalid-argument` for a text that is neither a pattern nor an address. */
+  async resolve(channel: string): Promise<ChannelPattern> {
+    const address = resolveAddress(channel, this.#parts.broker, await this.#manager());
+    const fault = channelNameProblem(address.channel.replaceAll('*', 'x'));
     if (fault !== undefined)
       throw new BrokerError(
         'invalid-argument',
         `channel: must be a channel name, in which * stands for any text, but ${fault}`,
       );
-    return new ChannelPattern(channel, this.#naming);
+    return new ChannelPattern(channel, this.#naming, address);
+  }
+
+  #nameParts(channels: ChannelMap): NameParts {
+    return { channels, strict: this.#parts.strict, store: this.#parts.tracer.store };
   }
 
   #manager(): Promise<ResourceManager> {

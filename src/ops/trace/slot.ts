@@ -1,6 +1,12 @@
 import type { ChannelName } from '../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../core/message.js';
-import type { MessageContent, MessageEvent, PropertyTexts, ProtocolView } from '../../core/ports/observer.js';
+import type {
+  MessageContent,
+  MessageEvent,
+  PropertyTexts,
+  ProtocolView,
+  ContentDetails,
+} from '../../core/ports/observer.js';
 import type { Chunk } from './body-chunks.js';
 import type { ContentDecoder } from '../../core/ports/lazy-content.js';
 import { bufferOf } from '../../base/bytes.js';
@@ -8,7 +14,7 @@ import { bufferOf } from '../../base/bytes.js';
 /** An event as the store gives it out. */
 export type TracedEvent = Omit<
   MessageEvent,
-  'content' | 'missed' | 'routingKey' | 'publication' | 'queueSlot'
+  'content' | 'missed' | 'routingKey' | 'publication' | 'queueSlot' | 'transit' | 'isSideCopy'
 > & {
   /** Rises by one with each event of this store. */
   readonly sequence: number;
@@ -37,6 +43,7 @@ export interface KeptContent {
   readonly body: Buffer;
   readonly attributes: Tags;
   readonly properties: PropertyTexts;
+  readonly details?: ContentDetails | undefined;
   /** The message as the protocols of its channel's aliases show it. */
   readonly aliased?: ReadonlyMap<ProtocolView, KeptContent> | undefined;
 }
@@ -67,6 +74,7 @@ export type Slot = { -readonly [Field in keyof TraceEntry]-?: TraceEntry[Field] 
   bodyBytes: number;
   attributes: Tags;
   properties: PropertyTexts;
+  details: ContentDetails | undefined;
   aliased: KeptContent['aliased'];
   /** What the content counts as. It is 0 if the next slot shares the content, and so has to release it. */
   contentBytes: number;
@@ -98,6 +106,8 @@ export function newSlot(): Slot {
     traceContext: undefined,
     publication: undefined,
     queueSlot: undefined,
+    transit: undefined,
+    isSideCopy: undefined,
     missed: undefined,
     routingKey: undefined,
     sequence: 0,
@@ -110,6 +120,7 @@ export function newSlot(): Slot {
     bodyBytes: 0,
     attributes: NO_TAGS,
     properties: NO_PROPERTIES,
+    details: undefined,
     aliased: undefined,
     contentBytes: 0,
     bytes: 0,
@@ -138,6 +149,8 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.traceContext = shortened(event.traceContext);
   slot.publication = event.publication;
   slot.queueSlot = event.queueSlot;
+  slot.transit = event.transit;
+  slot.isSideCopy = event.isSideCopy;
   slot.missed = event.missed;
   slot.routingKey = event.routingKey;
   slot.sequence = sequence;
@@ -192,10 +205,10 @@ function lengthOf(text: string | undefined): number {
 
 /** What a slot has of its message. The body is not copied. */
 export function contentIn(slot: Slot): (KeptContent & { readonly bodyBytes: number }) | undefined {
-  const { chunk, decoder, bodyStart, bodyEnd, bodyBytes, attributes, properties, aliased } = slot;
+  const { chunk, decoder, bodyStart, bodyEnd, bodyBytes, attributes, properties, details, aliased } = slot;
   if (chunk === undefined) return undefined;
   const bytes = chunk.bytes.subarray(bodyStart, bodyEnd);
-  if (decoder === undefined) return { body: bytes, bodyBytes, attributes, properties, aliased };
+  if (decoder === undefined) return { body: bytes, bodyBytes, attributes, properties, details, aliased };
   try {
     const content = decoder(bytes);
     const body = bufferOf(content.body);
@@ -204,6 +217,7 @@ export function contentIn(slot: Slot): (KeptContent & { readonly bodyBytes: numb
       bodyBytes: body.length,
       attributes: content.attributes,
       properties: propertiesOf(content),
+      details: content.details,
     };
   } catch {
     // One malformed message must not fail every query. Its content is unknown.
@@ -217,9 +231,11 @@ export function propertiesOf({ readProperties }: MessageContent): PropertyTexts 
   return present.length === 0 ? NO_PROPERTIES : Object.fromEntries(present);
 }
 
-export function bytesOf({ body, attributes }: MessageContent, properties: PropertyTexts): number {
+export function bytesOf({ body, attributes, details }: MessageContent, properties: PropertyTexts): number {
   let bytes = EVENT_BYTES + body.length;
   for (const value of Object.values(properties)) bytes += PROPERTY_BYTES + lengthOf(value);
+  if (details?.otherValues !== undefined)
+    for (const [name, value] of details.otherValues) bytes += ATTRIBUTE_BYTES + name.length + value.length;
   if (attributes.size === 0) return bytes;
   for (const [name, value] of attributes) bytes += ATTRIBUTE_BYTES + name.length + value.length;
   return bytes;

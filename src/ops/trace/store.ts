@@ -202,7 +202,7 @@ export class TraceStore {
     slot.missed = slot.routingKey = undefined;
     slot.attributes = NO_TAGS;
     slot.properties = NO_PROPERTIES;
-    slot.aliased = undefined;
+    slot.aliased = slot.details = undefined;
     slot.contentBytes = 0;
   }
 
@@ -221,6 +221,7 @@ export class TraceStore {
       slot.bodyBytes = previous.bodyBytes;
       slot.attributes = previous.attributes;
       slot.properties = previous.properties;
+      slot.details = previous.details;
       slot.aliased = previous.aliased;
       slot.contentBytes = previous.contentBytes;
       slot.contentAt = previous.contentAt;
@@ -242,6 +243,7 @@ export class TraceStore {
       slot.bodyBytes = content.bodyBytes ?? content.body.length;
       if (kept.attributes.size > 0) slot.attributes = new Map(kept.attributes);
       slot.properties = propertiesOf(kept);
+      slot.details = kept.details;
       slot.contentBytes = bytesOf(kept, slot.properties);
       if (views.length > 0) keepAliased(slot, kept, views);
     }
@@ -257,8 +259,16 @@ export class TraceStore {
   }
 }
 
-function cut({ body, attributes, readProperties }: MessageContent, bytesMax: number): MessageContent {
-  return { body: body.subarray(0, Math.min(CUT_BODY_BYTES_MAX, bytesMax)), attributes, readProperties };
+function cut(
+  { body, attributes, readProperties, details }: MessageContent,
+  bytesMax: number,
+): MessageContent {
+  return {
+    body: body.subarray(0, Math.min(CUT_BODY_BYTES_MAX, bytesMax)),
+    attributes,
+    readProperties,
+    details,
+  };
 }
 
 function keepAliased(slot: Slot, { stored }: MessageContent, views: readonly ProtocolView[]): void {
@@ -267,7 +277,12 @@ function keepAliased(slot: Slot, { stored }: MessageContent, views: readonly Pro
   for (const view of views) {
     const shown = view.contentOf(stored);
     const properties = propertiesOf(shown);
-    aliased.set(view, { body: Buffer.from(shown.body), attributes: new Map(shown.attributes), properties });
+    aliased.set(view, {
+      body: Buffer.from(shown.body),
+      attributes: new Map(shown.attributes),
+      properties,
+      details: shown.details,
+    });
     slot.contentBytes += bytesOf(shown, properties);
   }
   slot.aliased = aliased;

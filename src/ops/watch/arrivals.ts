@@ -17,10 +17,10 @@ export interface Arrival {
 
 /** Of all the events that a message has at one resource, whether this is the one that a watch shows. */
 export function isArrival(
-  { event, resource, resourceKind, source }: MessageEvent,
+  { event, resource, resourceKind, source, transit }: MessageEvent,
   view: ProtocolView,
 ): boolean {
-  if (view.isBeforeRouting?.(resource) === true) return false;
+  if (transit === 'internal') return false;
   // A log's readers get a record only when its transaction has committed, and never get a duplicate.
   const isReadLog = resourceKind === 'log' && !view.hasTopics;
   if (event === 'published') return !isReadLog;

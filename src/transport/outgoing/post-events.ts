@@ -1,9 +1,19 @@
+import type { MessageEvent } from '../../core/ports/observer.js';
+
+/** The failures that happen before a request is sent. */
+const BEFORE_SENDING = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|CERT/;
+
+type Transit = Pick<MessageEvent, 'transit'>;
+
 /** The result of a POST, as message events show it. */
 export interface PostResult {
   /** Absent: the endpoint did not answer. */
   readonly status?: number | undefined;
   /** Why the endpoint did not answer. */
   readonly reason?: string | undefined;
+  /** False: the settings forbid the endpoint's address. */
+  readonly allowed?: boolean | undefined;
+  readonly unsent?: boolean;
   /** What the answer says about a failure. */
   readonly detail?: string | undefined;
 }
@@ -18,21 +28,32 @@ export function postDetails(
   result: PostResult,
   attempt: number,
   attemptsMax: number | undefined,
-): { readonly attempt: number; readonly status: number | undefined; readonly reason: string } {
+): Transit & { readonly attempt: number; readonly status: number | undefined; readonly reason: string } {
   // Attempts go on beyond the limit while the dead-letter target is missing.
   const limit = attemptsMax === undefined || attempt > attemptsMax ? '' : ` of ${attemptsMax}`;
-  return { attempt, status: result.status, reason: `${describe(result)}, attempt ${attempt}${limit}` };
+  return {
+    attempt,
+    status: result.status,
+    transit: transitOf(result),
+    reason: `${describe(result)}, attempt ${attempt}${limit}`,
+  };
 }
 
 /** The fields of the `delivered` event for a handler that is unavailable, which uses up no attempt. */
-export function waitDetails(result: PostResult): {
+export function waitDetails(result: PostResult): Transit & {
   readonly status: number | undefined;
   readonly reason: string;
 } {
   return {
     status: result.status,
+    transit: 'unreached',
     reason: `${describe(result)}; the message waits until the handler is available`,
   };
+}
+
+function transitOf({ status, reason = '', allowed, unsent }: PostResult): Transit['transit'] {
+  if (status !== undefined) return undefined;
+  return allowed === false || unsent === true || BEFORE_SENDING.test(reason) ? 'unreached' : 'unanswered';
 }
 
 function describe({ status, reason = '', detail = '' }: PostResult): string {

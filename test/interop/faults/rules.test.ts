@@ -24,7 +24,7 @@ describe('the fault routes', () => {
   it('add, list, remove and clear faults, and a reset removes them too', async () => {
     const line = await sqsLine(rig());
     const first = await rig().add({ channel: line.queue, kind: 'error', count: 1 });
-    const second = await rig().add({ channel: 'other', kind: 'error' });
+    const second = await rig().add({ channel: (await sqsLine(rig())).queue, kind: 'error' });
     await expect(line.send('a')).rejects.toThrow(`injected error (${first.id}): the send was refused`);
     expect(await listed()).toEqual({ faults: [{ ...first, applied: 1 }, second] });
     expect((await rig().http('api', 'DELETE', `${FAULTS}/${first.id}`)).status).toBe(204);

@@ -328,9 +328,7 @@ describe('a condition that could only pass is refused', () => {
     for (const [channel, meant] of [
       ['orders', 'sqs.orders'],
       ['ord*', 'sqs.orders'],
-      [mq.queue('orders').QueueUrl, 'sqs.orders'],
       ['news', 'sns.news'],
-      [topicArn('news'), 'sns.news'],
       ['amqp.jobs', 'amqp.default.jobs'],
       ['events', 'amqp.default.events'],
       ['gcp.billing', 'gcp.sub.billing'],

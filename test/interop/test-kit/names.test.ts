@@ -82,9 +82,8 @@ describe('another spelling of a channel', () => {
   it('is refused by a fault also where a wait would match it', async () => {
     const mq = await startKit({ connectors });
     const add = (channel: string) => mq.addFault({ channel, kind: 'error' });
-    await expect(add('amqp.default.a:b')).rejects.toThrow('Did you mean amqp.default.a%3Ab?');
     await expect(add('sqs.line.fifo.g.a')).rejects.toThrow('Did you mean sqs.line.fifo?');
-    for (const channel of ['amqp.default.a%3Ab', 'sqs.later', 'amqp.other.jobs'])
+    for (const channel of ['amqp.default.a:b', 'amqp.default.a%3Ab', 'sqs.later', 'amqp.other.jobs'])
       expect(await add(channel)).toMatchObject({ channel });
   });
 });

@@ -29,6 +29,7 @@ export async function startKit(config: object | string = {}) {
     ...methods,
     env,
     ports,
+    aws: options,
     sqs,
     sns,
     queue,
@@ -69,6 +70,7 @@ export async function startEndpoint(status: number) {
     url: '',
     status,
     confirmed: 0,
+    close: (): void => server.close().closeAllConnections(),
     posts: [] as { body: string; headers: IncomingHttpHeaders }[],
   };
   const server = createServer((request, response) => {
@@ -84,7 +86,7 @@ export async function startEndpoint(status: number) {
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => server.close().closeAllConnections());
+  onTestFinished(endpoint.close);
   endpoint.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
   return endpoint;
 }

@@ -1103,11 +1103,14 @@ export interface TestBrokerConfig {
               readonly transactionMaxTimeoutMs?: number | undefined;
               readonly transactionalIdExpirationMs?: number | undefined;
               readonly topics?:
-                | readonly {
-                    readonly name?: string | undefined;
-                    readonly partitions?: number | undefined;
-                    readonly configs?: Readonly<Record<string, unknown>> | undefined;
-                  }[]
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                        readonly partitions?: number | undefined;
+                        readonly configs?: Readonly<Record<string, unknown>> | undefined;
+                      }
+                  )[]
                 | undefined;
             }
           | undefined;
@@ -1127,43 +1130,51 @@ export interface TestBrokerConfig {
               readonly maxSubscriptions?: number | undefined;
               readonly maxMessageKilobytes?: number | undefined;
               readonly queues?:
-                | readonly {
-                    readonly name?: string | undefined;
-                    readonly status?: 'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
-                    readonly defaultMessageTimeToLive?: string | undefined;
-                    readonly autoDeleteOnIdle?: string | undefined;
-                    readonly enableBatchedOperations?: boolean | undefined;
-                    readonly userMetadata?: string | undefined;
-                    readonly requiresDuplicateDetection?: boolean | undefined;
-                    readonly duplicateDetectionHistoryTimeWindow?: string | undefined;
-                    readonly maxSizeInMegabytes?: number | undefined;
-                    readonly maxMessageSizeInKilobytes?: number | undefined;
-                    readonly enablePartitioning?: boolean | undefined;
-                    readonly enableExpress?: boolean | undefined;
-                    readonly lockDuration?: string | undefined;
-                    readonly maxDeliveryCount?: number | undefined;
-                    readonly requiresSession?: boolean | undefined;
-                    readonly deadLetteringOnMessageExpiration?: boolean | undefined;
-                    readonly forwardTo?: string | undefined;
-                    readonly forwardDeadLetteredMessagesTo?: string | undefined;
-                  }[]
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                        readonly status?:
+                          'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
+                        readonly defaultMessageTimeToLive?: string | undefined;
+                        readonly autoDeleteOnIdle?: string | undefined;
+                        readonly enableBatchedOperations?: boolean | undefined;
+                        readonly userMetadata?: string | undefined;
+                        readonly requiresDuplicateDetection?: boolean | undefined;
+                        readonly duplicateDetectionHistoryTimeWindow?: string | undefined;
+                        readonly maxSizeInMegabytes?: number | undefined;
+                        readonly maxMessageSizeInKilobytes?: number | undefined;
+                        readonly enablePartitioning?: boolean | undefined;
+                        readonly enableExpress?: boolean | undefined;
+                        readonly lockDuration?: string | undefined;
+                        readonly maxDeliveryCount?: number | undefined;
+                        readonly requiresSession?: boolean | undefined;
+                        readonly deadLetteringOnMessageExpiration?: boolean | undefined;
+                        readonly forwardTo?: string | undefined;
+                        readonly forwardDeadLetteredMessagesTo?: string | undefined;
+                      }
+                  )[]
                 | undefined;
               readonly topics?:
-                | readonly {
-                    readonly name?: string | undefined;
-                    readonly status?: 'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
-                    readonly defaultMessageTimeToLive?: string | undefined;
-                    readonly autoDeleteOnIdle?: string | undefined;
-                    readonly enableBatchedOperations?: boolean | undefined;
-                    readonly userMetadata?: string | undefined;
-                    readonly requiresDuplicateDetection?: boolean | undefined;
-                    readonly duplicateDetectionHistoryTimeWindow?: string | undefined;
-                    readonly maxSizeInMegabytes?: number | undefined;
-                    readonly maxMessageSizeInKilobytes?: number | undefined;
-                    readonly enablePartitioning?: boolean | undefined;
-                    readonly enableExpress?: boolean | undefined;
-                    readonly supportOrdering?: boolean | undefined;
-                  }[]
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                        readonly status?:
+                          'Active' | 'Disabled' | 'SendDisabled' | 'ReceiveDisabled' | undefined;
+                        readonly defaultMessageTimeToLive?: string | undefined;
+                        readonly autoDeleteOnIdle?: string | undefined;
+                        readonly enableBatchedOperations?: boolean | undefined;
+                        readonly userMetadata?: string | undefined;
+                        readonly requiresDuplicateDetection?: boolean | undefined;
+                        readonly duplicateDetectionHistoryTimeWindow?: string | undefined;
+                        readonly maxSizeInMegabytes?: number | undefined;
+                        readonly maxMessageSizeInKilobytes?: number | undefined;
+                        readonly enablePartitioning?: boolean | undefined;
+                        readonly enableExpress?: boolean | undefined;
+                        readonly supportOrdering?: boolean | undefined;
+                      }
+                  )[]
                 | undefined;
               readonly subscriptions?:
                 | readonly {
@@ -1246,17 +1257,20 @@ export interface TestBrokerConfig {
               readonly rpcTimeoutSeconds?: number | undefined;
               readonly rpcMaxPending?: number | undefined;
               readonly sessions?:
-                | readonly {
-                    readonly name?: string | undefined;
-                    readonly subscriptions?:
-                      | readonly {
-                          readonly filter?: string | undefined;
-                          readonly qos?: number | undefined;
-                        }[]
-                      | undefined;
-                    readonly expirySeconds?: number | undefined;
-                    readonly user?: string | undefined;
-                  }[]
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                        readonly subscriptions?:
+                          | readonly {
+                              readonly filter?: string | undefined;
+                              readonly qos?: number | undefined;
+                            }[]
+                          | undefined;
+                        readonly expirySeconds?: number | undefined;
+                        readonly user?: string | undefined;
+                      }
+                  )[]
                 | undefined;
               readonly sharedSubscriptions?:
                 | readonly {
@@ -1265,14 +1279,18 @@ export interface TestBrokerConfig {
                   }[]
                 | undefined;
               readonly retained?:
-                | readonly {
-                    readonly name?: string | undefined;
-                    readonly payload?: string | undefined;
-                    readonly payloadBase64?: string | undefined;
-                    readonly qos?: number | undefined;
-                    readonly contentType?: string | undefined;
-                    readonly userProperties?: Readonly<Record<string, string | number | boolean>> | undefined;
-                  }[]
+                | readonly (
+                    | string
+                    | {
+                        readonly name?: string | undefined;
+                        readonly payload?: string | undefined;
+                        readonly payloadBase64?: string | undefined;
+                        readonly qos?: number | undefined;
+                        readonly contentType?: string | undefined;
+                        readonly userProperties?:
+                          Readonly<Record<string, string | number | boolean>> | undefined;
+                      }
+                  )[]
                 | undefined;
             }
           | undefined;
@@ -1333,17 +1351,20 @@ export interface TestBrokerConfig {
         readonly rpcTimeoutSeconds?: number | undefined;
         readonly rpcMaxPending?: number | undefined;
         readonly sessions?:
-          | readonly {
-              readonly name?: string | undefined;
-              readonly subscriptions?:
-                | readonly {
-                    readonly filter?: string | undefined;
-                    readonly qos?: number | undefined;
-                  }[]
-                | undefined;
-              readonly expirySeconds?: number | undefined;
-              readonly user?: string | undefined;
-            }[]
+          | readonly (
+              | string
+              | {
+                  readonly name?: string | undefined;
+                  readonly subscriptions?:
+                    | readonly {
+                        readonly filter?: string | undefined;
+                        readonly qos?: number | undefined;
+                      }[]
+                    | undefined;
+                  readonly expirySeconds?: number | undefined;
+                  readonly user?: string | undefined;
+                }
+            )[]
           | undefined;
         readonly sharedSubscriptions?:
           | readonly {
@@ -1352,14 +1373,17 @@ export interface TestBrokerConfig {
             }[]
           | undefined;
         readonly retained?:
-          | readonly {
-              readonly name?: string | undefined;
-              readonly payload?: string | undefined;
-              readonly payloadBase64?: string | undefined;
-              readonly qos?: number | undefined;
-              readonly contentType?: string | undefined;
-              readonly userProperties?: Readonly<Record<string, string | number | boolean>> | undefined;
-            }[]
+          | readonly (
+              | string
+              | {
+                  readonly name?: string | undefined;
+                  readonly payload?: string | undefined;
+                  readonly payloadBase64?: string | undefined;
+                  readonly qos?: number | undefined;
+                  readonly contentType?: string | undefined;
+                  readonly userProperties?: Readonly<Record<string, string | number | boolean>> | undefined;
+                }
+            )[]
           | undefined;
       }
     | undefined;
@@ -1369,13 +1393,16 @@ export interface TestBrokerConfig {
       }
     | undefined;
   readonly functions?:
-    | readonly {
-        readonly name?: string | undefined;
-        readonly endpoint?: string | undefined;
-        readonly url?: string | undefined;
-        readonly timeout?: number | undefined;
-        readonly reservedConcurrentExecutions?: number | undefined;
-      }[]
+    | readonly (
+        | string
+        | {
+            readonly name?: string | undefined;
+            readonly endpoint?: string | undefined;
+            readonly url?: string | undefined;
+            readonly timeout?: number | undefined;
+            readonly reservedConcurrentExecutions?: number | undefined;
+          }
+      )[]
     | undefined;
   readonly triggers?:
     | readonly {

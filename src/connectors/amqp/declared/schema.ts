@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
+import { writtenAs, type Form } from '../../../input/files/form.js';
 import { declarationsSetting, listSetting } from '../../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
 
@@ -89,13 +89,13 @@ export const inlineDefinitions = listSetting(
 );
 
 export const declaredExchanges = declarationsSetting(
-  writtenWith(exchangeDefinition, PLAIN_NAME),
+  exchangeDefinition,
   'Exchanges to declare at every start. Each is a name, or has `name`, `vhost`, `type`, `durable`, `autoDelete`, ' +
     '`internal` and `arguments`.',
 );
 
 export const declaredQueues = declarationsSetting(
-  writtenWith(queueDefinition, PLAIN_NAME),
+  queueDefinition,
   'Queues to declare at every start. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
     '`arguments`.',
 );

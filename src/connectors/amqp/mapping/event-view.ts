@@ -6,6 +6,7 @@ import {
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
+  type ContentDetails,
 } from '../../../core/ports/observer.js';
 import { decodeProperties } from '../wire/properties.js';
 import { foreignParts } from './foreign-message.js';
@@ -18,6 +19,20 @@ import { ByteReader, type ByteWriter } from '../../../base/bytes.js';
 /** Ends the name of the queue that belongs to a stream. No queue of a client has it: a colon is refused or encoded. */
 export const DELAY_QUEUE_SUFFIX = ':delayed';
 
+const DETAILS: ContentDetails = {
+  propertyAliases: { 'amqp-message-id': 'message-id', ttl: 'expiration' },
+  untracedProperties: [
+    'redelivered',
+    'deliveryTag',
+    'consumerTag',
+    'persistent',
+    'durable',
+    'destination',
+    'subject',
+    'group-id',
+  ],
+};
+
 interface Route {
   readonly exchange?: string;
   readonly routingKey?: string;
@@ -28,7 +43,7 @@ export const AMQP_VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   // The queue in which a stream's delayed messages wait has no events.
   resourceOf: (channel) => (channel.endsWith(DELAY_QUEUE_SUFFIX) ? undefined : channel),
-  isBeforeRouting: (channel) => channel.endsWith(DELAYS_SUFFIX),
+  transitOf: (channel) => (channel.endsWith(DELAYS_SUFFIX) ? 'internal' : undefined),
   decodedNameOf(channel) {
     const decoded = unescape(channel);
     // A name that still looks encoded is the channel of another queue.
@@ -54,7 +69,7 @@ export function publishedContent(
     const { exchange, routingKey } = routeOf();
     return { ...propertiesByName(properties), exchange, routingKey };
   };
-  return { body, attributes: headersOf(properties), readProperties };
+  return { body, attributes: headersOf(properties), readProperties, details: DETAILS };
 }
 
 function decodePublish(encoded: Uint8Array): MessageContent {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { stringifyExactJson } from '../../../base/exact-json.js';
-import { PLAIN_NAME, writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
+import { writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
 import { declarationsSetting } from '../../../input/schemas/settings.js';
 import { filledText, httpUrl, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
 import { accountIdText, regionText } from '../namespaces/schema.js';
@@ -110,14 +110,14 @@ export type TopicDefinition = v.InferOutput<typeof topicDefinition>;
 export type SubscriptionDefinition = v.InferOutput<typeof subscriptionDefinition>;
 
 export const declaredQueues = declarationsSetting(
-  writtenWith(declaredQueue, PLAIN_NAME),
+  declaredQueue,
   'SQS queues to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
     '`deadLetter` (`queue`, `maxReceiveCount`). Listed attributes and tags are updated when they differ. With ' +
     'namespaces, it may have `region` and `accountId`.',
 );
 
 export const declaredTopics = declarationsSetting(
-  writtenWith(declaredTopic, PLAIN_NAME),
+  declaredTopic,
   'SNS topics to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
     '`subscriptions`. A subscription has a `queue`, a `url` or a `function`, and may have `attributes`. With namespaces, a ' +
     'topic may have `region` and `accountId`.',

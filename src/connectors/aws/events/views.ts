@@ -3,7 +3,12 @@ import type { ChannelHooks } from '../../kit/core-hooks.js';
 import { ARCHIVE_PREFIX, BUS_PREFIX } from './names.js';
 
 const HOOKS: ChannelHooks = {
-  view: { ...PLAIN_VIEW, deliveryLimitTerm: 'MaximumRetryAttempts', groupTerm: 'target' },
+  view: {
+    ...PLAIN_VIEW,
+    transitOf: () => 'internal',
+    deliveryLimitTerm: 'MaximumRetryAttempts',
+    groupTerm: 'target',
+  },
   guaranteesOf: () => ({ ordered: false, exactlyOnce: false }),
 };
 

@@ -1,10 +1,26 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../../core/message.js';
-import { PLAIN_VIEW, type PropertyTexts, type ProtocolView } from '../../../core/ports/observer.js';
+import {
+  PLAIN_VIEW,
+  type PropertyTexts,
+  type ProtocolView,
+  type ContentDetails,
+} from '../../../core/ports/observer.js';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { sqsViewOf } from '../sqs/messages/sqs-view.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
 import { isBodyOnly } from '../wire/origin.js';
+
+export const AWS_DETAILS: ContentDetails = {
+  propertyAliases: { MessageGroupId: 'groupId', deduplicationId: 'MessageDeduplicationId' },
+  untracedProperties: [
+    'ApproximateReceiveCount',
+    'ApproximateFirstReceiveTimestamp',
+    'SequenceNumber',
+    'DeadLetterQueueSourceArn',
+    'DelaySeconds',
+  ],
+};
 
 /** How SQS queues appear in message events. */
 export const SQS_VIEW: ProtocolView = {
@@ -24,11 +40,23 @@ export const SQS_VIEW: ProtocolView = {
       };
     };
     if (origin?.protocol === 'aws' && isBodyOnly(origin.bytes))
-      return { body: message.body, attributes: NO_TAGS, readProperties, stored: message };
+      return {
+        body: message.body,
+        attributes: NO_TAGS,
+        readProperties,
+        stored: message,
+        details: AWS_DETAILS,
+      };
     const view = sqsViewOf(message);
     // The body of another protocol's message may reach SQS clients in base64.
     const body = view.hasPlainId ? message.body : Buffer.from(view.body);
-    return { body, attributes: attributeTexts(view.attributes?.() ?? []), readProperties, stored: message };
+    return {
+      body,
+      attributes: attributeTexts(view.attributes?.() ?? []),
+      readProperties,
+      stored: message,
+      details: AWS_DETAILS,
+    };
   },
   unsearchedProperties: ['SenderId', 'SentTimestamp'],
   leaseTerm: 'visibility timeout',
@@ -41,6 +69,7 @@ const DELIVERY_QUEUE = /^(.+)\.s\.[^.]+$/;
 /** Of the internal channels of SNS, only the delivery queues have events, which are reported on their topic. */
 export const SNS_VIEW: ProtocolView = {
   ...SQS_VIEW,
+  transitOf: () => 'internal',
   resourceOf: (channel) => DELIVERY_QUEUE.exec(channel)?.[1] as ChannelName | undefined,
 };
 

@@ -6,6 +6,7 @@ import {
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
+  type ContentDetails,
 } from '../../../core/ports/observer.js';
 import type { Delivery, SettleReport } from '../../../core/queue-types.js';
 import type { HandedMessage } from '../extensions.js';
@@ -13,6 +14,11 @@ import { GCP_PROTOCOL, MESSAGE_ID_TAG, messageFields } from './message-mapping.j
 import type { GcpServices } from '../services.js';
 import { decodeMessageFields } from '../wire/message-fields.js';
 import type { PublishedMessage } from '../wire/publish.js';
+
+const DETAILS: ContentDetails = {
+  propertyAliases: { orderingKey: 'groupId' },
+  untracedProperties: ['deliveryAttempt'],
+};
 
 /** How topics and subscriptions appear in message events. */
 export const GCP_VIEW: ProtocolView = {
@@ -46,7 +52,7 @@ function contentOf({ data, fields }: HandedMessage): MessageContent {
     groupId: orderingKey || undefined,
     publishTime: publishTime === 0 ? undefined : new Date(publishTime).toISOString(),
   });
-  return { body: data, attributes, readProperties };
+  return { body: data, attributes, readProperties, details: DETAILS };
 }
 
 /** Reports a delivery that the connector made as an intermediary: a push, or the result of a transform. */
@@ -88,6 +94,7 @@ export function publishedContent({ data, attributes, orderingKey }: PublishedMes
   return {
     body: data,
     attributes: new Map(attributes.map(({ key, value }) => [text(key), text(value)])),
+    details: DETAILS,
     readProperties: () => ({ groupId: text(orderingKey) || undefined }),
   };
 }

@@ -5,6 +5,8 @@ import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '.
 import type { TopicRecord } from '../topics/topics.js';
 import { groupCollection } from './groups.js';
 import { RECORD_FORMAT } from './record-format.js';
+import { decodeSchemaFrame } from '../records/schema-frame.js';
+import { readAddress } from '../topics/addresses.js';
 
 const TOPIC: KindDescription = {
   protocolName: 'Apache Kafka',
@@ -36,6 +38,8 @@ export function storedResources(registry: RegistryView): ConnectorResources {
       { kind: 'kafka-topic', description: TOPIC, records: RECORD_FORMAT, ...topics },
       groupCollection(registry),
     ],
+    decoders: [decodeSchemaFrame],
+    readAddress: (text) => readAddress(registry, text),
     find(channel) {
       if (!channel.startsWith(PREFIX)) return undefined;
       const { topic, partition } = topicOfChannel(channel);

@@ -69,7 +69,7 @@ export class RecordTraces {
       ...PLAIN_VIEW,
       resourceOf,
       contentOf: contentOfMessage,
-      unsearchedProperties: ['clientId', 'partition', 'offset', 'timestamp'],
+      unsearchedProperties: ['clientId', 'partition', 'offset', 'timestamp', 'tombstone'],
       // The test API, which alone asks for lags, runs only on a single node.
       readers: { explain: this.#service.operations.explain, lags: (isResource) => progress.lags(isResource) },
     };

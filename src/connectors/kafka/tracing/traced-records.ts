@@ -1,18 +1,26 @@
 // Records as traces show them. A batch is decompressed only when an observer asks for a record's content, or when compaction has left gaps in it.
+import { isUtf8 } from 'node:buffer';
 import type { BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { isCommitted } from '../../../core/log/batches/committed-records.js';
-import type { StoredMessage } from '../../../core/message.js';
-import { plainContentOf, type MessageContent } from '../../../core/ports/observer.js';
-import { KEY_TAG } from '../records/tags.js';
+import type { StoredMessage, Tags } from '../../../core/message.js';
+import { plainContentOf, type MessageContent, type ContentDetails } from '../../../core/ports/observer.js';
+import { BINARY_KEY_TAG, KEY_TAG, partsOfTags, TOMBSTONE_TAG } from '../records/tags.js';
 import { recordOfMessage, type RecordContent } from '../records/translator.js';
 import { recordIdOf, topicOfChannel } from '../topics/names.js';
 import { readBatchHeader } from '../wire/batch/header.js';
 import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
 import { asBuffer } from '../wire/bytes.js';
+import { formatBytes } from '../../kit/portable/message.js';
 
 const PAGE_BYTES = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);
+
+const DETAILS: ContentDetails = {
+  propertyAliases: { [TOMBSTONE_TAG]: 'tombstone' },
+  propertyDefaults: { tombstone: 'false' },
+  untracedProperties: ['topic', 'partition', 'offset', 'timestamp'],
+};
 
 export interface TracedRecord {
   readonly offset: number;
@@ -36,18 +44,41 @@ export function contentOfRecord(
     partition: String(place.partition),
     offset: place.offset?.toString(),
     timestamp: String(timestamp),
+    tombstone: value === null ? 'true' : undefined,
   });
-  return { body: value ?? NO_BYTES, attributes, readProperties };
+  return {
+    body: value ?? NO_BYTES,
+    attributes,
+    readProperties,
+    details: detailsOf({ key, headers }, attributes),
+  };
+}
+
+/** Adds what `attributes` lacks: the earlier values of a repeated header, and bytes that are not UTF-8, in Base64. */
+function detailsOf(
+  { key, headers }: Pick<RecordContent, 'key' | 'headers'>,
+  attributes: Tags,
+): ContentDetails {
+  const otherValues: [string, string][] = [];
+  for (const { name, value } of headers) {
+    const text = formatBytes(value ?? NO_BYTES);
+    if (text !== attributes.get(name)) otherValues.push([name, text]);
+  }
+  if (key !== null && !isUtf8(key))
+    otherValues.push(['key', formatBytes(key)], [BINARY_KEY_TAG, formatBytes(key)]);
+  return otherValues.length === 0 ? DETAILS : { ...DETAILS, otherValues };
 }
 
 /** For the events that the core reports, which do not know a message's partition and offset. */
 export function contentOfMessage(stored: StoredMessage): MessageContent {
   const plain = plainContentOf(stored);
+  const record = partsOfTags(stored.tags, stored.metadata, stored.body);
   const readProperties: MessageContent['readProperties'] = () => ({
     ...plain.readProperties?.(),
     key: stored.tags.get(KEY_TAG),
+    tombstone: record.isTombstone ? 'true' : undefined,
   });
-  return { ...plain, readProperties, stored };
+  return { ...plain, readProperties, stored, details: detailsOf(record, plain.attributes) };
 }
 
 /** The records of a batch from the offset `from` on. A marker has none. */

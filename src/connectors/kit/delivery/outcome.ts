@@ -1,6 +1,6 @@
 import type { Drop, DropReason } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
-import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
+import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.js';
 import type { Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
 
 /** The delay before a message is delivered again after its dead letter could not be stored. */
@@ -83,7 +83,7 @@ async function deadLetter(
   decision: DeadLetterDecision,
 ): Promise<void> {
   try {
-    const letter = { ...decision.message, provenance: keptBySender(decision.message.provenance) };
+    const letter = { ...decision.message, provenance: keptBySender(asSideCopy(decision.message.provenance)) };
     const [sent] = await broker.send([letter], { acks: [delivery], allOrNothing: true });
     if (sent?.ok === false) throw sent.error;
   } catch (error) {

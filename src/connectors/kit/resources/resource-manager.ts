@@ -16,6 +16,7 @@ import type {
   ResourceOperations,
 } from './resources.js';
 import { readShape } from '../../../input/schemas/read.js';
+import type { ChannelAddress } from './addresses.js';
 
 /** Says which resource is meant. */
 type ResourceKey = Pick<Resource, 'kind' | 'id'>;
@@ -103,6 +104,14 @@ export class ResourceManager {
   /** The resource that a channel name stands for, whoever may see it. Aliases are not followed. */
   find(channel: ChannelName): Resource | undefined {
     return this.#connectors.map((one) => one.find(channel)).find((found) => found !== undefined);
+  }
+
+  /** What a protocol's own address stands for. A text that begins with a connector's prefix stays that connector's. */
+  readAddress(text: string): ChannelAddress | undefined {
+    const { prefix = '' } = this.prefixes.find((one) => text.startsWith(one.prefix)) ?? {};
+    return this.#connectors
+      .map((one) => one.readAddress?.(text))
+      .find((address) => address?.channel.startsWith(prefix));
   }
 
   /** One page of the resources that the client may see, by kind and id. `next` is set when more follow. */

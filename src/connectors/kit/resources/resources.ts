@@ -12,6 +12,7 @@ import { readPage } from './listing.js';
 import { nameOfKey } from '../access/namespaces.js';
 import type { KindDescription } from './resource-kinds.js';
 import type { PatternCompiler, RouteEnd } from './route-ends.js';
+import type { AddressReader } from './addresses.js';
 
 /** How many registry entries `each` reads at a time. */
 const ENTRIES_PER_READ = 200;
@@ -21,6 +22,8 @@ export interface ConnectorResources {
   readonly collections: readonly ResourceCollection[];
   /** The resource that a channel name stands for. Aliases are not followed. */
   find(channel: ChannelName): Resource | undefined;
+  /** Lets waits, faults and traces take the protocol's own addresses. */
+  readonly readAddress?: AddressReader;
   /** Decode the protocol's envelopes and schemas for display, search and waits. They need no running connector. */
   readonly decoders?: readonly BodyDecoder[];
   /** Imports the language in which routes filter bodies. One connector has it, whether or not it runs. */

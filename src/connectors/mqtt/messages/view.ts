@@ -5,14 +5,21 @@ import {
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
+  type ContentDetails,
 } from '../../../core/ports/observer.js';
 import { textAttributes } from '../../kit/portable/message.js';
 import { editTags, keptFields, type MessageFormat } from '../../kit/resources/message-format.js';
-import { STATE_CHANNEL } from '../topics/names.js';
+import { INBOX_CHANNEL, STATE_CHANNEL } from '../topics/names.js';
 import { NO_BYTES } from '../wire/packets.js';
 import { readForwarded } from '../wire/properties.js';
 import { ORIGIN_PROTOCOL, originOf, readOrigin, TOPIC_TAG, type Copy, type Message } from './message.js';
 import { fromPortable, toPortable } from './portable.js';
+
+const DETAILS: ContentDetails = {
+  propertyAliases: { retained: 'retain', correlationData: 'correlationData' },
+  propertyDefaults: { retain: 'false' },
+  untracedProperties: ['dup', 'messageExpiryInterval', 'payloadFormatIndicator', 'subscriptionIdentifier'],
+};
 
 /** Of two user properties with one name, the last counts. */
 export function attributesOf({ forwarded }: Message): Tags {
@@ -33,9 +40,14 @@ function propertiesOf({ topic, qos, retain, forwarded }: Message): PropertyTexts
 }
 
 export function contentOf(message: Message): MessageContent {
+  const { user = [], correlationData } = readForwarded(message.forwarded);
+  const attributes = new Map(user);
+  const otherValues = attributes.size < user.length ? [...user] : [];
+  if (correlationData !== undefined) otherValues.push(['correlationData', correlationData.toString()]);
   return {
     body: message.payload,
-    attributes: attributesOf(message),
+    attributes,
+    details: otherValues.length === 0 ? DETAILS : { ...DETAILS, otherValues },
     readProperties: () => propertiesOf(message),
   };
 }
@@ -54,6 +66,7 @@ export const TRANSLATORS = { [ORIGIN_PROTOCOL]: translate };
 export const VIEW: ProtocolView = {
   ...PLAIN_VIEW,
   resourceOf: (channel) => (channel === STATE_CHANNEL ? undefined : channel),
+  transitOf: (channel) => (channel === INBOX_CHANNEL ? 'internal' : undefined),
   contentOf(stored) {
     const copy = ownCopyOf(stored);
     return copy === undefined

@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { InjectedFault } from '../../../core/ports/faults.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
+import type { Delivery } from '../../../core/queue-types.js';
 import type { Destination } from '../../kit/resources/resources.js';
 import type { BridgedCopies } from '../../kit/topic-bridge.js';
 import { exchangeCopiesOf } from '../bridge/messages.js';
@@ -37,7 +37,7 @@ export interface Publication {
   /** Whether the bridged exchange gets it too. By default it does, and the publish fails if the exchange or one of its queues refuses it. */
   readonly toExchange?: 'never' | 'if-possible' | undefined;
   /** For a message of the bridged exchange: its delivery, which is acknowledged with the queued copies if there are any. */
-  readonly fromInbox?: LeaseToken;
+  readonly fromInbox?: Delivery;
   /** An earlier message of the publisher is still being stored, and this one must not overtake it. */
   readonly mustFollow?: boolean;
   /** Called once, at once if nothing has to be stored. It must not throw. */
@@ -107,7 +107,7 @@ export class Publisher {
       publication.done(BrokerError.from(caught), false);
       return;
     }
-    trace?.published(clientId, this.#currentFilters());
+    trace?.published(clientId, this.#currentFilters(), fromInbox?.message.id);
     recent.note(message.topic, now);
     const { queued, direct, isSubscribed } = this.#match(publication, source, trace);
     const isMatched = isSubscribed || bridged !== undefined;

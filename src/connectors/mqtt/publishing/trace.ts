@@ -3,7 +3,7 @@ import type { Provenance } from '../../../core/message.js';
 import type { DropEvent, MessageEvent, MessageEvents, MissedRoutes } from '../../../core/ports/observer.js';
 import type { Message } from '../messages/message.js';
 import { contentOf } from '../messages/view.js';
-import { topicChannel } from '../topics/names.js';
+import { INBOX_CHANNEL, topicChannel } from '../topics/names.js';
 import type { Subscriber } from './subscriber.js';
 
 /** The subscribers that get events of their own about copies that no queue holds. One more event says that there were others. */
@@ -31,11 +31,14 @@ export class PublishTrace {
     this.#common = { at, resource, messageId: id, publication };
   }
 
-  published(client: string, missed?: MissedRoutes): void {
+  /** `inboxId` is the id that a message of the bridged exchange had in the inbox. */
+  published(client: string, missed?: MissedRoutes, inboxId?: string): void {
     this.#events.report({
       ...this.#common,
       event: 'published',
       client,
+      source: inboxId === undefined ? undefined : INBOX_CHANNEL,
+      parentId: inboxId === this.id ? undefined : inboxId,
       missed,
       routingKey: missed && this.#message.topic,
       content: () => contentOf(this.#message),

@@ -41,6 +41,7 @@ import {
 import { readForwarded } from '../wire/properties.js';
 import { DESCRIPTIONS, RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
 import { nameProblem, sessionIdOf, sharedSubscriptionIdOf } from './route-names.js';
+import { readAddress } from '../topics/addresses.js';
 
 type Kind = keyof typeof DESCRIPTIONS;
 
@@ -238,6 +239,7 @@ export function readResources(broker: Broker, isEnabled: boolean, services?: Ser
       { ...sessions, routeEnd: { idOf: sessionIdOf, reader } },
       { ...shares, routeEnd: { idOf: sharedSubscriptionIdOf, reader } },
     ],
+    ...(isEnabled && { readAddress }),
     find(channel) {
       const topic = topicOfChannel(channel);
       if (topic !== undefined) return isEnabled && !isNative(channel) ? topics.get(topic) : undefined;

@@ -73,7 +73,7 @@ export class Forwarder {
       const target = source.transferDeadLetters;
       const deadLetter = deadLetterTo(target, message.with(deadLetteredFor(reason, description)), sending);
       await this.#replace(delivery, [deadLetter], {
-        event: 'moved',
+        event: 'dead-lettered',
         target,
         reason: `it could not be forwarded: ${description}`,
       });

@@ -1,4 +1,4 @@
-import type { OutgoingMessage, Provenance } from '../../../core/message.js';
+import { asSideCopy, type OutgoingMessage, type Provenance } from '../../../core/message.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Entity } from '../entities/entity.js';
 import { sessionChannel } from '../../kit/session-groups.js';
@@ -58,7 +58,7 @@ export function deadLetterTo(
   message: ServiceBusMessage,
   { clientId, note, provenance }: Sending,
 ): OutgoingMessage {
-  return { channel, ...message.content, clientId, note, provenance };
+  return { channel, ...message.content, clientId, note, provenance: asSideCopy(provenance) };
 }
 
 /** The limits of one journal entry, which are well below the core's. */

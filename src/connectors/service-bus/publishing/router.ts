@@ -7,6 +7,7 @@ import { readsSequenceNumber } from '../rules/rule.js';
 import { reportMisses, reportPublished } from '../tracing/topic-events.js';
 import { fanOut, type FanOut } from './fan-out.js';
 import { delayOf, outgoingTo, type Sending } from './outgoing.js';
+import { contentOf } from '../tracing/view.js';
 
 /** What the core must store for some messages. */
 export interface Routed {
@@ -84,7 +85,9 @@ export class Router {
       provenance,
       sequenceNumber: given.sequenceNumber,
     });
-    const event = { at: now, resource: topic.channel, messageId: message.messageId, publication };
+    // A message that comes out of the topic's own queue has no publish from which its events could take the content.
+    const content = publication === undefined ? () => contentOf(message) : undefined;
+    const event = { at: now, resource: topic.channel, messageId: message.messageId, publication, content };
     if (misses.length > 0) reportMisses(events, event, misses);
     if (subscriptions.length === 0)
       events.drop('unrouted', () => ({ ...event, reason: 'the topic has no subscriptions' }));

@@ -27,6 +27,8 @@ import type { Rule } from '../rules/rule.js';
 import { DEAD_LETTER_QUEUE, DESCRIPTIONS, KIND_OF, QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
 import { FORMAT } from './message-format.js';
 import { definitionOfRule, filterText } from './rule-definitions.js';
+import { decodeSections } from '../messages/body-decoder.js';
+import { readAddress } from '../entities/channel-addresses.js';
 
 /** Separates an entity's key from the rest of an id. It sorts before every character of a key, so ids have the order of their entities. */
 const PART = ',';
@@ -91,6 +93,8 @@ export function storedResources(broker: Broker): ConnectorResources {
       ),
     ],
     find,
+    decoders: [decodeSections],
+    readAddress: (text) => readAddress(registry, text),
   };
 }
 

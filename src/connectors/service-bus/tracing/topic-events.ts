@@ -27,13 +27,22 @@ export function reportPublished(
 /** Counts the drops among them, even while no events are observed. */
 export function reportMisses(
   events: MessageEvents,
-  publish: Pick<MessageEvent, 'at' | 'resource' | 'messageId' | 'publication'>,
+  publish: Pick<MessageEvent, 'at' | 'resource' | 'messageId' | 'publication' | 'content'>,
   misses: readonly Miss[],
 ): void {
   for (const [i, { subscription, event, reason }] of misses.entries()) {
     const target = event === 'dead-lettered' ? subscription.deadLetters : subscription.channel;
     const details = events.isObserved && i < MISSES_REPORTED_MAX ? { ...publish, reason, target } : undefined;
     if (event !== 'filtered' && event !== 'dead-lettered') events.drop(event, () => details);
+    else if (event === 'dead-lettered' && events.isObserved)
+      events.report({
+        ...publish,
+        event,
+        resource: subscription.channel,
+        source: publish.resource,
+        reason,
+        target,
+      });
     else if (details !== undefined) events.report({ ...details, event });
   }
   const more = misses.length - MISSES_REPORTED_MAX;

@@ -4,6 +4,7 @@ import {
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
+  type ContentDetails,
 } from '../../../core/ports/observer.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import { findEntity } from '../entities/entity.js';
@@ -11,6 +12,24 @@ import { keyOfChannel, PREFIX } from '../entities/names.js';
 import { SESSION_SEPARATOR, sessionIdOf } from '../../kit/session-groups.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import { textOf } from '../messages/text.js';
+
+const DETAILS: ContentDetails = {
+  propertyAliases: {
+    sessionId: 'groupId',
+    label: 'subject',
+    replyToGroupId: 'replyToSessionId',
+    deadLetterReason: 'DeadLetterReason',
+    deadLetterErrorDescription: 'DeadLetterErrorDescription',
+  },
+  untracedProperties: [
+    'deliveryCount',
+    'sequenceNumber',
+    'enqueuedTimeUtc',
+    'enqueuedTime',
+    'scheduledEnqueueTimeUtc',
+    'scheduledEnqueueTime',
+  ],
+};
 
 export function attributesOf({ applicationProperties }: ServiceBusMessage): Tags {
   return new Map(Array.from(applicationProperties, ([name, value]) => [name, textOf(value)]));
@@ -26,7 +45,14 @@ export function contentOf(message: ServiceBusMessage): MessageContent {
   return {
     body: message.body.bytes,
     attributes: attributesOf(message),
-    readProperties: () => ({ ...propertiesOf(message), groupId: message.sessionId }),
+    readProperties: () => ({
+      ...propertiesOf(message),
+      groupId: message.sessionId,
+      contentEncoding: message.system.contentEncoding,
+      timeToLive: message.system.timeToLiveMs?.toString(),
+      deadLetterSource: message.facts.deadLetterSource,
+    }),
+    details: DETAILS,
   };
 }
 
@@ -34,6 +60,13 @@ export function contentOf(message: ServiceBusMessage): MessageContent {
 export function viewOf(registry: RegistryView): ProtocolView {
   return {
     ...PLAIN_VIEW,
+    transitOf(channel) {
+      const entity = findEntity(registry, keyOfChannel(channel.slice(PREFIX.length)));
+      if (entity === undefined || channel === entity.transferDeadLetters) return undefined;
+      const { forwardTo, forwardDeadLetteredMessagesTo } = entity.settings;
+      const target = channel === entity.deadLetters ? forwardDeadLetteredMessagesTo : forwardTo;
+      return entity.kind === 'topic' || target !== '' ? 'forwarding' : undefined;
+    },
     // Channel names are in lower case.
     decodedNameOf(channel) {
       const name = channel.slice(PREFIX.length);
@@ -46,7 +79,7 @@ export function viewOf(registry: RegistryView): ProtocolView {
     },
     groupIdOf: (encoded) => sessionIdOf(SESSION_SEPARATOR + encoded) ?? encoded,
     contentOf: (stored) => ({ ...contentOf(ServiceBusMessage.fromStored(stored, '')), stored }),
-    unsearchedProperties: [],
+    unsearchedProperties: ['timeToLive', 'deadLetterSource'],
     leaseTerm: 'lock',
     deliveryLimitTerm: 'MaxDeliveryCount',
     needsGroupLock: true,

@@ -43,6 +43,7 @@ export function firstEvent(
     if (provenance.parentId !== id) event.parentId = provenance.parentId;
     event.source = provenance.source;
     event.consumer = provenance.consumer;
+    event.isSideCopy = provenance.isSideCopy;
     event.traceContext = provenance.traceContext;
   }
   event.publication = publication ?? provenance?.publication;
@@ -79,6 +80,8 @@ export function reportEnqueued(core: CoreContext, arrival: Arrival, queue: Queue
   const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;
   event.reason = arrival.reason;
   event.queueSlot = slot;
+  const { isTap, view, resource } = arrival.place;
+  event.transit = isTap ? 'internal' : view.transitOf?.(resource);
   if (delayedTo > 0) event.delayMs = delayedTo - table.enqueuedAt(slot);
   core.events.emit(event);
 }

@@ -3,7 +3,9 @@ import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.js';
 import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
 import { MessageEvent } from './traces.js';
 
-export const Done = object({});
+const warnings = v.optional(list(text(), 'What strict mode would have refused.'));
+
+export const Done = object({ warnings });
 
 export const Clock = object({ now: time('Message time.') });
 
@@ -13,6 +15,7 @@ export const FoundMessage = object(
     channel: text(),
     body: v.optional(text('For an SNS notification, the message inside it.')),
     bodyBase64: v.optional(text('Only for a body that is not valid UTF-8.')),
+    tombstone: v.optional(v.pipe(v.boolean(), v.description('True for a record without a value.'))),
     json: v.optional(v.pipe(v.unknown(), v.description('The parsed body, if it is JSON.'))),
     attributes: v.optional(map(text())),
     envelope: v.optional(anyObject('The SNS notification that the message came in.')),
@@ -70,6 +73,7 @@ export const Fault = object({
   operation: v.optional(choice(FAULT_OPERATIONS)),
   delayMs: v.optional(integer()),
   applied: integer('How many times it has applied.'),
+  warnings,
 });
 
 export const FaultList = object({ faults: list(Fault) });

@@ -11,6 +11,7 @@ import type { Families } from './families.js';
 import { previewOf } from './preview.js';
 import type { Findings, Hit, SearchQuestion } from './question.js';
 import type { Scan } from './scan.js';
+import { attributeValues } from '../attribute-values.js';
 
 type Question = Extract<SearchQuestion, { find: 'matches' }>;
 
@@ -111,13 +112,16 @@ export class Matches {
     const decoded = decodeBody(content, this.#decoders);
     // An envelope's own text has ids and times that would match by accident. A guess may have got the body wrong.
     const readings = decoded.isGuess ? [decoded, { body, attributes }] : [decoded];
+    const held = Object.entries(this.#question.filter.attributes).filter(([name, value]) =>
+      attributeValues(name, content, hit.messageId).includes(value),
+    );
     let isMatch = matches === undefined;
     for (const reading of readings) {
       if (isMatch || matches === undefined) break;
       const steps = matches({
         messageId: '',
         body: reading.body,
-        attributes: reading.attributes,
+        attributes: held.length === 0 ? reading.attributes : new Map([...reading.attributes, ...held]),
         properties,
         searchTexts,
         groupId,

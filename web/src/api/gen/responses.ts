@@ -169,6 +169,7 @@ export type Destinations = {
   readonly truncated?: boolean;
 };
 export type Done = {
+  /** What strict mode would have refused. */ readonly warnings?: ReadonlyArray<string>;
 };
 export type Error = {
   /** The kind of error, such as `not-found` or `invalid-argument`. It is `http` for a malformed request. */ readonly error: string;
@@ -184,6 +185,7 @@ export type Fault = {
   readonly operation?: "send" | "receive" | "ack";
   readonly delayMs?: number;
   /** How many times it has applied. */ readonly applied: number;
+  /** What strict mode would have refused. */ readonly warnings?: ReadonlyArray<string>;
 };
 export type FaultList = {
   readonly faults: ReadonlyArray<Fault>;
@@ -212,6 +214,7 @@ export type FaultList = {
   readonly channel: string;
   /** For an SNS notification, the message inside it. */ readonly body?: string;
   /** Only for a body that is not valid UTF-8. */ readonly bodyBase64?: string;
+  /** True for a record without a value. */ readonly tombstone?: boolean;
   /** The parsed body, if it is JSON. */ readonly json?: unknown;
   readonly attributes?: Readonly<Record<string, string>>;
   /** The SNS notification that the message came in. */ readonly envelope?: Readonly<Record<string, unknown>>;

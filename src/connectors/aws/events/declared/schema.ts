@@ -136,7 +136,7 @@ const declaredBus = structure({
 });
 
 export const declaredBuses = declarationsSetting(
-  writtenWith(declaredBus, PLAIN_NAME),
+  declaredBus,
   'EventBridge buses to create at every start if they are missing. Each is a name, or has `name`, `description`, `tags`, `rules` and ' +
     '`archives`. List `default` to give the default bus rules. A rule has `name`, a `pattern` or a `schedule`, and `targets`. With ' +
     'namespaces, a bus may have `region` and `accountId`.',

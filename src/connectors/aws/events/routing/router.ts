@@ -3,7 +3,7 @@ import type { DropReason } from '../../../../core/drop-reasons.js';
 import { StepLimitError, type StepBudget } from '../../../../base/step-budget.js';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { NO_TAGS, type OutgoingMessage } from '../../../../core/message.js';
+import { asSideCopy, NO_TAGS, type OutgoingMessage } from '../../../../core/message.js';
 import type { EventDetails } from '../../../../core/ports/observer.js';
 import { keysOf } from '../../../kit/refusals/nearest-name.js';
 import { configFor } from '../../namespaces/namespaces.js';
@@ -194,7 +194,7 @@ export class Router {
     const channel = archiveChannel(archive);
     if (broker.logStats(channel) === undefined) return [];
     const provenance = events.isObserved ? { source: busChannel(bus), parentId: event.id } : undefined;
-    return [{ channel, id: event.id, body: Buffer.from(event.text), provenance }];
+    return [{ channel, id: event.id, body: Buffer.from(event.text), provenance: asSideCopy(provenance) }];
   }
 
   #report({ arrival, ruleSet, rules }: Route): void {
@@ -213,7 +213,14 @@ export class Router {
       source: arrival.parent?.resource,
       parentId: arrival.parent?.id,
       traceContext: event.traceHeader,
-      content: () => ({ body: Buffer.from(event.text), attributes: NO_TAGS }),
+      content: () => ({
+        body: Buffer.from(event.text),
+        attributes: NO_TAGS,
+        readProperties: () => ({
+          source: String(event.fields['source']),
+          'detail-type': String(event.fields['detail-type']),
+        }),
+      }),
       ...(isKept && missed !== undefined && { missed, routingKey: event.text }),
     });
     if (!isKept)

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith } from '../../../../input/files/form.js';
+import { writtenAs, writtenWith } from '../../../../input/files/form.js';
 import { declarationsSetting } from '../../../../input/schemas/settings.js';
 import { filledText, structure, jsonAsText, tableOf, whole } from '../../../../input/schemas/shapes.js';
 import { accountIdText, regionText } from '../../namespaces/schema.js';
@@ -79,7 +79,7 @@ export type ScheduleDefinition = v.InferOutput<typeof scheduleDefinition>;
 export type TargetDefinition = v.InferOutput<typeof target>;
 
 export const declaredScheduleGroups = declarationsSetting(
-  writtenWith(groupDefinition, PLAIN_NAME),
+  groupDefinition,
   'Schedule groups to create at every start if they are missing. Each is a name, or has `name` and `tags`. The groups that ' +
     'the declared schedules name need not be listed.',
 );

@@ -1,4 +1,4 @@
-import type { OutgoingMessage, Tags } from '../../../../core/message.js';
+import { asSideCopy, type OutgoingMessage, type Tags } from '../../../../core/message.js';
 import { deliveryChannel, queueChannel, topicArn } from '../../names.js';
 import { configFor } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
@@ -124,6 +124,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     attributes: canonical,
     attributesMd5: canonical === undefined ? undefined : md5Hex(canonical),
   });
+  const provenance = provenanceOf(services, subscription, content);
   // A replayed message bypasses deduplication, however recently the original was delivered.
   const place = placeOf({ services }, queue, groupId, content.replayed === true ? undefined : dedupId);
   return {
@@ -136,7 +137,7 @@ export function queueCopy(services: DeliveryServices, draft: QueueDraft, bodyMd5
     tags: tagsOf(draft),
     origin: { protocol: 'aws', bytes: origin },
     policy: queue.delayMs === 0 ? undefined : { delayMs: queue.delayMs },
-    provenance: provenanceOf(services, subscription, content),
+    provenance: draft.failure === undefined ? provenance : asSideCopy(provenance),
   };
 }
 

@@ -1,0 +1,81 @@
+// The checks and faults whose channel leaves them without effect. Each function returns its warnings, or throws in strict mode.
+import { CALL_FAULT_KINDS, FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
+import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
+import type { TraceStore } from '../trace/store.js';
+import type { ChannelMap } from './channel-map.js';
+import type { ChannelPattern } from './channel-pattern.js';
+import type { FaultTarget } from './possible-faults.js';
+
+/** Channels that a warning lists. */
+const LISTED_MAX = 5;
+
+export interface NameParts {
+  readonly strict: StrictMode;
+  readonly channels: ChannelMap;
+  readonly store: TraceStore;
+}
+
+/** `needsReceiver`: a topic that nobody has to create counts only if something subscribes to it. */
+export function checkKnown(
+  pattern: ChannelPattern,
+  { strict, channels, store }: NameParts,
+  needsReceiver = false,
+): readonly string[] {
+  const { text, matches } = pattern;
+  if (channels.has(pattern)) return [];
+  const implicit = channels.implicitTopicOf(pattern);
+  if (implicit !== undefined && (!needsReceiver || implicit.hasSubscribers)) return [];
+  const hasHadMessages =
+    store.forgottenIndex.includes(matches, ARRIVAL_EVENTS) ||
+    store.select(({ event, resource }) => event !== 'refused' && matches(resource), 1).length > 0;
+  if (hasHadMessages) return [];
+  const problem =
+    implicit === undefined
+      ? unknown(pattern, channels, 'this check finds nothing')
+      : `Nothing subscribes to ${text}, so no message can arrive there. To check that none is sent, give the event published.`;
+  return [strict.hit('unknown-channel', text, problem)];
+}
+
+export function checkApplicable(
+  fault: FaultInput,
+  pattern: ChannelPattern,
+  { strict, channels }: NameParts,
+): readonly string[] {
+  const problem = whyInapplicable(fault, pattern, channels);
+  return problem === undefined ? [] : [strict.hit('inapplicable-fault', pattern.text, problem)];
+}
+
+function whyInapplicable(
+  { kind, operation }: FaultInput,
+  pattern: ChannelPattern,
+  channels: ChannelMap,
+): string | undefined {
+  const { text, address, matches } = pattern;
+  if (address.part !== undefined)
+    return `A fault cannot select messages by their ${address.part.property}, so one on ${text} never applies. Name all of ${address.channel}.`;
+  if (!channels.has(pattern) && channels.implicitTopicOf(pattern) === undefined)
+    return unknown(pattern, channels, 'this fault cannot apply');
+  const possible = channels.faultTargetsOf(pattern);
+  const operations = operation === undefined ? FAULT_OPERATIONS : [operation];
+  const needed: readonly FaultTarget[] = CALL_FAULT_KINDS.some((one) => one === kind)
+    ? operations
+    : ['message'];
+  if (possible === undefined || needed.some((one) => possible.has(one))) return undefined;
+  const others = operation === 'send' ? channels.feedersOf(matches) : [...channels.fedBy(matches)];
+  const why = needed.includes('message')
+    ? 'it queues no messages'
+    : `clients make no ${needed.join(' or ')} calls on it`;
+  const advice = others.length === 0 ? '' : ` Did you mean ${others.slice(0, LISTED_MAX).join(' or ')}?`;
+  return `The fault ${kind} never applies to ${text}, because ${why}.${advice}`;
+}
+
+function unknown(
+  { text, address, matches }: ChannelPattern,
+  channels: ChannelMap,
+  consequence: string,
+): string {
+  const meant = channels.suggestionFor(address.channel, matches);
+  const advice = meant === undefined ? 'Declare or create it first.' : `Did you mean ${meant}?`;
+  return `Nothing is named ${text}, so ${consequence}. ${advice}`;
+}

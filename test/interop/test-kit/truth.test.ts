@@ -1,0 +1,278 @@
+import { EventBridge } from '@aws-sdk/client-eventbridge';
+import { ServiceBusClient } from '@azure/service-bus';
+import { deflateSync } from 'node:zlib';
+import { Kafka, logLevel, Partitioners } from 'kafkajs';
+import { connectAsync } from 'mqtt';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { topicName } from '../gcp/clients.js';
+import { MINUTE, PATIENT, startEndpoint, startKit, topicArn } from './rig.js';
+
+const NOW = { timeoutMs: 0 };
+
+/** A strict broker, with checks of the exact number of matches. */
+async function start(connectors: object, more: object = {}) {
+  const mq = await startKit({ connectors, strict: { enable: true }, ...more });
+  const none = (channel: string, query: object = {}) => mq.expectNoMessage({ channel, ...query, ...NOW });
+  return {
+    ...mq,
+    none,
+    async once(channel: string, query: object = {}) {
+      const found = await mq.waitForMessage({ channel, ...query, timeoutMs: 10_000 });
+      await none(channel, { ...query, count: 2 });
+      return found;
+    },
+    serviceBus() {
+      const client = new ServiceBusClient(mq.env['SERVICEBUS_CONNECTION_STRING']!);
+      onTestFinished(() => client.close());
+      return client;
+    },
+    async mqtt() {
+      const client = await connectAsync(mq.env['MQTT_URL']!, { protocolVersion: 5, reconnectPeriod: 0 });
+      onTestFinished(() => client.endAsync(true));
+      return client;
+    },
+  };
+}
+
+describe('a message has arrived only where a client can receive it', () => {
+  it('at a bus', async () => {
+    const [up, down] = [await startEndpoint(200), await startEndpoint(200)];
+    const targets = {
+      missing: { queue: 'gone', deadLetterQueue: 'dead' },
+      empty: { topic: 'empty' },
+      topic: { topic: 'full' },
+      up: { function: 'up' },
+      down: { function: 'down' },
+    };
+    const rules = Object.entries(targets).map(([name, target]) => ({
+      name,
+      pattern: { source: [name] },
+      targets: [target],
+    }));
+    const mq = await start(
+      {
+        aws: {
+          queues: ['gone', 'dead', 'q'],
+          topics: ['empty', { name: 'full', subscriptions: ['q'] }],
+          buses: [{ name: 'shop', archives: ['all'], rules }],
+        },
+      },
+      {
+        functions: [
+          { name: 'up', url: up.url },
+          { name: 'down', url: down.url },
+        ],
+      },
+    );
+    down.close();
+    await mq.sqs.deleteQueue(mq.queue('gone'));
+    const client = new EventBridge(mq.aws);
+    onTestFinished(() => client.destroy());
+    await client.putEvents({
+      Entries: rules.map(({ name }) => ({
+        EventBusName: 'shop',
+        Source: name,
+        DetailType: 't',
+        Detail: '{}',
+      })),
+    });
+    await mq.once('sqs.dead');
+    await mq.once('sns.empty', { event: 'dropped' });
+    await mq.waitForMessage({ event: 'delivered', body: { source: 'down' }, ...PATIENT });
+    const bus = 'arn:aws:events:us-east-1:000000000000:event-bus/shop';
+    for (const source of ['topic', 'up']) await mq.once(bus, { attributes: { source } });
+    await mq.none(bus, { count: 3 });
+  });
+
+  it('at Service Bus entities that filter, schedule and forward', async () => {
+    const mq = await start({
+      serviceBus: {
+        topics: ['ev', 'empty'],
+        queues: [
+          { name: 'in', forwardTo: 'ev' },
+          { name: 'lost', forwardTo: 'empty' },
+        ],
+        subscriptions: [{ topic: 'ev', name: 'large', rules: [{ name: 't', sqlFilter: 'total > 100' }] }],
+      },
+    });
+    const client = mq.serviceBus();
+    const message = (body: string, total: number | string) => ({
+      body,
+      messageId: 'same',
+      applicationProperties: { total },
+    });
+    await client.createSender('ev').sendMessages(message('failed', '500'));
+    await mq.once('ev/Subscriptions/large', { event: 'dead-lettered', body: 'failed' });
+    await mq.once('ev/subscriptions/large/$DeadLetterQueue');
+    await client
+      .createSender('ev')
+      .scheduleMessages(message('later', 500), new Date(Date.now() + 60 * MINUTE));
+    await client.createSender('lost').sendMessages(message('lost', 500));
+    await mq.waitUntilIdle(PATIENT);
+    for (const channel of ['servicebus.ev', 'servicebus.lost']) await mq.none(channel);
+    await mq.advance(61 * MINUTE);
+    await mq.once('servicebus.EV');
+    await client.createSender('in').sendMessages([message('small', 1), message('large', 500)]);
+    expect((await mq.once('sb://localhost/in')).json).toBe('large');
+  });
+
+  it('at a topic that only a route reads', async () => {
+    const routes = [{ from: 'sns.t', to: 'kafka.out', filter: { attributes: { pass: 'yes' } } }];
+    const mq = await start(
+      { aws: { topics: ['t'], queues: ['other'] }, kafka: { topics: ['out'] } },
+      { routes },
+    );
+    for (const pass of ['no', 'yes'])
+      await mq.sns.publish({
+        TopicArn: topicArn('t'),
+        Message: pass,
+        MessageAttributes: { pass: { DataType: 'String', StringValue: pass } },
+      });
+    expect((await mq.once(topicArn('t'))).body).toBe('yes');
+    await mq.once('sns.t', { event: 'filtered', body: 'no' });
+    await mq.none('sqs.*');
+  });
+
+  it("after MQTT's retained store, the bridge and a stream's delay", async () => {
+    const mq = await start({ mqtt: { exchange: 'amq.topic' } });
+    const [client, amqp] = [await mq.mqtt(), await mq.amqp()];
+    await client.publishAsync('s/k', 'kept', { qos: 1, retain: true });
+    await mq.none('mqtt.s/k');
+    await client.subscribeAsync('s/#', { qos: 1 });
+    await mq.once('mqtt.s/k');
+    amqp.publish('amq.topic', 's.b', Buffer.from('bridged'));
+    await mq.once('/topic/s.b');
+    await amqp.assertQueue('log', { arguments: { 'x-queue-type': 'stream' } });
+    await amqp.bindQueue('log', 'amq.fanout', '');
+    amqp.publish('amq.fanout', '', Buffer.from('x'), { headers: { 'x-delay': 60 * MINUTE } });
+    await amqp.waitForConfirms();
+    await mq.none('/exchange/amq.fanout');
+    await mq.advance(61 * MINUTE);
+    await mq.once('/exchange/amq.fanout');
+  });
+});
+
+describe("a protocol's own spelling", () => {
+  it('names channels and properties in waits, traces and faults', async () => {
+    const mq = await start({
+      aws: { queues: ['q.fifo'] },
+      pubSub: { topics: ['prices'], subscriptions: [{ name: 'billing', topic: 'prices' }] },
+      amqp: {
+        queues: ['my jobs'],
+        bindings: [{ source: 'amq.topic', destination: 'my jobs', routingKey: '#' }],
+      },
+      serviceBus: { queues: [{ name: 'q', requiresSession: true }] },
+      mqtt: { sharedSubscriptions: [{ name: 'g', filter: 's/#' }] },
+    });
+    const [client, amqp] = [await mq.mqtt(), await mq.amqp()];
+    await mq.send('q.fifo', 'word', { MessageGroupId: 'g', MessageDeduplicationId: 'd' });
+    await mq.gcp().publisher.publish({
+      topic: topicName('prices'),
+      messages: [{ data: Buffer.from('word'), orderingKey: 'k' }],
+    });
+    amqp.publish('amq.topic', 'news.eu', Buffer.from('word'), { correlationId: 'c' });
+    await mq.serviceBus().createSender('q').sendMessages({ body: 'word', sessionId: 'a', messageId: 'm' });
+    await client.publishAsync('s/a b', 'word', {
+      qos: 1,
+      properties: { userProperties: { tag: ['first', 'last'] } },
+    });
+    for (const [channel, attributes] of Object.entries({
+      [mq.queue('q.fifo').QueueUrl]: { MessageGroupId: 'g' },
+      'projects/p/subscriptions/billing': { ordering_key: 'k' },
+      '/queue/my jobs': { correlationId: 'c' },
+      '/queues/my%20jobs': { routing_key: 'news.eu' },
+      '/topic/news.*': {},
+      'servicebus.Q': { SessionID: 'a', messageId: 'm' },
+      'mqtt.s/+': { tag: 'first' },
+      'mqtt.s/a b': { retain: false },
+      '$share/g/s/#': { tag: 'last' },
+    })) {
+      await mq.once(channel, { attributes });
+      expect(await mq.trace({ channel, text: 'word', attributes }), channel).toMatchObject({
+        messages: [{}],
+      });
+      await expect(mq.waitUntilIdle({ channel, ...NOW })).rejects.toThrow('1 ready');
+    }
+    for (const channel of ['/topic/news.us', 'mqtt.s/+/deep', 'eventbridge.default']) await mq.none(channel);
+    await mq.addFault({ channel: 'mqtt.s/+', kind: 'error' });
+    await client.publishAsync('s/k/deep', 'x', { qos: 1 });
+    await expect(client.publishAsync('s/k', 'x', { qos: 1 })).rejects.toThrow();
+  });
+});
+
+describe('a check or fault without effect', () => {
+  const connectors = {
+    aws: { queues: ['orders'] },
+    serviceBus: { topics: ['ev'], subscriptions: [{ topic: 'ev', name: 's' }] },
+  };
+
+  it.each([true, false])('fails or warns (strict: %s)', async (enable) => {
+    const mq = await startKit({ connectors, strict: { enable } });
+    await mq.send('orders', 'x');
+    for (const [path, body, text] of [
+      ['expect-no-message', { channel: 'sqs.ordres', ...NOW }, 'Did you mean sqs.orders?'],
+      ['expect-no-message', { channel: 'mqtt.a/#', ...NOW }, 'Nothing subscribes'],
+      ['expect-no-message', { attributes: { ApproximateReceiveCount: 2 }, ...NOW }, 'Cannot know'],
+      ['idle', { channel: 'kafka.*' }, 'Nothing is named'],
+      ['faults', { channel: 'sqs.later', kind: 'error' }, 'Nothing is named'],
+      ['faults', { channel: 'servicebus.ev', kind: 'error', operation: 'receive' }, 'ev/subscriptions/s?'],
+      ['faults', { channel: 'ev/subscriptions/s', kind: 'error', operation: 'send' }, 'no send calls'],
+      ['faults', { channel: 'mqtt.a/b', kind: 'error', operation: 'ack' }, 'no ack calls'],
+      ['faults', { channel: '/topic/a', kind: 'error' }, 'routingKey'],
+    ] as const) {
+      const { status, json } = await mq.post(path, JSON.stringify(body));
+      expect([status === 400, enable ? json.message : json.warnings?.[0]]).toEqual([
+        enable,
+        expect.stringContaining(text),
+      ]);
+    }
+    expect(mq.listFaults()).toHaveLength(enable ? 0 : 5);
+  });
+});
+
+describe('conditions on content', () => {
+  it('match every form of a record and of an AMQP 1.0 body, or cannot know', async () => {
+    const mq = await start({
+      kafka: { topics: [{ name: 't', partitions: 2 }] },
+      serviceBus: { queues: ['q'] },
+    });
+    const kafka = new Kafka({ brokers: [mq.env['KAFKA_BROKERS']!], logLevel: logLevel.NOTHING });
+    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const json = '{"order":"A-101"}';
+    const values = {
+      gone: null,
+      empty: '',
+      json: `\0\0\0\0\x07${json}`,
+      marked: `\ufeff${json}`,
+      avro: '\0\0\0\0\x07\nA-101',
+      protobuf: '\n\x05A-101',
+      zlib: deflateSync(json),
+    };
+    const messages = Object.entries(values).map(([key, value]) => ({
+      key,
+      value,
+      partition: key === 'gone' ? 1 : 0,
+      headers: { tag: [key, 'last'] },
+    }));
+    await producer.send({ topic: 't', messages });
+    for (const query of [
+      { body: null },
+      { attributes: { tombstone: true } },
+      { attributes: { tag: 'gone' } },
+    ])
+      expect((await mq.once('kafka.t', query)).tombstone).toBe(true);
+    await mq.once('kafka.t~1');
+    await mq.none('kafka.t~1', { body: '' });
+    const body = { order: 'A-101' };
+    for (const key of ['json', 'marked']) await mq.once('kafka.t', { body, attributes: { key } });
+    for (const key of ['avro', 'protobuf', 'zlib'])
+      await expect(mq.none('kafka.t', { body, attributes: { key } })).rejects.toThrow('Cannot know');
+    await expect(mq.none('kafka.t', { text: 'other' })).rejects.toThrow('Cannot know');
+    const sender = mq.serviceBus().createSender('q');
+    await sender.sendMessages({ body, bodyType: 'value' });
+    await sender.sendMessages({ body: [1, 'two'], bodyType: 'sequence' });
+    for (const one of [body, [1, 'two']]) await mq.once('servicebus.q', { body: one });
+  });
+});
