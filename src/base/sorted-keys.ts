@@ -10,6 +10,10 @@ export class SortedKeys {
     return this.#chunks.length === 0;
   }
 
+  get size(): number {
+    return this.#chunks.reduce((sum, { length }) => sum + length, 0);
+  }
+
   add(key: string): void {
     const index = Math.min(this.#chunkOf(key), this.#chunks.length - 1);
     const chunk = this.#chunks[index];

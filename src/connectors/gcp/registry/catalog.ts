@@ -118,6 +118,10 @@ export class Catalog {
     return this.#subscriptions.values();
   }
 
+  subscriptionCountOf(topicId: string): number {
+    return this.#byTopic.get(topicId)?.ids.size ?? 0;
+  }
+
   /** The subscriptions of a topic by id, starting at the id `from`. */
   *subscriptionsOf(topicId: string, from = ''): Generator<SubscriptionInfo> {
     for (const id of this.#byTopic.get(topicId)?.ids.from(from) ?? []) {

@@ -5,9 +5,14 @@ import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
 import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.js';
 import { checkRequest, hasPublishSteps } from '../publish-checks.js';
+import { Slice } from '../../../../base/slices.js';
+import type { OutgoingMessage } from '../../../../core/message.js';
+
+/** A batch that makes more copies is stored in parts, because writing one entry holds up all other clients. */
+const COPIES_PER_ENTRY = 20_000;
 
 /**
- * Stores a batch in the topic's log and, in the same entry, in the queues of its subscriptions: all or nothing. Answers
+ * Stores a batch in the topic's log and, in the same entry, in the queues of its subscriptions: each message in all or none. Answers
  * when it is durable.
  */
 export async function publish(services: GcpServices, request: PublishRequestView): Promise<Buffer> {
@@ -20,23 +25,43 @@ export async function publish(services: GcpServices, request: PublishRequestView
   const { id } = topic;
   const { messages } = request;
   const messageIds = messages.map(() => ids.next());
-  await append(services, { channel: topicChannel(id), messages, messageIds, publishTime: clock.now() });
+  await append(services, topic, {
+    channel: topicChannel(id),
+    messages,
+    messageIds,
+    publishTime: clock.now(),
+  });
   counters.published += messages.length;
   return encodePublishResponse(messageIds);
 }
 
-function append(services: GcpServices, batch: PublishBatch): Promise<unknown> {
+function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): Promise<unknown> {
   const { broker, faults, client } = services;
   // With the id outside the origin bytes, the core reports events without decoding them.
   const events = outgoingMessages(
     batch,
     services.events.isObserved ? { clientId: client?.clientId } : undefined,
   );
-  if (faults?.isActive !== true) return broker.append(events);
+  const size = Math.ceil(COPIES_PER_ENTRY / services.catalog.subscriptionCountOf(topic.id));
+  const store = (): Promise<unknown> =>
+    events.length <= size ? broker.append(events) : appendInParts(services, events, size);
+  if (faults?.isActive !== true) return store();
   const subjects = batch.messageIds.map(
     (messageId) => ({ resource: batch.channel, messageId, resourceKind: 'log' }) as const,
   );
-  return faults.calls.run({ operation: 'send', subjects }, () => broker.append(events));
+  return faults.calls.run({ operation: 'send', subjects }, store);
+}
+
+async function appendInParts(
+  { broker }: GcpServices,
+  events: readonly OutgoingMessage[],
+  size: number,
+): Promise<void> {
+  const slice = new Slice();
+  for (let at = 0; at < events.length; at += size) {
+    await slice.next();
+    await broker.append(events.slice(at, at + size));
+  }
 }
 
 /** Publishes through the schema and transform steps. A message that they drop still gets an id. */
@@ -50,7 +75,7 @@ async function publishStepwise(
   for (const step of extensions.publishSteps) messages = await step(topic, messages);
   const messageIds = published.map(() => ids.next());
   const kept = messages.flatMap((message, i) => (message === undefined ? [] : [{ message, i }]));
-  await append(services, {
+  await append(services, topic, {
     channel: topicChannel(topic.id),
     messages: kept.map(({ message }) => message),
     messageIds: kept.map(({ i }) => messageIds[i] ?? ''),
