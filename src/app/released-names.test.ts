@@ -39,5 +39,5 @@ it('refuses sends while a journal reports a resource alarm under the older name'
 });
 
 it('takes the outbox limit under its older name', () => {
-  expect(limitsOf({ outboxLettersMax: 5, batchMax: 2 })).toEqual({ outboxMessagesMax: 5, batchMax: 2 });
+  expect(limitsOf({ outboxLettersMax: 5, batchMax: 2 })).toMatchObject({ outboxMessagesMax: 5, batchMax: 2 });
 });

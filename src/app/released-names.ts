@@ -9,6 +9,8 @@ import type {
   ReceiveRequest,
 } from '../core/queue-types.js';
 import type { OwnBroker } from '../core/own-broker.js';
+import type { ChannelName } from '../core/channel-name.js';
+import type { CopiesLeft } from '../core/log-types.js';
 
 type WithHandOut<Request> = Omit<Request, 'dispatchMode'> & { readonly handOut: DispatchMode };
 
@@ -17,6 +19,9 @@ export interface PublicBroker extends OwnBroker {
   /** `handOut` is the older name of `dispatchMode`. */
   receive(request: ReceiveRequest | WithHandOut<ReceiveRequest>): Promise<readonly Delivery[]>;
   consume(request: ConsumeRequest | WithHandOut<ConsumeRequest>): Consumer;
+  /** These two return a promise instead for a log whose index is in the store. See `limitsOf`. */
+  sequenceAt(channel: ChannelName, time: number): number;
+  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
   /** The older name of `resourceAlarms`. */
   readonly shortages: OwnBroker['resourceAlarms'];
   /** The older name of `pendingDeadLetters`. */
@@ -39,7 +44,7 @@ export function withReleasedNames(broker: OwnBroker): PublicBroker {
     lettersInto: (channel) => broker.pendingDeadLetters(channel),
     live: extended(broker.live, { figures: () => broker.live.stats() }),
   };
-  const publicBroker = extended(broker, released);
+  const publicBroker = extended(broker, released) as PublicBroker;
   publicBrokers.set(broker, publicBroker);
   return publicBroker;
 }
@@ -60,8 +65,13 @@ export function journalOf(journal: PublicJournal): Journal {
 /** `outboxLettersMax` is the older name of `outboxMessagesMax`. */
 export type PublicLimits = Partial<CoreLimits> & { readonly outboxLettersMax?: number };
 
-export function limitsOf({ outboxLettersMax, ...limits }: PublicLimits): Partial<CoreLimits> {
-  return { ...(outboxLettersMax !== undefined && { outboxMessagesMax: outboxLettersMax }), ...limits };
+/** Indexes stay in memory unless the program sets `indexTailEventsMax`, because `sequenceAt` and `copiesLeft` were released as synchronous. */
+export function limitsOf({ outboxLettersMax, ...limits }: PublicLimits = {}): Partial<CoreLimits> {
+  return {
+    indexTailEventsMax: Infinity,
+    ...(outboxLettersMax !== undefined && { outboxMessagesMax: outboxLettersMax }),
+    ...limits,
+  };
 }
 
 /** A view of `original` in which the members of `added` take precedence. */

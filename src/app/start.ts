@@ -38,7 +38,7 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
     ids: options.ids ?? new SystemIds(),
     log,
     journal: options.journal && journalOf(options.journal),
-    limits: options.limits && limitsOf(options.limits),
+    limits: limitsOf(options.limits),
   });
   return instance.start();
 }

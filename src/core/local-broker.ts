@@ -219,7 +219,7 @@ export class LocalBroker implements OpenBroker {
     this.#logs.setFanOut(channel, targets);
   }
 
-  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft> {
+  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft | Promise<CopiesLeft> {
     if (!this.#core.leadership.held) throw notLeader();
     return this.#logs.rewinds.copiesLeft(queue, log);
   }

@@ -6,8 +6,8 @@ import type { CopiesLeft, FanOutTarget, RewindRequest, RewindResult } from './lo
 
 /** What only a channel's leader can do. Other nodes of a cluster fail with `unavailable`. */
 export interface LeaderCalls {
-  /** The events of a log whose copies are still in a queue or its groups. Throws `not-found`. */
-  copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft>;
+  /** The events of a log whose copies are still in a queue or its groups. A promise if the store must be read. Throws `not-found`. */
+  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft | Promise<CopiesLeft>;
   /** Drops the events stored before `time`, up to the oldest that a fan-out target in the log's partition still holds. */
   trimConsumed(log: ChannelName, time: number): void;
   /**

@@ -238,7 +238,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.#parts.own.get(record.partition)?.setFanOut(real);
   }
 
-  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<logs.CopiesLeft> {
+  copiesLeft(queue: ChannelName, log: ChannelName): logs.CopiesLeft | Promise<logs.CopiesLeft> {
     return this.#localBrokerOf('queue', queue).copiesLeft(queue, log);
   }
 

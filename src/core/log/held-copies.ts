@@ -4,7 +4,7 @@ import { State } from '../queue/state/message-table.js';
 import type { SlotList } from '../queue/state/slot-list.js';
 import type { EventLog } from './event-log.js';
 import type { CopiesLeft } from '../log-types.js';
-import type { IndexPages } from './pages/index-pages.js';
+import type { IndexPages, Scan } from './pages/index-pages.js';
 import { indexInSorted } from '../../base/binary-search.js';
 
 /** The slots of a queue and its message groups, by state. */
@@ -53,12 +53,12 @@ export function contentOf(core: Pick<CoreContext, 'queues'>, groupedQueue: Group
  * Matches the messages that a queue holds now to a log's events, using the fact that a copy has its event's journal position. No body may be
  * relocated meanwhile.
  */
-export async function findCopies(
+export function findCopies(
   core: CoreContext,
   pages: IndexPages,
   groupedQueue: GroupedQueue,
   log: EventLog,
-): Promise<CopiesLeft> {
+): CopiesLeft | Promise<CopiesLeft> {
   const { table, early } = core.queues;
   const { extentBytes } = core.journal;
   const { slots, picked } = contentOf(core, groupedQueue);
@@ -73,7 +73,7 @@ export async function findCopies(
   const upTo = log.committed;
   const runs: number[] = [];
   let runEnd = -1;
-  await pages.scan(log, 0, {
+  const scan: Scan = {
     skips: (page) => !page.usesAny(extents, extentBytes),
     visit: ({ index, first, last }) => {
       for (let s = first; s <= last; s++) {
@@ -88,12 +88,17 @@ export async function findCopies(
       }
       return true;
     },
-  });
-  const others: { sequence: number; enqueuedAt: number }[] = [];
-  sequences.forEach((sequence, i) => {
-    if (sequence >= 0 && isCopy[indexInSorted(sorted, positions[i] as number)] === 0)
-      others.push({ sequence, enqueuedAt: times[i] as number });
-  });
-  others.sort((a, b) => a.sequence - b.sequence);
-  return { upTo, runs, ...(others.length > 0 && { others }) };
+  };
+  const result = (): CopiesLeft => {
+    const others: { sequence: number; enqueuedAt: number }[] = [];
+    sequences.forEach((sequence, i) => {
+      if (sequence >= 0 && isCopy[indexInSorted(sorted, positions[i] as number)] === 0)
+        others.push({ sequence, enqueuedAt: times[i] as number });
+    });
+    others.sort((a, b) => a.sequence - b.sequence);
+    return { upTo, runs, ...(others.length > 0 && { others }) };
+  };
+  if (log.pages.length > 0) return pages.scan(log, 0, scan).then(result);
+  scan.visit({ index: log.index, first: log.index.first, last: upTo });
+  return result();
 }

@@ -118,7 +118,7 @@ describe('rewinding a queue', () => {
     world.journal?.commit();
     await Promise.all([moved, rewound]);
     expect(world.broker.stats().cleanedBytes).toBeGreaterThan(0);
-    expect(await world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
+    expect(world.broker.copiesLeft(queue, log)).toEqual({ upTo: 3, runs: [1, 2] });
   });
 
   it('survives a failed commit', async () => {

@@ -8,7 +8,6 @@ import type { EventLog } from './event-log.js';
 import { findCopies } from './held-copies.js';
 import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js';
 import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.js';
-import { isScannedAtOnce } from './pages/index-pages.js';
 
 /**
  * Rewinds queues to events of a log. The new content is written as references to the events' bytes, in log
@@ -30,12 +29,16 @@ export class Rewinds {
     this.#host = host;
   }
 
-  async copiesLeft(queue: ChannelName, log: ChannelName): Promise<CopiesLeft> {
+  copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft | Promise<CopiesLeft> {
     this.#queues.channels.outboxPort?.requireHere(queue, log);
     const groupedQueue = this.#groupedQueue(queue);
     const events = this.#log(log);
-    const find = (): Promise<CopiesLeft> => findCopies(this.#core, this.#host.pages, groupedQueue, events);
-    if (isScannedAtOnce(events)) return find();
+    const find = (): CopiesLeft | Promise<CopiesLeft> =>
+      findCopies(this.#core, this.#host.pages, groupedQueue, events);
+    return events.pages.length === 0 ? find() : this.#withoutHousekeeping(find);
+  }
+
+  async #withoutHousekeeping(find: () => CopiesLeft | Promise<CopiesLeft>): Promise<CopiesLeft> {
     this.active++;
     try {
       await this.housekeepingIdle();

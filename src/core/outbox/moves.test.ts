@@ -241,7 +241,7 @@ describe('a log with fan-out targets elsewhere', () => {
     await Promise.all([p.log('log', 1), p.queue('far', 2)]);
     const [queue, log] = [named('far'), named('log')];
     for (const broker of [p.at(1), p.at(2)]) {
-      await expect(broker.copiesLeft(queue, log)).rejects.toMatchObject({ kind: 'precondition' });
+      expect(() => broker.copiesLeft(queue, log)).toThrow(expect.objectContaining({ kind: 'precondition' }));
       const rewound = broker.rewind({ queue, log, wants: () => true, keeps: () => true, restoreMax: 1 });
       await expect(rewound).rejects.toMatchObject({ kind: 'precondition' });
     }

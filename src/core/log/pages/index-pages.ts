@@ -23,7 +23,7 @@ export interface IndexPart {
   readonly aborted?: PageContent['aborted'];
 }
 
-interface Scan {
+export interface Scan {
   /** Returns true for a page that need not be loaded. */
   skips(page: StoredPage): boolean;
   /** Returns whether to go on. */
@@ -34,11 +34,6 @@ interface Scan {
 const EVENTS_PER_TURN = 32_768;
 /** Decoding such a page costs less than reading it. */
 const SMALL_PAGE_EVENTS = 256;
-
-/** Whether `scan` visits the whole log before it returns. */
-export function isScannedAtOnce({ pages, index }: EventLog): boolean {
-  return pages.length === 0 && index.size <= EVENTS_PER_TURN;
-}
 
 /** Whether an event of a part has been trimmed, or has gone to another part, since the part was found. */
 export function isOutdated(log: EventLog, { index, page }: IndexPart, sequence: number): boolean {
