@@ -139,6 +139,11 @@ export function noteNewConnection(): void {
   acceptTurn = turn;
 }
 
+/** Whether any work is paused until a later turn. */
+export function hasWaitingSlices(): boolean {
+  return waitingCount > 0;
+}
+
 /** Work that may be paused at each `yield`. */
 export type Steps<T = void> = Generator<void, T>;
 

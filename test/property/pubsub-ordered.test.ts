@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { World, type Pulled } from '../contract/pubsub/fixture.js';
 import { randomFrom, type Random } from '../support/harness/random.js';
 import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.js';
+import { quietTurns } from '../support/harness/turns.js';
 
 /** Each run has thousands of operations, so there are fewer runs than in the core's tests. */
 const SHARE = 5;
@@ -183,7 +184,7 @@ class Run {
         void this.#publish();
         if (this.#random.chance(0.5)) void this.#ack(this.#consumers[this.#random.below(2)]!);
       }
-      for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+      await quietTurns(5);
     }
     await this.#world.crash(this.#random.below(1000));
     for (const { out, acked, either } of this.#consumers) {

@@ -4,13 +4,14 @@ import { silentLog } from '../../base/log.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { openBroker } from '../broker.js';
 import type { ChannelName } from '../channel-name.js';
+import { quietTurns } from '../../../test/support/harness/turns.js';
 
 const QUEUE = 'q' as ChannelName;
 const EXTENT_BYTES = 64 * 1024;
 const MESSAGES = 100;
 
 async function turns(): Promise<void> {
-  for (let i = 0; i < 20; i++) await new Promise((resolve) => void setImmediate(resolve));
+  await quietTurns(20);
 }
 
 it('consumed messages are freed when the store is nearly full, however little was written since the last checkpoint', async () => {

@@ -4,6 +4,7 @@ import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/p
 import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.js';
 import type { CallMetadata } from '../../../src/transport/grpc/handlers.js';
 import { subscriptionName, type World } from './fixture.js';
+import { quietTurns } from '../../support/harness/turns.js';
 
 type Fields = MessageInitShape<typeof pubsub.StreamingPullRequestSchema>;
 
@@ -50,5 +51,5 @@ export class Stream {
 
 /** Waits for the deliveries that the queue dispatches at the end of a tick. */
 export const ticks = async (): Promise<void> => {
-  for (let i = 0; i < 10; i++) await new Promise(setImmediate);
+  await quietTurns(10);
 };

@@ -9,6 +9,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import type { Message } from '@aws-sdk/client-sqs';
 import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
 import { queueArn, Topics } from './sns-rig.js';
+import { quietTurns } from '../../support/harness/turns.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const ARCHIVE = { FifoTopic: 'true', ArchivePolicy: '{"MessageRetentionPeriod":"2"}' };
@@ -64,7 +65,7 @@ async function publish(topic: string, ...texts: readonly string[]): Promise<void
 async function days(count: number): Promise<void> {
   clock.advance(count * DAY_MS);
   while (server.connector.status().connections > 0) await new Promise((resolve) => setImmediate(resolve));
-  for (let i = 0; i < 10; i++) await new Promise((resolve) => setImmediate(resolve));
+  await quietTurns(10);
 }
 
 /** Waits until the replay of a subscription is in a state. */

@@ -1,7 +1,6 @@
 import { BodyBudget } from '../../../src/base/body-budget.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
-import { nextTurn } from '../../../src/base/turn.js';
 import { serveConnection } from '../../../src/transport/amqp10/connection.js';
 import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
 import type {
@@ -19,10 +18,11 @@ import type { Limits } from '../../../src/transport/amqp10/limits.js';
 import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
 import { attachFields, WireClient, type WireAttach } from '../clients/amqp10-wire.js';
 import { MemoryStream } from './memory-stream.js';
+import { quietTurns } from '../harness/turns.js';
 
 /** Lets both ends work off what they have. Nothing in a rig waits for I/O, so a fixed number of ticks is enough. */
 export async function settled(): Promise<void> {
-  for (let tick = 0; tick < 8; tick++) await nextTurn();
+  await quietTurns(8);
 }
 
 /** A connection in memory whose dialect only records, so that a test plays both the client and the dialect. */

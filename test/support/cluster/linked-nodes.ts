@@ -1,7 +1,6 @@
 import { ManualClock } from '../../../src/base/clock.js';
 import { deferred, type Deferred } from '../../../src/base/deferred.js';
 import { silentLog, type Log } from '../../../src/base/log.js';
-import { nextTurn } from '../../../src/base/turn.js';
 import type { Bus, BusStream } from '../../../src/cluster/contract.js';
 import type { Partition } from '../../../src/cluster/partitions/partition.js';
 import type { LinkLimits } from '../../../src/cluster/remote/limits.js';
@@ -12,10 +11,11 @@ import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import type { Translator } from '../../../src/core/message.js';
 import { createMemoryJournal } from '../../../src/journal/memory/index.js';
 import { MemoryBus } from './memory-bus.js';
+import { quietTurns } from '../harness/turns.js';
 
 /** Waits enough ticks for everything in transit between two in-memory nodes to arrive. */
 export async function quiet(): Promise<void> {
-  for (let turn = 0; turn < 12; turn++) await nextTurn();
+  await quietTurns(12);
 }
 
 /** A node with links. A test can block its writes and abort its streams. */

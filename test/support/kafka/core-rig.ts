@@ -3,7 +3,6 @@ import * as v from 'valibot';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { SeededIds } from '../../../src/base/ids.js';
-import { nextTurn } from '../../../src/base/turn.js';
 import { settings } from '../../../src/connectors/kafka/config.js';
 import { FORMAT, translator } from '../../../src/connectors/kafka/records/translator.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
@@ -19,6 +18,7 @@ import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
 import { RecordingLog } from '../core/disk-store.js';
+import { quietTurns } from '../harness/turns.js';
 
 export class CoreRig {
   readonly config = v.parse(settings, { connectors: { kafka: {} } }).connectors.kafka;
@@ -109,6 +109,6 @@ export class CoreRig {
   async advance(ms: number): Promise<void> {
     this.clock.advance(ms);
     await Promise.all(this.#tracked.splice(0));
-    for (let turn = 0; turn < 20; turn++) await nextTurn();
+    await quietTurns(20);
   }
 }

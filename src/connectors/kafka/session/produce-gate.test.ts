@@ -3,6 +3,7 @@ import { Slice } from '../../../base/slices.js';
 import { deferred } from '../../../base/deferred.js';
 import { nextTurn } from '../../../base/turn.js';
 import { ProduceGate } from './produce-gate.js';
+import { quietTurns } from '../../../../test/support/harness/turns.js';
 
 function rig() {
   const gate = new ProduceGate(new Slice());
@@ -48,7 +49,7 @@ describe('the gate for Produce requests', () => {
     const all = [send('a', first.promise), send('b', second.promise), send('c')];
     first.resolve(undefined);
     await all[1];
-    for (let turns = 0; turns < 3; turns++) await nextTurn();
+    await quietTurns(3);
     expect(started).toEqual(['a', 'b']);
     second.resolve(undefined);
     await Promise.all(all);

@@ -17,6 +17,7 @@ import {
 } from './delivery-loop.js';
 import { DEAD_LETTER_RETRY_MS, requeue, type Outcome } from './outcome.js';
 import { Slots } from './slots.js';
+import { quietTurns } from '../../../../test/support/harness/turns.js';
 
 const QUEUE = 'q' as ChannelName;
 const DEAD_LETTERS = 'dead' as ChannelName;
@@ -37,7 +38,7 @@ afterEach(async () => {
 
 /** Runs everything that waits for neither the clock nor the test. The memory journal needs a few ticks for each write. */
 async function idle(): Promise<void> {
-  for (let tick = 0; tick < 20; tick++) await new Promise((resolve) => setImmediate(resolve));
+  await quietTurns(20);
 }
 
 function labelOf(deliveries: readonly Delivery[]): string {
