@@ -10,6 +10,13 @@ export interface Clock {
   readonly jumpEnd?: number | undefined;
   /** Tells such a clock about work that takes several steps or leaves the broker, such as an HTTP push. A jump waits for it before it goes on. */
   track?(work: Promise<unknown>): void;
+  /**
+   * Calls `run` whenever a reset has set such a clock back by `ms`. Timers keep their remaining delay, so only code that remembers a time
+   * across a reset needs it.
+   */
+  onRewind?(run: (ms: number) => void): Timer;
+  /** How far such a clock is ahead of real time or, during a jump, will be at its end. */
+  readonly aheadMs?: number;
 }
 
 /**
@@ -26,6 +33,11 @@ export function realTime(clock: Clock): Clock {
  */
 export function afterJump(clock: Clock): number {
   return clock.jumpEnd ?? clock.now();
+}
+
+/** Converts a deadline from message time to the time of a client, whose clock has not jumped. Use it for every deadline that a client sets a timer by. */
+export function inClientTime(clock: Clock, deadline: number): number {
+  return deadline - (clock.aheadMs ?? 0);
 }
 
 /** The delay until the next round of periodic work. During a jump it skips to the jump's end, so that long jumps are quick. */

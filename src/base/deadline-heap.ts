@@ -72,6 +72,11 @@ export class DeadlineHeap {
     return handle;
   }
 
+  /** Adds `ms` to every deadline. */
+  shift(ms: number): void {
+    for (let i = 0; i < this.#size; i++) this.#deadlines[i] = (this.#deadlines[i] as number) + ms;
+  }
+
   /** Visits every deadline, in no particular order. */
   forEach(visit: (handle: number, deadline: number) => void): void {
     for (let i = 0; i < this.#size; i++) visit(this.#handles[i] as number, this.#deadlines[i] as number);

@@ -8,12 +8,12 @@ export const JUMP_STOPS_MAX = 5_000;
 
 interface Pending {
   /** Message time. */
-  readonly at: number;
+  at: number;
   readonly run: () => void;
   armed: Timer | undefined;
 }
 
-/** A clock that runs at the speed of another one, and that can also jump forward. */
+/** A clock that runs at the speed of another one, and that can also jump forward and return. */
 export class MovableClock implements Clock {
   readonly real: Clock;
   jumpEnd: number | undefined;
@@ -21,19 +21,20 @@ export class MovableClock implements Clock {
   readonly work = new Set<Promise<unknown>>();
   /** How often `track` has been called. */
   tracked = 0;
-  /** The sum of all jumps. */
-  #aheadMs = 0;
+  /** The sum of the jumps since the last rewind. */
+  aheadMs = 0;
   /** During a jump, time stands still at each stop, so that the result does not depend on the machine's speed. */
   #stoppedAt: number | undefined;
   /** In the order in which they were set. */
   readonly #pending = new Set<Pending>();
+  readonly #rewindListeners = new Set<(ms: number) => void>();
 
   constructor(real: Clock) {
     this.real = real;
   }
 
   now(): number {
-    return this.#stoppedAt ?? this.real.now() + this.#aheadMs;
+    return this.#stoppedAt ?? this.real.now() + this.aheadMs;
   }
 
   after(delayMs: number, run: () => void): Timer {
@@ -57,6 +58,7 @@ export class MovableClock implements Clock {
     this.#stoppedAt = this.now();
     const end = this.#stoppedAt + ms;
     this.jumpEnd = end;
+    this.aheadMs += ms;
     for (const { armed } of this.#pending) armed?.cancel();
     let keepsStopping = true;
     try {
@@ -69,10 +71,22 @@ export class MovableClock implements Clock {
         keepsStopping = (await settle()) && stops + 1 < JUMP_STOPS_MAX;
       }
     } finally {
-      this.#aheadMs += ms;
       this.#stoppedAt = this.jumpEnd = undefined;
       for (const pending of this.#pending) this.#arm(pending);
     }
+  }
+
+  onRewind(run: (ms: number) => void): Timer {
+    this.#rewindListeners.add(run);
+    return { cancel: () => void this.#rewindListeners.delete(run) };
+  }
+
+  /** Returns to real time. It must not overlap a jump, and the caller must then remove all messages. */
+  rewind(): void {
+    const ms = this.aheadMs;
+    this.aheadMs = 0;
+    for (const pending of this.#pending) pending.at -= ms;
+    for (const run of this.#rewindListeners) run(ms);
   }
 
   #earliest(end: number): Pending | undefined {

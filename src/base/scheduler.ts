@@ -18,12 +18,17 @@ export const SCHEDULER_GRAIN_MS = 10;
 export class Scheduler {
   readonly #clock: Clock;
   readonly #sources: DeadlineSource[] = [];
+  readonly #rewinds: Timer | undefined;
   #timer: Timer | undefined;
   #armedFor = Infinity;
   #stopped = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#rewinds = clock.onRewind?.((ms) => {
+      this.#armedFor -= ms;
+      for (const { deadlines } of this.#sources) deadlines.shift(-ms);
+    });
   }
 
   add(source: DeadlineSource): void {
@@ -56,6 +61,7 @@ export class Scheduler {
 
   stop(): void {
     this.#stopped = true;
+    this.#rewinds?.cancel();
     this.#timer?.cancel();
   }
 }

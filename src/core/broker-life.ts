@@ -85,6 +85,7 @@ export class BrokerLife {
     };
     this.core.queues.directory.partition = options.peerPartitions?.partition ?? 0;
     scheduler.add(timeouts);
+    options.clock.onRewind?.((ms) => this.#rewind(ms));
     this.queues = new QueueService(this.core, new ChannelIds(options.peerPartitions), ids);
     this.logs = new LogService(this.core, this.queues);
     this.changes = new Changes(this.core, {
@@ -305,10 +306,21 @@ export class BrokerLife {
     // All purges start in this tick, so no message can move from a queue that is still full to one that is already empty.
     const purges = this.queues.names('').map((name) => this.queues.purge(name, scope));
     for (const log of this.logs.byId.values()) this.logs.dropBefore(log, log.endKey);
-    for (const groupedQueue of this.#groupedQueues()) this.queues.locks.releaseAll(groupedQueue);
+    for (const groupedQueue of this.#groupedQueues()) this.queues.locks.markUnused(groupedQueue);
     this.queues.commits.clearStates();
     this.live.clearCache();
     await Promise.all([...purges, this.flush()]);
+  }
+
+  /** Corrects the times that outlast `empty`, which must follow: until then, the times in a log are out of order. */
+  #rewind(ms: number): void {
+    const now = this.core.clock.now();
+    for (const log of this.logs.byId.values()) log.lastStoredAt = Math.min(log.lastStoredAt, now);
+    for (const queue of this.#groupedQueues()) {
+      queue.lastReceiveAt = Math.min(queue.lastReceiveAt, now);
+      queue.receivers?.rewind(ms);
+      for (const lock of queue.locks?.held ?? []) lock.endsAt -= ms;
+    }
   }
 
   flush(): Promise<void> {

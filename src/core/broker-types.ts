@@ -15,6 +15,7 @@ import type { Snapshot } from './recovery/snapshot.js';
 import type { RegistryEntry } from './registry/types.js';
 import type { Faults } from './faults/faults.js';
 import type { OwnBroker } from './own-broker.js';
+import type { SubscriberLag } from './log-types.js';
 
 export interface BrokerOptions {
   /** Opened but not started. The broker replays, starts and closes it. */
@@ -82,6 +83,8 @@ export interface OpenBroker extends OwnBroker {
   records(): Iterable<RegistryEntry>;
   /** The id of a channel, by its real name. A channel that is created again gets a new id. */
   idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined;
+  /** One for each client that subscribes to the log. */
+  subscriberLags(log: ChannelName): readonly SubscriberLag[];
   /** Removes the messages of all queues and logs, all deduplication ids and all cached answers. Resolves when that is durable. */
   empty(): Promise<void>;
   /** Resolves when everything that was written so far is durable. */

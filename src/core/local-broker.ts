@@ -10,17 +10,18 @@ import { BrokerError } from './errors.js';
 import type { LiveTraffic } from './live/types.js';
 import type { GroupLocks } from './lock-types.js';
 import type { LogService } from './log/log-service.js';
-import type {
-  AppendResult,
-  CopiesLeft,
-  FanOutTarget,
-  LogEvent,
-  LogReadRequest,
-  LogStats,
-  LogSubscription,
-  RewindRequest,
-  RewindResult,
-  SubscribeRequest,
+import {
+  type AppendResult,
+  type CopiesLeft,
+  type FanOutTarget,
+  type LogEvent,
+  type LogReadRequest,
+  type LogStats,
+  type LogSubscription,
+  type RewindRequest,
+  type RewindResult,
+  type SubscribeRequest,
+  type SubscriberLag,
 } from './log-types.js';
 import type { OutgoingMessage, Translator } from './message.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
@@ -297,6 +298,10 @@ export class LocalBroker implements OpenBroker {
 
   outboxesDelivered(): Promise<void> | undefined {
     return this.#outboxPort?.delivered();
+  }
+
+  subscriberLags(log: ChannelName): readonly SubscriberLag[] {
+    return [...(this.#logs.find(log)?.subscriptions ?? [])].flatMap(({ lag }) => lag ?? []);
   }
 
   empty(): Promise<void> {

@@ -50,6 +50,14 @@ export interface SubscribeRequest {
   /** The reader's name in message events. Absent: reading is not reported as a delivery. */
   readonly consumer?: string | undefined;
   readonly connection?: ConsumerConnection | undefined;
+  /** For the test API: how many of the events that it has read its client has not acknowledged. */
+  readonly unacknowledged?: (() => number) | undefined;
+}
+
+/** The events that a named subscription has not read, or not acknowledged. */
+export interface SubscriberLag {
+  readonly consumer: string;
+  readonly events: number;
 }
 
 /** Advancing to this sequence removes a durable position. An older release reads its record as a position that nobody uses. */

@@ -57,8 +57,8 @@ describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
     const { client, name, channel } = await openQueue(driver, broker());
     await client.send(name, 'before', 'red');
     await post('reset', { keepResources: true });
+    await client.send(name, 'after', 'red');
     const after = await connect(driver, broker());
-    await after.send(name, 'after', 'red');
     expect(await takeAll(after, name, 1)).toEqual(['after red']);
 
     await post('reset', {});

@@ -21,6 +21,7 @@ import { amqpHooks } from './hooks.js';
 import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import type { ApiConnections } from '../../transport/api/listener.js';
 import { createGrants } from '../../core/access/own-authority.js';
+import type { Queue } from './topology/types.js';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
@@ -177,7 +178,17 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
 
   saveResources(): SavedResources {
     const isInUse = (name: string): boolean => [...this.#occupants()].some(({ vhost }) => vhost === name);
-    return { restore: saveTopology(this.#shared.topology, isInUse) };
+    return saveTopology(this.#shared.topology, isInUse, () => new Set(this.#subscribedQueues()));
+  }
+
+  /** The queues that STOMP and AMQP 1.0 clients consume. */
+  *#subscribedQueues(): Iterable<Queue> {
+    for (const connection of this.#shared.connections.values()) {
+      const info = connection.info();
+      if (info === undefined || info.protocol.includes('0-9-1')) continue;
+      for (const { consumers } of info.session.channels.all())
+        for (const { options } of consumers.values()) yield options.queue;
+    }
   }
 
   async clear(): Promise<void> {

@@ -54,6 +54,7 @@ import { declaresNameTwice } from './names/shared-names.js';
 import { Projects } from './names/projects.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { flowingSession } from '../kit/hosting/sessions.js';
+import { ACTIVITY_KIND } from './registry/records.js';
 
 export function loadProtocol(
   config: GcpConfig,
@@ -275,7 +276,10 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
 
   saveResources(): SavedResources {
     // Push endpoints may have cached the public key.
-    return { revise: (kind, _key, values) => (kind === KEY_KIND ? values.current : values.saved) };
+    return {
+      revise: (kind, _key, values) => (kind === KEY_KIND ? values.current : values.saved),
+      timeFieldsOf: (kind) => (kind === ACTIVITY_KIND ? ['usedAt'] : undefined),
+    };
   }
 
   clear(): void {

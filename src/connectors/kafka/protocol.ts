@@ -59,7 +59,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     transactions: transactionService.operations,
     traces,
     faults: new InjectedFaults(context, groupService.operations, traces.reports),
-    resets: new Resets(context.ownBroker, groups),
+    resets: new Resets(context, groups),
     current: () => context.placement?.current(),
     forwardsRequests: context.placement !== undefined,
   };
@@ -81,6 +81,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       transactions.lead();
       await shared.topics.applyDefaults();
     },
+    saveResources: () => shared.resets.saveResources(shared.topics),
     keptOnReset: [TRANSACTION_KIND],
     async clear() {
       await transactions.clear();

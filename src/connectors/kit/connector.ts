@@ -21,6 +21,7 @@ import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
+import type { ChannelName } from '../../core/channel-name.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -91,6 +92,10 @@ export interface SavedResources {
   restore?(): Promise<void>;
   /** The value to give a registry entry, where undefined means no entry. Returns `saved` for entries that need nothing special. */
   revise?(kind: string, key: string, values: { readonly saved: unknown; readonly current: unknown }): unknown;
+  /** Whether a channel that was created later stays, because a running consumer could not follow its deletion. Asked after `revise`. */
+  keeps?(channel: ChannelName): boolean;
+  /** The fields of an entry of this kind that hold a past time, in Unix ms, on which behaviour depends. They go back with the clock. */
+  timeFieldsOf?(kind: string): readonly string[] | undefined;
 }
 
 /** What every connector gets from the composition root. */

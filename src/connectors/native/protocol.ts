@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { within } from '../../base/within.js';
-import type { ConnectorStatus } from '../kit/connector.js';
+import { type ConnectorStatus, type SavedResources } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import { GrpcConnections } from '../../transport/grpc/connections.js';
 import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
@@ -25,6 +25,7 @@ import { reportUnread } from '../kit/refusals/unread-sends.js';
 import { cutSend } from './refused-sends.js';
 import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { flowingSession } from '../kit/hosting/sessions.js';
+import { isInternal } from '../../core/channel-name.js';
 
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
 const ENVELOPE_BYTES = 64 * 1024;
@@ -204,6 +205,18 @@ class NativeServer implements ProtocolServer<Endpoints> {
   async declare(): Promise<void> {
     const declarations = declarationsOf(this.#declared, this.#context.prefixOf);
     await applyDeclarations(await this.loadResources(), declarations);
+  }
+
+  /** Receiving creates a channel, so its consumers do not expect it to go. */
+  saveResources(): SavedResources {
+    const { ownBroker, prefixOf } = this.#context;
+    return {
+      keeps(channel) {
+        if (prefixOf(channel) !== undefined || isInternal(channel)) return false;
+        const { consumers = 0, waiters = 0 } = ownBroker.queueStats(channel) ?? {};
+        return consumers + waiters + (ownBroker.logStats(channel)?.subscriptions ?? 0) > 0;
+      },
+    };
   }
 
   clear(): void {

@@ -4,7 +4,7 @@ import { Keys } from './access/keys.js';
 import type { ServiceBusConfig } from './config.js';
 import { Entities } from './entities/entities.js';
 import type { Entity } from './entities/entity.js';
-import { PREFIX } from './entities/names.js';
+import { PREFIX, ENTITY_KIND } from './entities/names.js';
 import { DEAD_LETTER_SCHEME } from './entities/queue-settings.js';
 import { Usage } from './entities/usage.js';
 import { HttpServer } from './http/http-server.js';
@@ -77,6 +77,9 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     clear: () => undefined,
+    saveResources: () => ({
+      timeFieldsOf: (kind) => (kind === ENTITY_KIND ? ['createdAt', 'updatedAt'] : undefined),
+    }),
     stop: async () => {
       await Promise.all([forwarding.stop(), usage.stop()]);
     },

@@ -244,6 +244,7 @@ export class LogService {
     const next = typeof start === 'number' ? begin(start) : start.then(begin);
     const { leadership, timeouts, clock, scheduler } = this.#core;
     const host: SubscriptionHost = {
+      request,
       read: this.read.bind(this),
       delivered: (events) => {
         const { consumer } = request;

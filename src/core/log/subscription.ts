@@ -1,10 +1,11 @@
 import type { Holder } from '../../base/memory/holder.js';
 import { BrokerError } from '../errors.js';
 import type { EventLog } from './event-log.js';
-import type { LogEvent, LogSubscription } from '../log-types.js';
+import type { LogEvent, LogSubscription, SubscribeRequest, SubscriberLag } from '../log-types.js';
 
 /** What a subscription needs of the service. */
 export interface SubscriptionHost {
+  readonly request: Pick<SubscribeRequest, 'consumer' | 'unacknowledged'>;
   /** Who is charged for the events. */
   memory(): Holder;
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
@@ -43,6 +44,14 @@ export class Subscription implements LogSubscription {
     this.#started?.catch(() => undefined);
     this.durable = start.durable;
     log.subscriptions.add(this);
+  }
+
+  /** Undefined for the broker's own readers. */
+  get lag(): SubscriberLag | undefined {
+    const { consumer, unacknowledged } = this.#host.request;
+    if (consumer === undefined) return undefined;
+    const unread = this.#log.lastSequence + 1 - Math.max(this.#next, this.#log.firstSequence);
+    return { consumer, events: Math.max(unread, 0) + (unacknowledged?.() ?? 0) };
   }
 
   async next(max: number): Promise<readonly LogEvent[]> {

@@ -13,7 +13,7 @@ export interface LogReaders {
     /** How often each message was delivered to each consumer, as far as the trace knows. */
     readonly deliveries?: ReadonlyMap<string, ReadonlyMap<string, number>>;
   }): Promise<LogWait[]>;
-  /** For the test API: the running readers that have messages left, in the resources that `isResource` accepts. */
+  /** For the test API: the readers that were active since the last reset and have messages left, in the resources that `isResource` accepts. */
   lags(isResource: (resource: ChannelName) => boolean): Promise<readonly ReaderLag[]>;
 }
 

@@ -53,6 +53,7 @@ export class Housekeeping {
     paging: PagingFeature,
   ) {
     this.#state = state;
+    state.core.clock.onRewind?.((ms) => (this.#failedAt -= ms));
     this.#changes = changes;
     this.#cleaner = new Cleaner(state);
     this.#pager = new Pager(state.core, state.logs, paging, {

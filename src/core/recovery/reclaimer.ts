@@ -43,6 +43,10 @@ export class Reclaimer {
     this.#core = core;
     this.#steps = steps;
     this.#restAgainAt = core.clock.now() + AT_REST_PAUSE_MS;
+    core.clock.onRewind?.((ms) => {
+      this.#restAgainAt -= ms;
+      this.#shortAgainAt -= ms;
+    });
   }
 
   /** A regular checkpoint has freed what it could. */

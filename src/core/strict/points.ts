@@ -30,6 +30,12 @@ export const STRICT_POINTS = {
     otherwise: 'The fault is added, and applies only if such a channel is created.',
     source: '[Faults](faults.md#fields)',
   },
+  'clock-after-reset': {
+    area: 'Test kit',
+    rule: 'A reset returns the clock to real time.',
+    otherwise: 'The clock stays ahead by all earlier jumps.',
+    source: '[Reset](testing.md#reset)',
+  },
 } as const satisfies Record<string, StrictPoint>;
 
 export type StrictPointName = keyof typeof STRICT_POINTS;

@@ -1,7 +1,8 @@
-import type { Broker } from '../../core/broker-api.js';
+import type { OpenBroker } from '../../core/broker-types.js';
 import type { MessageEvent, MessageEventKind } from '../../core/ports/observer.js';
 import { RecentIds } from '../trace/recent-ids.js';
 import type { Tracer } from '../trace/tracer.js';
+import type { ReaderLag } from '../../core/ports/log-readers.js';
 
 /** Dead-letter queues that are remembered. The messages of further ones count as work. */
 const DEAD_LETTER_QUEUES_MAX = 10_000;
@@ -26,7 +27,7 @@ export interface BusyQueue {
 
 /** Knows which queues have work. It follows events by itself, because the trace store forgets them and may not get them all. */
 export class Backlog {
-  readonly #broker: Broker;
+  readonly #broker: OpenBroker;
   readonly #tracer: Tracer;
   /** The queues and logs that had messages at the start, which no event has reported. */
   #untraced: ReadonlySet<string>;
@@ -38,7 +39,7 @@ export class Backlog {
   /** By slot: the queue of each message that is not a dead letter. */
   #workAt: (string | undefined)[] = [];
 
-  constructor(broker: Broker, tracer: Tracer) {
+  constructor(broker: OpenBroker, tracer: Tracer) {
     this.#broker = broker;
     this.#tracer = tracer;
     const queues = broker.queues('').filter((name) => {
@@ -109,12 +110,26 @@ export class Backlog {
   async busyLogs(isChannel: (name: string) => boolean): Promise<readonly BusyQueue[]> {
     const all = new Set(this.#broker.logs('').flatMap((log) => this.#tracer.viewOf(log).readers ?? []));
     const lags = await Promise.all([...all].map((readers) => readers.lags(isChannel)));
-    return lags.flat().map(({ resource, messages, sentence }) => ({
+    return [...lags.flat(), ...this.#subscriberLags(isChannel)].map(({ resource, messages, sentence }) => ({
       channel: resource,
       ready: messages,
       inFlight: 0,
       lag: sentence,
     }));
+  }
+
+  #subscriberLags(isChannel: (name: string) => boolean): ReaderLag[] {
+    return this.#broker.logs('').flatMap((log) => {
+      const resource = this.#tracer.resourceOf(log) ?? log;
+      return this.#broker
+        .subscriberLags(log)
+        .filter(({ events }) => events > 0 && isChannel(resource))
+        .map(({ consumer, events }) => ({
+          resource,
+          messages: events,
+          sentence: `consumer '${consumer}' has ${events} left`,
+        }));
+    });
   }
 
   #hasOnlyDeadLetters(queue: string): boolean {

@@ -7,6 +7,10 @@ import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 import { USER_KIND } from '../../core/access/resource.js';
+import { retryOnConflict } from '../../core/registry/conflicts.js';
+import { ROUTE_KIND } from '../routes/records.js';
+
+const ROUTE_TIME_FIELDS = new Map([[ROUTE_KIND, ['createdAt']]]);
 
 /** A broker's resources without their messages. */
 interface Resources {
@@ -43,6 +47,22 @@ export class Baseline {
     await this.#change(this.#removals({ entries: new Map(), queues, logs: new Map(), aliases: new Map() }));
   }
 
+  /** After the clock has gone back: what a resource records as having happened later than `now` has happened now. */
+  rewindTo(now: number): Promise<void> {
+    return retryOnConflict(this.#broker, () =>
+      this.#change([...this.#broker.records()].flatMap((entry) => this.#rewound(entry, now))),
+    );
+  }
+
+  #rewound({ kind, key, value, version }: RegistryEntry, now: number): Change[] {
+    const fields =
+      ROUTE_TIME_FIELDS.get(kind) ?? this.#ofConnectors.flatMap((one) => one.timeFieldsOf?.(kind) ?? []);
+    const record = value as Readonly<Record<string, unknown>>;
+    const times = fields.filter((field) => Number(record[field]) > now).map((field) => [field, now] as const);
+    if (times.length === 0) return [];
+    return [{ do: 'put', kind, key, value: { ...record, ...Object.fromEntries(times) }, expected: version }];
+  }
+
   async #change(changes: readonly Change[]): Promise<void> {
     if (changes.length > 0) await this.#broker.change(changes);
   }
@@ -50,6 +70,10 @@ export class Baseline {
   #removals({ entries, queues, logs, aliases }: Resources): Change[] {
     const current = resourcesOf(this.#broker);
     const changes: Change[] = [];
+    const isKept = (channel: ChannelName): boolean =>
+      !queues.has(channel) &&
+      !aliases.has(channel) &&
+      this.#ofConnectors.some((one) => one.keeps?.(channel) === true);
     for (const [id, { kind, key, value }] of current.entries)
       if (this.#revised(kind, key, { saved: entries.get(id)?.value, current: value }) === undefined)
         changes.push({ do: 'remove', kind, key });
@@ -57,9 +81,10 @@ export class Baseline {
       if (aliases.get(alias) !== channel) changes.push({ do: 'remove-alias', alias });
     // An update cannot change whether a queue is durable.
     for (const [channel, { durable }] of current.queues)
-      if (queues.get(channel)?.durable !== durable) changes.push({ do: 'delete-queue', channel });
+      if (queues.get(channel)?.durable !== durable && !isKept(channel))
+        changes.push({ do: 'delete-queue', channel });
     for (const channel of current.logs.keys())
-      if (!logs.has(channel)) changes.push({ do: 'delete-log', channel });
+      if (!logs.has(channel) && !isKept(channel)) changes.push({ do: 'delete-log', channel });
     return changes;
   }
 

@@ -86,18 +86,22 @@ export class TestApi {
     this.#resetHooks.push(clear);
   }
 
-  /** The clock stays where it is, because message ids and logs rely on time never going back. */
+  /** Only in strict mode does it return the clock to real time. */
   async reset(input: unknown): Promise<void> {
     const { keepResources } = readRequest(resetRequest, input);
-    const { broker, connectors, routes } = this.#parts;
+    const { broker, clock, connectors, routes, strict } = this.#parts;
     await this.#inTurn(async () => {
       for (const clear of this.#resetHooks) clear();
       // A route would otherwise deliver what it has already read, and repair the taps that are being restored.
       await routes.running?.pause();
       try {
+        // Before the broker is emptied, so that no message of a running producer keeps a time in the future.
+        const rewinds = strict.isOn && clock.aheadMs > 0;
+        if (rewinds) clock.rewind();
         // Emptied first, so that restoring a queue's limits cannot dead-letter anything.
         await this.#empty();
         if (!keepResources) await this.#restore();
+        if (rewinds) await this.#baseline?.rewindTo(clock.now());
         await Promise.all(connectors.map(async (connector) => connector.clear()));
         if (broker.stats().messages > 0) await this.#empty();
       } finally {

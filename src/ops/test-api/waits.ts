@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Broker } from '../../core/broker-api.js';
+import type { OpenBroker } from '../../core/broker-types.js';
 import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Tracer } from '../trace/tracer.js';
@@ -30,7 +30,7 @@ const IDLE_POLL_MS = 10;
 const BUSY_LISTED_MAX = 10;
 
 interface WaitsParts {
-  readonly broker: Broker;
+  readonly broker: OpenBroker;
   readonly tracer: Tracer;
   readonly strict: StrictMode;
   readonly clock: MovableClock;

@@ -5,7 +5,7 @@ import { connected, kafkaOf } from './kafka-server.js';
 const config = { testApi: { enable: true }, connectors: { kafka: { groupInitialRebalanceDelayMs: 0 } } };
 const server = useServer({ connectors: ['kafka'], config, alone: true });
 
-it('a running consumer reads on after a reset has deleted its topic and its group', async () => {
+it('a running consumer reads on after a reset of a topic that is not declared', async () => {
   const kafka = kafkaOf(server(), { retry: { initialRetryTime: 20, retries: 10 } });
   const [producer, admin] = [await connected(kafka.producer()), await connected(kafka.admin())];
   const consumer = await connected(

@@ -19,6 +19,57 @@ describe('the clock', () => {
   });
 });
 
+describe('waitUntilIdle', () => {
+  it('counts a group that has lost its members, until it has caught up, is deleted or is reset', async () => {
+    const mq = await startKafkaKit();
+    const send = await mq.producer();
+    const admin = await connected(mq.client.admin());
+    for (const end of [
+      () => mq.reset({}),
+      () => admin.deleteGroups(['billing']),
+      () => mq.consumer('billing'),
+    ]) {
+      await (await mq.consumer('billing')).consumer.disconnect();
+      await send('unread');
+      await expect(mq.waitUntilIdle({ timeoutMs: 1 })).rejects.toThrow('stopped or is restarting');
+      await end();
+      await send('later');
+      await mq.waitUntilIdle(PATIENT);
+    }
+  });
+});
+
+describe('a reset of a topic that is not declared', () => {
+  it('keeps it for a running group, lets the next test create it, and removes it once the group has gone', async () => {
+    const mq = await startKafkaKit({ topics: [] });
+    const send = await mq.producer({ idempotent: true });
+    const admin = await connected(mq.client.admin());
+    const create = () => admin.createTopics({ topics: [{ topic: 'orders' }], waitForLeaders: false });
+    const billing = await mq.consumer('billing', { fromBeginning: false });
+    for (const value of ['first', 'second', 'third']) {
+      if (value === 'third') expect([await create(), await create()]).toEqual([true, false]);
+      await send(value);
+      await mq.waitUntilIdle(PATIENT);
+      await mq.reset({});
+    }
+    expect(billing).toMatchObject({ values: ['first', 'second', 'third'], joins: 1 });
+    await billing.consumer.disconnect();
+    await mq.reset({});
+    expect(await admin.listTopics()).toEqual([]);
+  });
+
+  it('keeps it for a consumer without a group', async () => {
+    const mq = await startKafkaKit({ topics: [] });
+    const send = await mq.producer();
+    const wire = await mq.wire();
+    await send('first');
+    await fetchFrom(wire, 'orders', 0);
+    await mq.reset({});
+    await send('second');
+    expect(await fetchFrom(wire, 'orders', 1)).toMatchObject({ values: ['1:second'] });
+  });
+});
+
 describe.each([true, false])('a reset with keepResources: %s', (keepResources) => {
   it('lets running clients carry on without skipping a record, even across a rebalance', async () => {
     const mq = await startKafkaKit();

@@ -16,8 +16,8 @@ export const PATIENT = { timeoutMs: 60_000 };
 export const topicArn = (name: string): string => `arn:aws:sns:us-east-1:000000000000:${name}`;
 
 /** The broker behind `startTestBroker`, in this thread and with real clients. All of it ends with the test. */
-export async function startKit(config: object | string = {}) {
-  const { env, ports, methods } = await startHostedBroker({ config });
+export async function startKit(config: object | string = {}, settings: { strict?: boolean } = {}) {
+  const { env, ports, methods } = await startHostedBroker({ config, ...settings });
   onTestFinished(() => methods.stop());
   const endpoint = `http://127.0.0.1:${ports['aws']}`;
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };

@@ -148,7 +148,13 @@ export class AmqpChannel implements AckedChannel {
       },
     };
     if (queue.type === 'stream') {
-      return new StreamReader(this.host, { ...common, grant, sequence: consumer.streamSequence });
+      const unacknowledged = this.host.faults && ((): number => consumer.unacked);
+      return new StreamReader(this.host, {
+        ...common,
+        grant,
+        unacknowledged,
+        sequence: consumer.streamSequence,
+      });
     }
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
     return grant.consume({

@@ -44,6 +44,9 @@ export class IdleQueues {
     this.#options = options;
     this.#scheduler = new Scheduler(options.clock);
     this.#scheduler.add(this.#timeouts);
+    options.clock.onRewind?.(() => {
+      for (const queue of this.#checks.keys()) this.touch(queue);
+    });
   }
 
   /**

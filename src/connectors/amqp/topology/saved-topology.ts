@@ -1,7 +1,11 @@
 import { sameTable } from './headers-match.js';
 import type { Topology } from './topology.js';
-import type { Binding, ExchangeDefinition, QueueDefinition, QueueType } from './types.js';
+import type { Binding, ExchangeDefinition, Queue, QueueDefinition, QueueType } from './types.js';
 import { Vhost } from './vhost.js';
+import { BINDING_KIND, bindingKey, QUEUE_KIND, resourceKey } from './records.js';
+import type { SavedResources } from '../../kit/connector.js';
+
+type KeptQueues = ReadonlyMap<Queue, readonly Binding[]>;
 
 interface SavedVhost {
   readonly defaultQueueType: QueueType | undefined;
@@ -11,19 +15,58 @@ interface SavedVhost {
 }
 
 /**
- * Notes the exchanges, queues and bindings of all virtual hosts, because the registry holds only the durable ones. Returns the function that
- * restores them. `isInUse` tells whether a client is connected to a virtual host, which then is only emptied.
+ * Notes the exchanges, queues and bindings of all virtual hosts, because the registry holds only the durable ones.
+ * `isInUse` tells whether a client is connected to a virtual host, which then is only emptied. The `subscribed` queues stay with their
+ * bindings, because their clients get a queue just by subscribing, and would not create it again.
  */
-export function saveTopology(topology: Topology, isInUse: (vhost: string) => boolean): () => Promise<void> {
+export function saveTopology(
+  topology: Topology,
+  isInUse: (vhost: string) => boolean,
+  subscribed: () => ReadonlySet<Queue>,
+): SavedResources {
   const saved = new Map(topology.vhosts.map((vhost) => [vhost.name, save(vhost)]));
-  return async () => {
-    for (const vhost of topology.vhosts.filter(({ name }) => !saved.has(name))) {
-      await restore(topology, vhost, save(new Vhost(vhost.name)));
-      if (!isInUse(vhost.name)) await topology.deleteVhost(vhost);
+  const keptChannels = new Set<string>();
+  /** By kind and key. */
+  const keptEntries = new Set<string>();
+  const restoreVhost = (vhost: Vhost, wanted: SavedVhost): Promise<void> => {
+    const kept = keptIn(vhost, wanted, subscribed());
+    for (const [{ name, channel }, bindings] of kept) {
+      keptChannels.add(channel);
+      keptEntries.add(`${QUEUE_KIND} ${resourceKey(vhost.name, name)}`);
+      for (const binding of bindings) keptEntries.add(`${BINDING_KIND} ${bindingKey(vhost.name, binding)}`);
     }
-    for (const [name, wanted] of saved)
-      await restore(topology, topology.knownVhost(name) ?? topology.openVhost(name), wanted);
+    return restore(topology, vhost, wanted, kept);
   };
+  return {
+    async restore() {
+      keptChannels.clear();
+      keptEntries.clear();
+      for (const vhost of topology.vhosts.filter(({ name }) => !saved.has(name))) {
+        await restoreVhost(vhost, save(new Vhost(vhost.name)));
+        if (!isInUse(vhost.name)) await topology.deleteVhost(vhost);
+      }
+      for (const [name, wanted] of saved)
+        await restoreVhost(topology.knownVhost(name) ?? topology.openVhost(name), wanted);
+    },
+    revise: (kind, key, values) => (keptEntries.has(`${kind} ${key}`) ? values.current : values.saved),
+    keeps: (channel) => keptChannels.has(channel),
+  };
+}
+
+/** A queue whose exchange is removed goes too, so that its consumer is told. */
+function keptIn(vhost: Vhost, saved: SavedVhost, subscribed: ReadonlySet<Queue>): KeptQueues {
+  const kept = new Map<Queue, Binding[]>();
+  for (const queue of vhost.queues.values())
+    if (subscribed.has(queue) && queue.type !== 'stream' && !saved.queues.has(queue.name))
+      kept.set(queue, []);
+  for (const binding of bindingsOf(vhost)) {
+    const { source, destination } = binding;
+    const queue = destination.kind === 'queue' ? vhost.queues.get(destination.name) : undefined;
+    if (queue === undefined) continue;
+    if (saved.exchanges.has(source)) kept.get(queue)?.push(binding);
+    else kept.delete(queue);
+  }
+  return kept;
 }
 
 /** An exclusive queue belongs to its connection, so it is left out with its bindings. */
@@ -40,10 +83,17 @@ function bindingsOf(vhost: Vhost): readonly Binding[] {
 }
 
 /** Removes first, because an auto-delete exchange goes with its last binding. Calls that run together share a write to the store. */
-async function restore(topology: Topology, vhost: Vhost, saved: SavedVhost): Promise<void> {
+async function restore(
+  topology: Topology,
+  vhost: Vhost,
+  saved: SavedVhost,
+  keptQueues: KeptQueues,
+): Promise<void> {
   vhost.defaultQueueType = saved.defaultQueueType;
   await topology.deleteQueues(vhost, [...vhost.queues.keys()], {
-    where: (queue) => queue.exclusiveTo !== undefined || !isSame(queue, saved.queues.get(queue.name)),
+    where: (queue) =>
+      !keptQueues.has(queue) &&
+      (queue.exclusiveTo !== undefined || !isSame(queue, saved.queues.get(queue.name))),
   });
   const exchanges = [...vhost.exchanges.values()].filter((exchange) => {
     const wanted = saved.exchanges.get(exchange.name);
@@ -52,7 +102,9 @@ async function restore(topology: Topology, vhost: Vhost, saved: SavedVhost): Pro
     );
   });
   await Promise.all(exchanges.map((exchange) => topology.deleteExchange(vhost, exchange)));
-  const kept = new Set(saved.bindings.map((binding) => vhost.findBinding(binding)));
+  const kept = new Set(
+    [saved.bindings, ...keptQueues.values()].flat().map((binding) => vhost.findBinding(binding)),
+  );
   const bindings = bindingsOf(vhost).filter((binding) => !kept.has(binding));
   await Promise.all(bindings.map((binding) => topology.unbind(vhost, binding)));
 

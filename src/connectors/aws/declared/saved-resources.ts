@@ -1,9 +1,21 @@
 import type { SavedResources } from '../../kit/connector.js';
 import type { AwsServices } from '../operation.js';
-import { PROGRESS_KIND } from '../scheduler/records.js';
+import { PROGRESS_KIND, SCHEDULE_KIND } from '../scheduler/records.js';
 import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
-import { SUBSCRIPTION_KIND } from '../sns/topics/topic-registry.js';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
 import { SIGNING_KIND } from '../webhooks/signing.js';
+import { RULE_KIND } from '../events/records.js';
+import { TOKEN_KIND } from '../sns/subscriptions/tokens.js';
+import { DELETED_KIND } from '../sqs/queues/deleted-queues.js';
+
+const TIME_FIELDS = new Map([
+  [SCHEDULE_KIND, ['activeSince']],
+  [PROGRESS_KIND, ['time']],
+  [RULE_KIND, ['scheduledAt']],
+  [TOPIC_KIND, ['archivedSince']],
+  [TOKEN_KIND, ['createdAt']],
+  [DELETED_KIND, ['deletedAt']],
+]);
 
 /** A reset keeps the signing key, which endpoints cache, what schedules have fired, and the confirmations of the subscriptions that it returns to. */
 export function saveResources({ broker, moveTasks, lazy }: AwsServices): SavedResources {
@@ -23,6 +35,7 @@ export function saveResources({ broker, moveTasks, lazy }: AwsServices): SavedRe
       await lazy.beforeReset();
       await moveTasks.stop();
     },
+    timeFieldsOf: (kind) => TIME_FIELDS.get(kind),
     revise: (kind, key, { saved, current }) => {
       if (kind === SIGNING_KIND || kind === PROGRESS_KIND) return current;
       return kind === SUBSCRIPTION_KIND && saved !== undefined ? (confirmed.get(key) ?? saved) : saved;

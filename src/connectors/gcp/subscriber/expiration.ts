@@ -77,9 +77,10 @@ export class Expiration {
     if (notes.length > 0) await broker.change(notes);
   }
 
-  #noted({ id, record }: SubscriptionInfo): number {
-    const entry = this.#services.catalog.broker.registry.get<ActivityRecord>(ACTIVITY_KIND, id);
-    return Math.max(record.createdAt, entry?.value.usedAt ?? 0);
+  #noted(info: SubscriptionInfo): number {
+    const { broker, creationTimes } = this.#services.catalog;
+    const entry = broker.registry.get<ActivityRecord>(ACTIVITY_KIND, info.id);
+    return Math.max(creationTimes.startOf(info), entry?.value.usedAt ?? 0);
   }
 
   /** The latest time at which a previous leader may have seen a use without storing it. */

@@ -106,6 +106,7 @@ export class HeldDeliveries {
 
   /** Returns the credit of all deliveries. */
   releaseAll(): void {
+    this.#nextExpiry = Infinity;
     for (const map of [this.#plain, this.#ordered]) {
       const all = [...map.values()];
       map.clear();

@@ -149,6 +149,12 @@ export class LiveSubscription {
     return unseen;
   }
 
+  /** Follows a clock that was set back by `ms`. */
+  rewind(ms: number): void {
+    this.#checkAt -= ms;
+    this.#usedAt = Math.min(this.#usedAt, this.#parts.clock.now());
+  }
+
   /** Cancels the pending check. No further check is scheduled. */
   close(): void {
     this.#closed = true;
@@ -219,6 +225,10 @@ export class Subscriptions {
     this.#scheduler = new Scheduler(parts.clock);
     this.#scheduler.add(this.#timeouts);
     this.#catalog.onSubscription((id, info) => this.#changed(id, info));
+    parts.clock.onRewind?.((ms) => {
+      parts.catalog.creationTimes.rewindTo(parts.clock.now(), parts.catalog.subscriptions());
+      for (const live of this.#live.values()) live.rewind(ms);
+    });
   }
 
   /** The subscription a full name stands for; throws `invalid-argument` or `not-found`. */

@@ -46,6 +46,10 @@ export class Compactor {
     this.#unwatch = ownBroker.registry.watch(TOPIC_KIND, (name) => {
       if (this.#rulesOf(findTopic(ownBroker.registry, name)) !== undefined) this.#schedule(PERIOD_MS_MIN);
     });
+    clock.onRewind?.((ms) => {
+      this.#entries.clear();
+      this.#next &&= { ...this.#next, at: this.#next.at - ms };
+    });
     this.#scheduleRound();
   }
 

@@ -9,7 +9,7 @@ import { findTopic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { ClassicGroup } from './classic/classic-group.js';
 import { ConsumerGroup } from './consumer/consumer-group.js';
-import { notCoordinator, topicsOf, type Group, type GroupContext, type Membership } from './group.js';
+import { notCoordinator, type Group, type GroupContext, type Membership } from './group.js';
 import { requireGroupId } from './limits.js';
 import {
   isOfCurrentTopic,
@@ -32,11 +32,12 @@ import {
   type StoredGroup,
 } from './stored-groups.js';
 import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
+import { ActiveGroups } from './active-groups.js';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;
 
-export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log'> & {
+export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> & {
   readonly ownBroker: Pick<Broker, 'registry' | 'change'>;
 };
 
@@ -54,6 +55,8 @@ export class GroupCoordinator {
     () => [];
   /** Called for each partition once its commit is durable. It must not throw. */
   onCommit: ((event: CommitEvent) => void) | undefined;
+  /** Present with the test API. */
+  readonly active: ActiveGroups | undefined;
   readonly #registry: RegistryView;
   readonly #log: CoordinatorContext['log'];
   readonly #writer: RegistryWriter;
@@ -67,7 +70,8 @@ export class GroupCoordinator {
   #topicsVersion = 0;
   #lastOrder = 0;
 
-  constructor(config: KafkaConfig, { ownBroker, clock, ids, log }: CoordinatorContext) {
+  constructor(config: KafkaConfig, { ownBroker, clock, ids, log, faults }: CoordinatorContext) {
+    this.active = faults && new ActiveGroups(config.maxGroups);
     this.#registry = ownBroker.registry;
     this.#log = log;
     this.#writer = new RegistryWriter(ownBroker, (changes) => this.#reportCommits(changes));
@@ -76,8 +80,8 @@ export class GroupCoordinator {
       clock,
       ids,
       registry: this.#registry,
-      save: (groupId, group) => this.#supervised((batch) => putGroup(batch, groupId, group)),
-      saveMember: (groupId, member) => this.#supervised((batch) => putMember(batch, groupId, member)),
+      save: (groupId, group) => this.#save(groupId, (batch) => putGroup(batch, groupId, group)),
+      saveMember: (groupId, member) => this.#save(groupId, (batch) => putMember(batch, groupId, member)),
       topicsVersion: () => this.#topicsVersion,
     };
   }
@@ -115,9 +119,17 @@ export class GroupCoordinator {
   async clear(): Promise<void> {
     if (this.#state !== 'leading') return;
     const registry = this.#registry;
+    this.active?.clear();
     for (const [id, group] of this.#groups) {
       group.dropDisconnected();
-      const hasLostTopic = [...topicsOf(group.describe())].some((topic) => !findTopic(registry, topic));
+      this.active?.note(group);
+      // A consumer may also subscribe to a topic that does not exist yet, so its assignment decides once it has one.
+      const hasLostTopic = group
+        .describe()
+        .members.flatMap(({ assignment, topics }) =>
+          assignment.length > 0 ? assignment.map(({ topic }) => topic) : topics,
+        )
+        .some((topic) => !findTopic(registry, topic));
       if (group.summary.memberCount === 0 || hasLostTopic) void this.#remove(id);
     }
     await this.write((batch) => {
@@ -226,6 +238,7 @@ export class GroupCoordinator {
       stored,
     );
     this.#groups.set(groupId, group);
+    this.active?.note(group);
     this.#scheduleExpiry();
     return group;
   }
@@ -233,8 +246,15 @@ export class GroupCoordinator {
   #remove(groupId: string): Promise<void> {
     this.#groups.get(groupId)?.close();
     this.#groups.delete(groupId);
+    this.active?.forget(groupId);
     this.#hasWarnedOfLimit = false;
     return this.#supervised((batch) => removeGroup(batch, groupId));
+  }
+
+  #save(groupId: string, fill: (batch: Batch) => void): Promise<void> {
+    const group = this.#groups.get(groupId);
+    if (group !== undefined) this.active?.note(group);
+    return this.#supervised(fill);
   }
 
   /** A write whose failure is logged, so that nobody has to wait for it. */

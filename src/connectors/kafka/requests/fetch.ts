@@ -70,6 +70,7 @@ function readingsOf({ topics }: FetchRequest, call: Call): Reading[][] {
               ? requireTopicById(client, 'read', topicId)
               : requireTopic(client, 'read', name);
           consumes.add(channelOf(topic.name));
+          call.shared.resets.fetching(connection, topic);
         }
         const channel = partitionLog(topic, partition);
         reading.position = { channel, offset: call.shared.resets.fetchOffsetOf(topic, channel, fetchOffset) };

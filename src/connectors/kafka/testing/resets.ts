@@ -3,8 +3,15 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
 import { topicsOf } from '../groups/group.js';
 import type { NewOffset } from '../groups/offsets.js';
-import { channelOf } from '../topics/names.js';
-import { allTopics, type Topic } from '../topics/topics.js';
+import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
+import { allTopics, type Topic, findTopicById, type Topics } from '../topics/topics.js';
+import type { Connection } from '../session/connection.js';
+import type { SavedResources } from '../../kit/connector.js';
+import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { nextTurn } from '../../../base/turn.js';
+
+/** The topics that are remembered for one connection. */
+const FETCHED_TOPICS_MAX = 10_000;
 
 /**
  * Lets running consumers carry on after the test API's reset. Offsets never go back, so a reset moves the start of each partition to its
@@ -13,12 +20,53 @@ import { allTopics, type Topic } from '../topics/topics.js';
 export class Resets {
   readonly #broker: Broker;
   readonly #coordinator: GroupCoordinator;
+  readonly #isTesting: boolean;
   /** The first offset of each partition after the last reset. */
   #starts = new Map<ChannelName, NewOffset>();
+  /** The ids of the topics that each open connection has fetched. A consumer without a group is known only by these. */
+  readonly #fetched = new Map<Connection, Set<string>>();
 
-  constructor(ownBroker: Broker, coordinator: GroupCoordinator) {
+  constructor({ ownBroker, faults }: ServerContext, coordinator: GroupCoordinator) {
+    this.#isTesting = faults !== undefined;
     this.#broker = ownBroker;
     this.#coordinator = coordinator;
+  }
+
+  fetching(connection: Connection, { id }: Topic): void {
+    if (!this.#isTesting || connection.signal.aborted) return;
+    const ids = this.#fetched.get(connection) ?? new Set();
+    if (ids.size === 0) connection.signal.addEventListener('abort', () => this.#fetched.delete(connection));
+    if (ids.size >= FETCHED_TOPICS_MAX && !ids.has(id)) ids.clear();
+    this.#fetched.set(connection, ids.add(id));
+  }
+
+  /** A topic stays while it has a running consumer, which would read a new topic of that name from its old offset. */
+  saveResources(topics: Topics): SavedResources {
+    let consumed = new Set<string>();
+    return {
+      restore: async () => {
+        // The end of a connection that its client has just closed takes a whole turn to be read.
+        await nextTurn();
+        await nextTurn();
+        for (const group of this.#coordinator.all()) group.dropDisconnected();
+        consumed = this.#consumedTopics();
+        topics.leftovers.clear();
+      },
+      revise(kind, key, { saved, current }) {
+        if (kind !== TOPIC_KIND || saved !== undefined || !consumed.has(key)) return saved;
+        topics.leftovers.add(key);
+        return current;
+      },
+      keeps: (channel) => channel.startsWith(PREFIX) && topics.leftovers.has(topicOfChannel(channel).topic),
+    };
+  }
+
+  #consumedTopics(): Set<string> {
+    const fetched = [...this.#fetched].flatMap(([{ socket }, ids]) => (socket.readable ? [...ids] : []));
+    return new Set([
+      ...fetched.flatMap((id) => findTopicById(this.#broker.registry, id)?.name ?? []),
+      ...this.#coordinator.all().flatMap((group) => [...topicsOf(group.describe())]),
+    ]);
   }
 
   /** Where a Fetch reads. Clients accept the gap, as they do after compaction. */

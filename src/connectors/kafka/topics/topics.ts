@@ -97,6 +97,8 @@ interface ChangeOptions {
 
 /** Creates, changes and deletes topics through the broker that it is given, which checks the caller's rights. Methods throw KafkaError. */
 export class Topics {
+  /** The names of the topics that the test API's last reset has kept only for their consumers. Each may be created once more. */
+  readonly leftovers = new Set<string>();
   readonly #config: KafkaConfig;
   readonly #ids: IdSource;
   readonly #log: Log;
@@ -132,9 +134,15 @@ export class Topics {
   async create(broker: Broker, wanted: NewTopic, { validateOnly }: ChangeOptions = {}): Promise<Topic> {
     const { name, partitions = this.#config.numPartitions } = wanted;
     requireTopicName(name);
-    this.#requireNew(name);
+    const leftover = this.leftovers.has(name) ? findTopic(this.#ownBroker.registry, name) : undefined;
+    if (leftover === undefined) this.#requireNew(name);
     const configs = checkedConfigs(Object.entries(wanted.configs ?? {}));
     requirePartitionCount(name, partitions);
+    if (leftover !== undefined) {
+      const topic = { ...leftover, partitions, configs };
+      return validateOnly === true ? topic : this.#replaceLeftover(broker, leftover, topic);
+    }
+    this.leftovers.delete(name);
     const value: TopicRecord = { id: this.#newId(), partitions, configs };
     let release: (() => void) | undefined;
     try {
@@ -221,6 +229,16 @@ export class Topics {
         topics: failures.length,
         error: failures[0]?.reason,
       });
+  }
+
+  async #replaceLeftover(broker: Broker, leftover: Topic, wanted: Topic): Promise<Topic> {
+    this.leftovers.delete(leftover.name);
+    if (wanted.partitions < leftover.partitions) {
+      await this.delete(broker, leftover);
+      return this.create(broker, wanted);
+    }
+    await this.update(broker, wanted.name, () => wanted);
+    return wanted;
   }
 
   #requireNew(name: string): void {

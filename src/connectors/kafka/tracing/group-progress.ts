@@ -100,20 +100,33 @@ export class GroupProgress implements LogReaders {
   }
 
   async lags(isResource: (resource: ChannelName) => boolean): Promise<ReaderLag[]> {
-    const groups = this.#coordinator.all().map((group) => group.describe());
+    const { active } = this.#coordinator;
+    // A group is not stored until its rebalance ends.
+    for (const group of this.#coordinator.all()) active?.note(group);
     const lags: ReaderLag[] = [];
-    for (const name of new Set(groups.flatMap((group) => [...topicsOf(group)]))) {
-      const resource = channelOf(name);
-      const topic = findTopic(this.#broker.registry, name);
-      if (topic === undefined || !isResource(resource)) continue;
-      for (let partition = 0; partition < topic.partitions; partition++)
-        for (const { group, isSubscribed, committed, start } of this.#positions(groups, topic, partition)) {
-          const messages = isSubscribed
-            ? await this.#lagFrom(channelOf(name, partition), committed ?? start ?? 0)
-            : 0;
-          const sentence = `${groupNameOf(group.groupId)} has a lag of ${messages} in partition ${partition}`;
-          if (messages > 0) lags.push({ resource, messages, sentence });
-        }
+    for (const [groupId, names] of [...(active?.topics ?? [])])
+      for (const name of names) {
+        const topic = findTopic(this.#broker.registry, name);
+        if (topic !== undefined && isResource(channelOf(name)))
+          lags.push(...(await this.#lagsOf(groupId, topic)));
+      }
+    return lags;
+  }
+
+  async #lagsOf(groupId: string, { name: topic, id: topicId, partitions }: Topic): Promise<ReaderLag[]> {
+    const group = this.#coordinator.find(groupId)?.describe();
+    const absence =
+      group !== undefined && topicsOf(group).has(topic)
+        ? ''
+        : ', and its consumer has stopped or is restarting';
+    const lags: ReaderLag[] = [];
+    for (let partition = 0; partition < partitions; partition++) {
+      const position =
+        committedOffset(this.#broker.registry, groupId, { topic, partition })?.offset ??
+        this.#starts.startOf(groupId, { topicId, partition });
+      const messages = await this.#lagFrom(channelOf(topic, partition), position ?? 0);
+      const sentence = `${groupNameOf(groupId)} has a lag of ${messages} in partition ${partition}${absence}`;
+      if (messages > 0) lags.push({ resource: channelOf(topic), messages, sentence });
     }
     return lags;
   }

@@ -216,6 +216,8 @@ export class HostedConnector implements Connector {
     };
     return {
       restore: async () => own?.restore?.(),
+      keeps: (channel) => own?.keeps?.(channel) === true,
+      timeFieldsOf: (kind) => own?.timeFieldsOf?.(kind),
       revise(kind, key, values) {
         if (isKept(kind)) return values.current;
         return own?.revise === undefined ? values.saved : own.revise(kind, key, values);

@@ -59,6 +59,11 @@ export class Usage {
     this.#unwatch = context.ownBroker.registry.watch(ENTITY_KIND, (key, entry) => {
       if (entry === undefined) this.#touchedAt.delete(key);
     });
+    context.clock.onRewind?.(() => {
+      const now = context.clock.now();
+      for (const [key, at] of this.#touchedAt) this.#touchedAt.set(key, Math.min(at, now));
+      for (const [id, { sent }] of this.#observations) this.#observations.set(id, { sent, usedAt: now });
+    });
     this.#schedule();
   }
 

@@ -103,12 +103,12 @@ async function acquire(
 }
 
 /** The answer has the form of the request: Go reads only a described filter, and the other SDKs only a plain string. */
-function answerOf({ link, sessionId, endsAt }: SessionLock): AttachAnswer {
+function answerOf({ link, sessionId, lockedUntil }: SessionLock): AttachAnswer {
   const asked = link.request.source?.filter?.get(SESSION_FILTER);
   const id = of.string(sessionId);
   const filter = asked?.type === 'described' ? { ...asked, value: id } : id;
   return {
     source: { ...link.request.source, filter: new Map([[SESSION_FILTER, filter]]) },
-    properties: { 'com.microsoft:locked-until-utc': of.long(ticksOfMs(endsAt) - TIME_MIN) },
+    properties: { 'com.microsoft:locked-until-utc': of.long(ticksOfMs(lockedUntil) - TIME_MIN) },
   };
 }

@@ -6,10 +6,16 @@ import type { Presentation } from '../messages/delivered.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import { NO_FACTS } from '../messages/origin.js';
 import type { Endpoint } from './endpoint.js';
+import { inClientTime, type Clock } from '../../../base/clock.js';
 
 /** Azure shows the messages of a session as locked for ever, because only the session's lock ends. */
-export function lockedUntilOf({ hasSessions }: Endpoint, { leaseEndsAt }: Delivery): number | undefined {
-  return hasSessions ? PARKED : leaseEndsAt;
+export function lockedUntilOf(
+  { hasSessions }: Endpoint,
+  { leaseEndsAt }: Delivery,
+  clock: Clock,
+): number | undefined {
+  if (hasSessions) return PARKED;
+  return leaseEndsAt === undefined ? undefined : inClientTime(clock, leaseEndsAt);
 }
 
 /** Encodes a delivered or browsed message of the endpoint's queue for its client. */

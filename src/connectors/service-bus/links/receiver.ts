@@ -155,7 +155,10 @@ export class Receiver {
       const { channel, sequence, attempt } = delivery;
       const lock = this.#deletes
         ? {}
-        : { lockedUntil: lockedUntilOf(this.#endpoint, delivery), lockToken: this.#tokens.uuidOf(delivery) };
+        : {
+            lockedUntil: lockedUntilOf(this.#endpoint, delivery, this.#peer.context.clock),
+            lockToken: this.#tokens.uuidOf(delivery),
+          };
       const options = {
         context: { channel, sequence, attempt },
         tag: this.#deletes ? NO_TAG : this.#tokens.tagOf(delivery),

@@ -1,4 +1,4 @@
-import { realTime, type Timer } from '../../../base/clock.js';
+import { realTime, type Timer, inClientTime } from '../../../base/clock.js';
 import type { AcquiredLock, GroupLock } from '../../../core/lock-types.js';
 import type { OutgoingLink } from '../../../transport/amqp10/dialect.js';
 import { sessionIdOf } from '../../kit/session-groups.js';
@@ -18,12 +18,13 @@ export class SessionLock {
   readonly lock: GroupLock;
   readonly link: OutgoingLink;
   readonly sessionId: string;
-  /** Unix ms. */
-  endsAt: number;
   /** Present once the link has ended. */
   released: Promise<void> | undefined;
   readonly #peer: Peer;
   readonly #endpoint: Endpoint;
+  readonly #rewinds: Timer | undefined;
+  /** Message time. */
+  #endsAt: number;
   #timer: Timer | undefined;
   #isLost = false;
 
@@ -33,21 +34,27 @@ export class SessionLock {
     this.link = link;
     this.lock = lock;
     this.sessionId = sessionIdOf(lock.group) ?? '';
-    this.endsAt = endsAt;
+    this.#endsAt = endsAt;
     peer.sessions.set(lock.group, this);
+    this.#rewinds = peer.context.clock.onRewind?.((ms) => (this.#endsAt -= ms));
     this.#watch();
   }
 
-  /** Resolves with the lock's new end. */
+  /** The lock's end, in the client's time. */
+  get lockedUntil(): number {
+    return inClientTime(this.#peer.context.clock, this.#endsAt);
+  }
+
+  /** Resolves with the new `lockedUntil`. */
   async renew(): Promise<number> {
     const { client, entity } = this.#endpoint;
     try {
-      this.endsAt = await client.broker.groupLocks.renew(this.lock, entity.lockMs);
+      this.#endsAt = await client.broker.groupLocks.renew(this.lock, entity.lockMs);
     } catch (caught) {
       if (isKind(caught, 'lease-lost')) throw this.lose();
       throw caught;
     }
-    if (!this.#isLost) return this.endsAt;
+    if (!this.#isLost) return this.lockedUntil;
     // The lock was given up while the renewal was on its way.
     await client.broker.groupLocks.release(this.lock);
     throw sessionLockLost();
@@ -63,13 +70,14 @@ export class SessionLock {
 
   /** For a receive that has found the lock gone. */
   onReceiveRefused(): void {
-    if (this.#peer.context.clock.now() < this.endsAt) this.lose();
+    if (this.#peer.context.clock.now() < this.#endsAt) this.lose();
     else this.#expire();
   }
 
   /** Call it when the link has ended. An expired lock is left to the core, because releasing it would not count its deliveries. */
   release(after: Promise<unknown>): void {
     this.#timer?.cancel();
+    this.#rewinds?.cancel();
     const { sessions, context } = this.#peer;
     this.released = after
       .then(() => (this.#isLost ? undefined : this.#endpoint.client.broker.groupLocks.release(this.lock)))
@@ -82,8 +90,8 @@ export class SessionLock {
 
   #watch(): void {
     const { clock } = this.#peer.context;
-    this.#timer = clock.after(this.endsAt - clock.now(), () => {
-      if (clock.now() < this.endsAt) this.#watch();
+    this.#timer = clock.after(this.#endsAt - clock.now(), () => {
+      if (clock.now() < this.#endsAt) this.#watch();
       else this.#expire();
     });
   }

@@ -48,6 +48,7 @@ export class Pager {
     this.#logs = logs;
     this.#feature = feature;
     this.#host = host;
+    core.clock.onRewind?.((ms) => (this.#retryAt -= ms));
   }
 
   /** Starts a pass if one is due. */

@@ -126,11 +126,12 @@ describe('group locks', () => {
     });
   });
 
-  it('loses its locks and states when the broker is emptied', async () => {
+  it('loses its states when the broker is emptied, and gives an unused lock to the next acquirer', async () => {
     const { broker, journal, lockOf, receive } = await opened();
     const lock = await lockOf('a');
     await broker.commit({ states: [{ lock, bytes }] });
     await broker.empty();
+    await broker.groupLocks.release(await lockOf('a'));
     await expect(receive(lock)).rejects.toMatchObject({ kind: 'lease-lost' });
     for (const one of [broker, (await opened({}, journal.crash())).broker])
       expect(one.stats()).toMatchObject({ liveBytes: 0, subChannels: 0 });

@@ -75,6 +75,12 @@ export class Receivers {
     return poller.holder;
   }
 
+  /** Follows a clock that was set back by `ms`. */
+  rewind(ms: number): void {
+    for (const poller of this.pollers()) poller.lastPollAt -= ms;
+    this.lastLeft &&= { ...this.lastLeft, at: this.lastLeft.at - ms };
+  }
+
   /** Notes a new consumer, and returns the number for its leases. */
   joined({ profile }: ConsumeRequest): number {
     if (profile === undefined) return ++this.#count;

@@ -15,6 +15,8 @@ export class QueueLocks {
   readonly acquirers = new LinkedList<Waiting<AcquireRequest, AcquiredLock | undefined>>();
   /** The locks whose waiting receives may find a message now, so that a dispatch looks at no others. */
   readonly woken = new Set<HeldLock>();
+  /** The locks that their holders have not used since the broker was emptied. */
+  readonly unused = new Set<HeldLock>();
 }
 
 export class HeldLock {
@@ -51,10 +53,11 @@ export function findLock(store: QueueStore, { group, id }: GroupLock): HeldLock 
   return lock?.id === id ? lock : undefined;
 }
 
-/** Throws `lease-lost` if the lock has ended. */
+/** Counts as a use by the holder. Throws `lease-lost` if the lock has ended. */
 export function requireLock(store: QueueStore, lock: GroupLock): HeldLock {
   const held = findLock(store, lock);
   if (held === undefined) throw lockLost(lock.group);
+  held.group.groupedQueue.locks?.unused.delete(held);
   return held;
 }
 

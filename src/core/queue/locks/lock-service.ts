@@ -42,6 +42,9 @@ export class LockService {
     groupedQueue.attended = true;
     groupedQueue.lastReceiveAt = this.#core.clock.now();
     (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
+    for (const lock of locks.unused)
+      if (request.group === undefined ? lock.group.ready > 0 : lock.group.name === request.group)
+        this.#end(lock, 'released');
     if (request.group !== undefined) {
       const group = this.#groupOf(groupedQueue, request.group);
       return isTaken(group) ? undefined : this.#lock(group, request);
@@ -92,9 +95,9 @@ export class LockService {
     return [...names].sort().slice(skip, skip + max);
   }
 
-  /** Releases the locks of a queue. Those who wait for a group go on waiting. */
-  releaseAll({ locks }: GroupedQueue): void {
-    for (const lock of [...(locks?.held ?? [])]) this.#end(lock, 'released');
+  /** Locks outlast a reset. A holder that is not receiving may be left over from the last test, so its lock yields to the next acquirer. */
+  markUnused({ locks }: GroupedQueue): void {
+    for (const lock of locks?.held ?? []) if (lock.receives.size === 0) locks?.unused.add(lock);
   }
 
   /** Ends the waiting calls of a queue, with `error` or else with an empty answer. */
@@ -167,6 +170,7 @@ export class LockService {
     lock.timeout = -1;
     lock.group.lock = undefined;
     lock.group.groupedQueue.locks?.held.delete(lock);
+    lock.group.groupedQueue.locks?.unused.delete(lock);
     this.#count--;
   }
 

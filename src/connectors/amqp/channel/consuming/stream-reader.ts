@@ -15,6 +15,7 @@ export interface StreamReaderOptions {
   readonly channel: ChannelName;
   readonly consumer?: string | undefined;
   readonly connection?: ConsumerConnection | undefined;
+  readonly unacknowledged?: (() => number) | undefined;
   /** The first event to read. */
   readonly sequence: number;
   readonly credit: number;
@@ -72,8 +73,8 @@ export class StreamReader implements Consumer {
 
   #subscribe(): LogSubscription {
     const start = { from: 'sequence', sequence: this.#sequence } as const;
-    const { channel, consumer, connection } = this.#options;
-    return this.#options.grant.subscribe({ channel, start, consumer, connection });
+    const { channel, consumer, connection, unacknowledged } = this.#options;
+    return this.#options.grant.subscribe({ channel, start, consumer, connection, unacknowledged });
   }
 
   /**

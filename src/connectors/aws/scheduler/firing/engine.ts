@@ -45,6 +45,12 @@ export class Engine {
     this.#services = services;
     this.#sources = sources;
     this.#jumps = new Jumps(services.clock, services.log);
+    services.clock.onRewind?.(() => {
+      this.#saveAt = -Infinity;
+      this.#disarm();
+      // The reset ends with `resumeFromNow`.
+      void this.pause();
+    });
   }
 
   start(): void {
@@ -75,13 +81,13 @@ export class Engine {
     await this.#working;
   }
 
-  /** After a reset, nothing fires for the time before it. */
+  /** After a reset, nothing fires for the time before it. If the clock has gone back, the later times fire again. */
   async resumeFromNow(): Promise<void> {
     await this.pause();
     if (this.#state !== 'paused') return;
     const now = this.#services.clock.now();
     await inSlices([...this.#agenda.items()], (item) => {
-      if (!this.#agenda.isPlanned(item, now)) return;
+      if (item.doneUntil <= now && !this.#agenda.isPlanned(item, now)) return;
       item.doneUntil = now;
       this.#refresh(item.source, item.key);
     });

@@ -20,6 +20,7 @@ export class Jumps {
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
     this.#log = log;
+    clock.onRewind?.(() => (this.#end = -Infinity));
   }
 
   /** The earliest time at which anything may fire. */

@@ -29,6 +29,9 @@ export function ruleSource({ lazy }: AwsServices): Source {
 }
 
 export function scheduleSource(services: AwsServices): Source {
+  // A time that fires again after the clock has gone back gets a new execution id.
+  let salt = '';
+  services.clock.onRewind?.(() => (salt = services.ids.uuid()));
   return {
     kind: SCHEDULE_KIND,
     timetableOf: ({ value }) => timetableOfSchedule(value as ScheduleRecord),
@@ -37,7 +40,7 @@ export function scheduleSource(services: AwsServices): Source {
       findGroup(services.broker.registry, partsOfScheduleKey(key).group) === undefined,
     laneOf: (key) => partsOfScheduleKey(key).group,
     async fire(occurrences) {
-      const handOvers = occurrences.flatMap((occurrence) => handOversOf(services, occurrence));
+      const handOvers = occurrences.flatMap((occurrence) => handOversOf(services, occurrence, salt));
       const { events, clock } = services;
       if (events.isObserved)
         for (const { queue: resource, id: messageId, sender: client, payload } of handOvers) {
@@ -49,7 +52,11 @@ export function scheduleSource(services: AwsServices): Source {
   };
 }
 
-function handOversOf(services: AwsServices, { entry, time, isInJump }: Occurrence): readonly HandOver[] {
+function handOversOf(
+  services: AwsServices,
+  { entry, time, isInJump }: Occurrence,
+  salt: string,
+): readonly HandOver[] {
   const record = entry.value as ScheduleRecord;
   const { group, name } = partsOfScheduleKey(entry.key);
   const config = configFor(services.config, record);
@@ -57,7 +64,7 @@ function handOversOf(services: AwsServices, { entry, time, isInJump }: Occurrenc
   const arn = scheduleArn(config, entry.key);
   const scheduled = new Date(time).toISOString().replace(/\.\d+/, '');
   // The id follows from the occurrence, so that a repeated hand-over has the same one.
-  const execution = hash('md5', `${record.revision} ${time}`, 'hex').replace(
+  const execution = hash('md5', `${record.revision} ${time}${salt}`, 'hex').replace(
     /^(.{8})(.{4})(.{4})(.{4})/,
     '$1-$2-$3-$4-',
   );

@@ -7,7 +7,7 @@ import { deliveryChannel } from '../../names.js';
 import type { SubscriptionRecord } from './subscription.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 
-const TOKEN_KIND = 'aws.subscription-token';
+export const TOKEN_KIND = 'aws.subscription-token';
 const TOKEN_BYTES = 144;
 /** How long a confirmation token is valid. A subscription that is still pending then is removed. */
 const TOKEN_LIFE_MS = 2 * 24 * 60 * 60 * 1000;

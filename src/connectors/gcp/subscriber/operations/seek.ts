@@ -89,15 +89,16 @@ function wantedBySnapshot({ record }: SnapshotInfo, runs: readonly number[]): Wa
  */
 function wantedByTime(
   { catalog }: GcpServices,
-  { record, resource }: SubscriptionInfo,
+  info: SubscriptionInfo,
   { time, now }: { readonly time: number; readonly now: number },
 ): Wanted {
+  const { record, resource } = info;
   if (time >= now) return { wants: () => false, keeps: () => false };
   const topic = catalog.topic(record.topicId);
   const topicRetention = topic === undefined ? 0 : retentionMs(topic.resource);
   const keptByTopic = topicRetention === 0 ? Infinity : now - topicRetention;
   const keptByIt = resource.retainAckedMessages
-    ? Math.max(now - retentionMs(resource), record.createdAt)
+    ? Math.max(now - retentionMs(resource), catalog.creationTimes.startOf(info))
     : Infinity;
   const replayFrom = Math.min(keptByTopic, keptByIt);
   return {

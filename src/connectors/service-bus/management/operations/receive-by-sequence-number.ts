@@ -35,7 +35,9 @@ export const receiveBySequenceNumber: ManagementOperation = {
     const tokens = new LockTokens(endpoint);
     const entries = deliveries.map((delivery) => {
       const lockToken = tokens.uuidOf(delivery);
-      const lock = deletes ? {} : { lockToken, lockedUntil: lockedUntilOf(endpoint, delivery) };
+      const lock = deletes
+        ? {}
+        : { lockToken, lockedUntil: lockedUntilOf(endpoint, delivery, peer.context.clock) };
       // Some SDKs read the token even of a deleted message.
       return of.stringMap({
         message: of.binary(Buffer.concat(present(endpoint, delivery, lock))),

@@ -1,4 +1,4 @@
-import { afterJump } from '../../../../base/clock.js';
+import { afterJump, inClientTime } from '../../../../base/clock.js';
 import { of } from '../../../../transport/amqp10/types/value.js';
 import { lockLost } from '../../links/settlement.js';
 import { notAllowed } from '../../session/refusals.js';
@@ -12,7 +12,8 @@ export const renewLock: ManagementOperation = {
       throw notAllowed("A session's messages have no locks of their own. Renew the lock of the session.");
     const tokens = leasesIn(context, request);
     const leaseMs = endpoint.entity.lockMs;
-    const endsAt = of.timestamp(afterJump(peer.context.clock) + leaseMs);
+    const { clock } = peer.context;
+    const endsAt = of.timestamp(inClientTime(clock, afterJump(clock) + leaseMs));
     const { refused } = await endpoint.client.broker.settle({
       tokens,
       settlement: { kind: 'extend', leaseMs },
