@@ -216,7 +216,7 @@ describe('a record that nobody has committed', () => {
     expect(await mq.reasons('refunds-0@0')).toEqual([reason]);
   });
 
-  it('waits for a group that is behind, is rebalancing or has no members, and only a running group keeps the broker busy', async () => {
+  it('waits for a group that is behind, is rebalancing or has no members, and keeps the broker busy', async () => {
     const mq = await startKafkaKit();
     const { consumer } = await mq.consumer('billing', { autoCommit: false });
     await (
@@ -234,7 +234,7 @@ describe('a record that nobody has committed', () => {
 
     await consumer.disconnect();
     expect(await mq.reasons('orders-0@3')).toEqual(['no-consumer: group billing has no members']);
-    await mq.waitUntilIdle(PATIENT);
+    await expect(mq.waitUntilIdle({ timeoutMs: 1 })).rejects.toThrow('stopped or is restarting');
 
     const metadata = Buffer.concat([
       Buffer.of(0, 0, 0, 0, 0, 1, 0, 6),
