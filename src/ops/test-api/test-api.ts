@@ -22,9 +22,12 @@ import { Waits } from './waits.js';
 import { FaultApi } from './fault-api.js';
 import type { RouteHost } from '../routes/host.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
+import { hasWaitingSlices } from '../../base/slices.js';
 
 /** A reset empties the broker again while messages that were on their way between queues arrive, but at most this often. */
 const EMPTYINGS_MAX = 5;
+/** Each wait for paused work ends after this many turns, because a busy client may keep adding more. */
+const PAUSED_TURNS_MAX = 200;
 
 /** The result of a check that has passed. */
 type Passed = { readonly warnings: readonly string[] } | undefined;
@@ -173,10 +176,10 @@ export class TestApi {
   /** Waits for the writes that have begun, and for the writes that follow from them, such as a dead letter's. */
   async #finishWrites(): Promise<void> {
     const { broker } = this.#parts;
-    await nextTurn();
+    await finishPausedWork();
     await broker.flush();
     await Promise.all(broker.queues('').flatMap((name) => broker.pendingDeadLetters(name) ?? []));
-    await nextTurn();
+    await finishPausedWork();
   }
 
   #takeBaseline(): void {
@@ -198,10 +201,17 @@ export class TestApi {
   async #empty(): Promise<void> {
     const { broker } = this.#parts;
     for (let round = 0; round < EMPTYINGS_MAX; round++) {
+      if (hasWaitingSlices()) await finishPausedWork();
       await broker.flush();
       await broker.empty();
-      await nextTurn();
+      await finishPausedWork();
       if (broker.stats().messages === 0) return;
     }
   }
+}
+
+/** Waits for one turn, and then for the work that the broker has put off until later turns. */
+async function finishPausedWork(): Promise<void> {
+  await nextTurn();
+  for (let turns = 0; turns < PAUSED_TURNS_MAX && hasWaitingSlices(); turns++) await nextTurn();
 }
