@@ -194,9 +194,8 @@ describe('declarations', () => {
     expect(load({ environment: { QUEUES: '[{"name":"a"}]' } }).config.queues).toEqual([
       { name: 'a', limits: {} },
     ]);
-    expect(problemsOf({ environment: { QUEUES: 'a' } })).toEqual([
-      'QUEUES: must be a list, as JSON, not "a"',
-    ]);
+    expect(problemsOf({ environment: { QUEUES: 'a' } })).toEqual([]);
+    expect(problemsOf({ environment: { QUEUES: '[a' } })).toEqual([expect.stringContaining('QUEUES: ')]);
   });
 
   it('are refused by the place that is wrong, with its line', () => {

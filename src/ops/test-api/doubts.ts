@@ -43,7 +43,7 @@ export function doubtsAbout(
     );
   if ((isArrival || event === 'dropped') && hasPassedSilently(pattern, channels, tracer))
     doubts.push(
-      'messages that reach an exchange from another exchange, from MQTT or as dead letters are not traced there. Name a queue that is bound to it',
+      'messages that reach an exchange from another exchange, over a bridge or as dead letters are not traced there. Name a queue that is bound to it',
     );
   return doubts;
 }

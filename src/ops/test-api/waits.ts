@@ -1,4 +1,4 @@
-import { runInSlices, type Steps } from '../../base/slices.js';
+import { hasWaitingSlices, runInSlices, type Steps } from '../../base/slices.js';
 import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
@@ -26,6 +26,8 @@ import type { FaultInput } from '../../core/ports/faults.js';
 /** How long the broker must stay idle. Clients may have messages on the way that it cannot see yet. */
 const QUIET_MS = 50;
 const IDLE_POLL_MS = 10;
+/** Paused work may hold messages that are in no queue yet. It may also be unrelated, so it only extends a wait, by up to this many polls. */
+const PAUSED_POLLS_MAX = 100;
 /** Busy queues that an error lists. */
 const BUSY_LISTED_MAX = 10;
 
@@ -219,6 +221,7 @@ export class Waits {
     let fed = channels?.fedBy(matches);
     const isChannel = (name: string): boolean => matches(name) || fed?.has(name) === true;
     let quietPolls = 0;
+    let pausedPolls = 0;
     const watcher = (resource: string): void => {
       if (isChannel(resource)) quietPolls = 0;
     };
@@ -239,6 +242,7 @@ export class Waits {
       );
       const isPushing = query.channel === undefined && this.#parts.clock.work.size > 0;
       quietPolls = busy.length > 0 || isPushing ? 0 : quietPolls + 1;
+      if (quietPolls > 1 && hasWaitingSlices() && pausedPolls++ < PAUSED_POLLS_MAX) quietPolls--;
       // A slow machine may reach the timeout before it has polled often enough.
       const isIdle = quietPolls * IDLE_POLL_MS >= QUIET_MS || (isLate && quietPolls > 0);
       if (isIdle && channels !== undefined) {
