@@ -1,5 +1,6 @@
 import { polymq, startBroker, useBroker } from './support/brokers.js';
 import { gzipSync } from 'node:zlib';
+import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { channelName } from '../../src/core/channel-name.js';
 import { MessageEvents } from '../../src/core/ports/observer.js';
@@ -60,13 +61,31 @@ describe('a live watch', () => {
     const watch = await openWatch(broker(), 'mqtt.home/+/temp');
     for (const topic of ['home/a/light', 'home/a/temp']) await publish('mqtt-topic', topic, '21');
     await expect.poll(watch.lines).toEqual(['mqtt.home/a/temp 21']);
+    expect(watch.warnings).toEqual([]);
     expect(await publish('mqtt-topic', 'home/a/temp', '', { dryRun: true })).toEqual({ destinations: [] });
+  });
+
+  it('takes a STOMP destination, and shows only its routing key', async () => {
+    const watch = await openWatch(broker(), '/topic/news.eu');
+    const connection = await connect(`amqp://127.0.0.1:${broker().address('amqp').port}`);
+    onTestFinished(() => connection.close());
+    const channel = await connection.createChannel();
+    for (const key of ['news.us', 'news.eu']) channel.publish('amq.topic', key, Buffer.from(key));
+    await expect.poll(() => watch.messages.map(({ body }) => body)).toEqual(['news.eu']);
+    expect(watch.warnings).toEqual([]);
   });
 
   it('suggests a name for one that matches nothing', async () => {
     await api().create('sqs-queue', { name: 'invoices' });
     const { warnings } = await openWatch(broker(), 'sqs.invoces');
     await expect.poll(() => warnings).toEqual([expect.stringContaining("Did you mean 'sqs.invoices'?")]);
+  });
+
+  it('warns of the messages that only pass through an exchange', async () => {
+    await api().create('amqp-exchange', { name: 'rejects', type: 'fanout' });
+    await api().create('amqp-queue', { name: 'work', arguments: { 'x-dead-letter-exchange': 'rejects' } });
+    const { warnings } = await openWatch(broker(), 'amqp.default.rejects');
+    await expect.poll(() => warnings).toEqual([expect.stringContaining('only at its queues')]);
   });
 
   it('cuts a large text between two characters', async () => {

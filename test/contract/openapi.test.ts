@@ -226,6 +226,7 @@ async function logs(api: Api): Promise<void> {
   const meanwhile = (): Promise<unknown> =>
     api('POST /events/{channel}', 200, { path: ['live'], body: HELLO });
   await api('GET /events/{channel}', 200, { path: ['live'], meanwhile });
+  await api('GET /watch', 200, { query: { channel: 'live' }, meanwhile });
 }
 
 async function operations(api: Api, { running, url }: DevBroker): Promise<void> {
@@ -233,6 +234,7 @@ async function operations(api: Api, { running, url }: DevBroker): Promise<void> 
     ...PROBES,
     'GET /openapi.json',
     'GET /overview',
+    'GET /memory',
     'GET /protocols',
     'GET /trace/settings',
   ])

@@ -8,8 +8,9 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEvent, ProtocolView } from '../../core/ports/observer.js';
+import type { ChannelPattern } from '../test-api/channel-pattern.js';
 import { arrivalJson, copyArrival, isArrival, type Arrival } from './arrivals.js';
-import { channelTest } from './names.js';
+import { readPattern } from './names.js';
 import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchRequest } from './types.js';
 
 /** One watch on one node: an observer that copies the matching messages into a bounded buffer. */
@@ -18,7 +19,7 @@ export class NodeWatch {
   readonly #clock: Clock;
   readonly #client: Client;
   readonly #decoders: readonly BodyDecoder[];
-  readonly #matches: (channel: string) => boolean;
+  readonly #pattern: ChannelPattern;
   /** The views of the matching channels, and null for other channels. Aliases change, so every question clears it. */
   readonly #known = new Map<ChannelName, ProtocolView | null>();
   readonly #buffer = new Map<number, Arrival>();
@@ -38,7 +39,7 @@ export class NodeWatch {
     this.#clock = realTime(parts.clock);
     this.#client = parts.gate.clientOf(request.clientId);
     this.#decoders = manager.decoders;
-    this.#matches = channelTest(request.pattern, parts, manager);
+    this.#pattern = readPattern(request.pattern, parts, manager);
     this.#bufferBytesMax = Math.min(WATCH_LIMITS.bufferBytes, pool.limitBytes * WATCH_LIMITS.bufferPart);
     this.#holder = new Holder(pool);
     this.#onEnd = onEnd;
@@ -82,6 +83,8 @@ export class NodeWatch {
       this.#warning = `Some messages of '${channel}' are neither shown nor counted: ${event.reason ?? 'too many came at once'}.`;
       return;
     }
+    const { part } = this.#pattern.address;
+    if (part?.matches(event.content?.().readProperties?.()[part.property] ?? '') === false) return;
     const number = this.#next++;
     if (this.#holder.bytes >= this.#holder.bufferBytes(this.#bufferBytesMax)) return;
     const arrival = copyArrival(event, this.#client);
@@ -92,7 +95,7 @@ export class NodeWatch {
   #viewIfWatched(channel: ChannelName): ProtocolView | null {
     let view = this.#known.get(channel);
     if (view !== undefined) return view;
-    view = this.#matches(channel) ? this.#parts.events.viewOf(channel) : null;
+    view = this.#pattern.matches(channel) ? this.#parts.events.viewOf(channel) : null;
     if (this.#known.size < WATCH_LIMITS.knownChannels) this.#known.set(channel, view);
     return view;
   }
