@@ -67,6 +67,16 @@ groups:
             Drain or purge the longest queues, delete unused queues, or give the node more memory and raise STORE_MEMORY_MAX_BYTES.
             Keep the consumers running: the alarm ends by itself.
 
+      # A pause only slows down the client that does not read, so it raises no alert.
+      - alert: PolymqMemoryLimitReached
+        expr: increase(polymq_memory_actions_total{action=~"closed|refused"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $labels.action }} a client or its messages to stay within its memory.'
+          description: >-
+            The console's Memory page and the log name the connection or the resource. Fix the client that does not read or settle,
+            drain the resource, or raise CONNECTIONS_MEMORY_MAX_BYTES or STORE_MEMORY_MAX_BYTES.
+
       - alert: PolymqSlowCommits
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(polymq_journal_commit_duration_seconds_bucket[5m]))) > 0.25

@@ -472,3 +472,6 @@ export interface DeadLetter {
 
 /** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
 export type DeadLetterRouter = (rest: string, letter: DeadLetter) => readonly DeadLetterCopy[];
+
+/** Whether a queue holds the broker's own state in place of users' messages. Totals, metrics and lists leave out such a queue. */
+export type StateQueueTest = (queue: Pick<QueueStats, 'channel' | 'settings'>) => boolean;

@@ -8,7 +8,7 @@ import type { Json } from './api/responses/json.js';
 const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
 const EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
 
-export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version'> & {
+export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version' | 'holdsState'> & {
   readonly stats: () => Pick<BrokerStats, 'resourceAlarm'>;
 };
 
@@ -23,7 +23,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
   let [queues, logs] = [0, 0];
   await inSlices(names, (name) => {
     const stats = broker.queueStats(name);
-    if (stats === undefined) return;
+    if (stats === undefined || sources.holdsState?.(stats) === true) return;
     queues++;
     for (const key of STATES) messages[key] += stats[key];
     for (const key of EVENTS) sinceStart[key] += stats[key];

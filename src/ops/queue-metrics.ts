@@ -5,7 +5,7 @@ import type { MetricFamily } from '../connectors/kit/connector.js';
 import type { Broker } from '../core/broker-api.js';
 import type { BrokerStats } from '../core/broker.js';
 import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/state/counted-events.js';
-import type { QueueStats } from '../core/queue-types.js';
+import type { QueueStats, StateQueueTest } from '../core/queue-types.js';
 import type { MetricSet } from './metric-set.js';
 
 /** Only this many queues, the longest, get gauges of their depth. The totals cover all queues. */
@@ -19,6 +19,7 @@ const SUMMED = [...STATES, ...COUNTED_EVENTS, 'bytes', 'consumers', 'waiters'] a
 export interface QueueSources {
   readonly broker: Pick<Broker, 'channelNames' | 'queueStats'>;
   readonly stats: () => BrokerStats;
+  readonly holdsState?: StateQueueTest;
   /** Message time. */
   readonly clock: Pick<Clock, 'now'>;
 }
@@ -100,12 +101,12 @@ export class QueueMetrics {
 
   /** Reads all queues, and lets other work run in between. Call it before the metrics are rendered, one call at a time. */
   async scan(): Promise<void> {
-    const { broker, stats: brokerStats } = this.#sources;
+    const { broker, stats: brokerStats, holdsState } = this.#sources;
     const summary = new QueueSummary();
     const deletedBefore = { ...brokerStats().deletedQueueEvents };
     await inSlices(broker.channelNames('queue'), (name) => {
       const stats = broker.queueStats(name, true);
-      if (stats !== undefined) summary.add(stats);
+      if (stats !== undefined && holdsState?.(stats) !== true) summary.add(stats);
     });
     const deletedAfter = brokerStats().deletedQueueEvents;
     // A queue that was deleted during the scan may or may not be in the sums, so the total is known only within bounds. Staying as

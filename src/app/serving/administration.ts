@@ -27,7 +27,7 @@ export interface Administration {
 export function startAdministration(parts: Parts): Administration {
   // With one partition, its leader has all channels and serves all connections.
   const peers = parts.placement && parts.peers;
-  const own = new History(parts);
+  const own = new History({ ...parts, holdsState: parts.events.holdsState });
   const history = new ClusterHistory(own, parts.gate, peers);
   const service = new ResourceService({ ...parts, history });
   const watches = new Watches(parts, peers);

@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import { MemoryAccount } from '../../base/memory/account.js';
 import { MovableClock } from '../../base/movable-clock.js';
 import { within } from '../../base/within.js';
+import { stateQueueTest } from '../../connectors/kit/channel-prefixes.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
 import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
@@ -91,6 +92,7 @@ export class Serving {
     this.events = new MessageEvents((error) =>
       parts.log.error('An observer of message events failed', { error }),
     );
+    this.events.holdsState = stateQueueTest(CHANNELS);
     this.traces = new Traces(
       new Tracer(this.events, parts.config.trace, { node: parts.ids.uuid(), keepsContent: isTesting }),
       () => this.#routes.waitingRoutes(),
@@ -323,6 +325,7 @@ export class Serving {
       security: () => security.stats(),
       memory: this.memory,
       drops: this.events.drops,
+      holdsState: this.events.holdsState,
       clock: this.clock,
       version: VERSION,
     };
@@ -370,7 +373,7 @@ export class Serving {
           host: config.host,
           port: config.api.port,
           gate,
-          resources: { broker, open, protocols },
+          resources: { broker, open, protocols, holdsState: this.events.holdsState },
           ...administration,
           connectors: this.connectors,
           identity: security.identity,

@@ -193,7 +193,15 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   channels: [
     ...EVENT_PREFIXES,
     { prefix: 'sqs.', kind: 'sqs-queue', type: 'SQS queue', messagingSystem: 'aws_sqs', ownedWith: 'always' },
-    { prefix: 'sns.', kind: 'sns-topic', type: 'SNS topic', messagingSystem: 'aws.sns', ownedWith: 'always' },
+    {
+      prefix: 'sns.',
+      kind: 'sns-topic',
+      type: 'SNS topic',
+      messagingSystem: 'aws.sns',
+      ownedWith: 'always',
+      // A FIFO topic's sequence and a replay's cursor are queues of one message.
+      holdsState: ({ channel, settings: queue }) => channel === 'sns.handshakes' || queue.maxLength === 1,
+    },
     {
       prefix: 'scheduler.',
       kind: 'scheduler-group',

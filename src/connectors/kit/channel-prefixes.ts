@@ -1,3 +1,4 @@
+import type { StateQueueTest } from '../../core/queue-types.js';
 import type { RegistryView } from '../../core/registry/types.js';
 
 /** The start of the channel names of one kind of resource. */
@@ -15,6 +16,16 @@ export interface ChannelPrefix {
   readonly ownedWith: 'always' | OwningEntry;
   /** Ends the names of the connector's own queues that no route or alias may use. */
   readonly reservedSuffix?: string;
+  /** Recognizes the queues under this prefix that hold the connector's own state. */
+  readonly holdsState?: StateQueueTest;
+}
+
+export function stateQueueTest(prefixes: readonly ChannelPrefix[]): StateQueueTest {
+  const withState = prefixes.filter(({ holdsState }) => holdsState !== undefined);
+  return (queue) =>
+    withState.some(
+      ({ prefix, holdsState }) => queue.channel.startsWith(prefix) && holdsState?.(queue) === true,
+    );
 }
 
 export function isReserved(prefixes: readonly ChannelPrefix[], name: string): boolean {

@@ -54,6 +54,8 @@ interface TopicPresentation extends SendablePresentation {
   readonly subscribe: SubscribeDialog | null;
   /** The title of the tab with the delayed messages that wait in the topic's own queue, if it has one. */
   readonly delayedTab?: string;
+  /** For topics that nobody creates, because every name is one: the field of the send form that chooses the topic. */
+  readonly nameField?: { readonly label: string; readonly help: string };
   /** Its tab shows the levels of the names as a tree. `valueField` is a text of the definition that is shown in place of the figures. */
   readonly tree?: { readonly separator: string; readonly valueField?: string };
 }

@@ -1,7 +1,7 @@
 import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { DEFAULT_PORTS, settings } from './config.js';
-import { INBOX_CHANNEL, PREFIX, QUEUE_KIND } from './topics/names.js';
+import { INBOX_CHANNEL, PREFIX, QUEUE_KIND, STATE_CHANNEL } from './topics/names.js';
 import { rights } from './topics/rights.js';
 
 const SEND_PROPERTIES = [
@@ -26,6 +26,10 @@ const PROTOCOL: ProtocolDescription = {
       attributesLabel: 'User properties',
       subscribe: null,
       tree: { separator: '/' },
+      nameField: {
+        label: 'Topic',
+        help: 'Such as sensors/kitchen/temperature, without + or #. It need not exist.',
+      },
     },
     {
       kind: 'mqtt-retained',
@@ -121,6 +125,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       kind: 'mqtt-topic',
       type: 'MQTT topic',
       messagingSystem: 'mqtt',
+      holdsState: ({ channel }) => channel === STATE_CHANNEL,
       ownedWith: { registryKind: QUEUE_KIND, keyOf: (name) => name },
     },
   ],

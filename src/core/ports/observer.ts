@@ -2,6 +2,7 @@ import type { BrokerError } from '../errors.js';
 import { DROP_REASONS, refusedCopyReason, type DropReason } from '../drop-reasons.js';
 import { isInternal, isTapName, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
+import type { StateQueueTest } from '../queue-types.js';
 import type { LogReaders } from './log-readers.js';
 import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
 
@@ -258,6 +259,8 @@ export class MessageEvents {
   isObserved = false;
   /** How often the recorded events have been cleared. What limits the rate of events starts again then. */
   clearings = 0;
+  /** It comes from the descriptors, so unlike a view it is known while a connector is off or not loaded. */
+  holdsState: StateQueueTest = () => false;
   readonly #drops = new Map(Object.keys(DROP_REASONS).map((reason) => [reason as DropReason, 0]));
   #observers: readonly MessageObserver[] = [];
   readonly #onError: (error: unknown) => void;

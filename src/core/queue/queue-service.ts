@@ -20,6 +20,7 @@ import { Enqueuer } from './enqueue/enqueuer.js';
 import { activityOf } from './state/activity.js';
 import { Bodies } from './state/bodies.js';
 import type { ChannelIds } from './state/channels.js';
+import { COUNTED_EVENTS } from './state/counted-events.js';
 import { Channels } from './state/channels.js';
 import { DeadLetters } from './dead-letter/dead-letters.js';
 import { MessageOut } from './dispatch/delivery.js';
@@ -420,6 +421,9 @@ export class QueueService {
     this.locks.forget(groupedQueue);
     this.#core.queues.groupStates.clear(groupedQueue);
     this.#lapsed.forget(groupedQueue);
+    // The counts of a deleted queue stay in the totals, which never included those of this one.
+    if (this.#core.events.holdsState({ channel: groupedQueue.base.name, settings: groupedQueue.settings }))
+      for (const event of COUNTED_EVENTS) groupedQueue[event] = 0;
     const remove = (): void => this.#core.queues.dropGroupedQueue(groupedQueue);
     const deleted = { dropReason: 'deleted', reason: 'the queue was deleted' } as const;
     if (report) reportRemoval(this.#core, groupedQueue, deleted, remove);

@@ -154,7 +154,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
   if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);
   if (options.connections !== undefined) connectionRoutes(app, clients, options.connections);
-  channelRoutes(app, clients, options.ids);
+  channelRoutes(app, clients, options.ids, options.resources?.holdsState);
   captureRoutes(app, clients, options.connectors);
   await nextTurn();
   if (options.traces !== undefined) traceRoutes(app, clients, { ...options, traces: options.traces });

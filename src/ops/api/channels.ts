@@ -4,6 +4,7 @@ import type { IdSource } from '../../base/ids.js';
 import type { Broker } from '../../core/broker-api.js';
 import { oneOf } from '../../input/schemas/shapes.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
+import type { StateQueueTest } from '../../core/queue-types.js';
 import type { ApiClients } from './clients.js';
 import { newMessages, outgoing, readBody } from './message-json.js';
 import { MESSAGES_BYTES_MAX } from './limits.js';
@@ -16,7 +17,12 @@ const CHANNELS_PER_ANSWER_MAX = 5000;
 const KINDS = ['queue', 'log', 'events', 'commands', 'queries'] as const;
 export const listQuery = v.object({ prefix: v.optional(v.string(), ''), kind: v.optional(oneOf(KINDS)) });
 
-export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: IdSource): void {
+export function channelRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  ids: IdSource,
+  holdsState?: StateQueueTest,
+): void {
   app.get<{ Querystring: unknown }>('/api/v1/channels', async (request): Promise<Json<'ChannelList'>> => {
     const { prefix, kind } = readBody(listQuery, request.query);
     const broker = clients.brokerOf(request);
@@ -30,7 +36,7 @@ export function channelRoutes(app: FastifyInstance, clients: ApiClients, ids: Id
       page.filter(({ subscribers }) => subscribers === undefined).map(({ channel }) => channel),
     );
     return {
-      channels: page.flatMap((listed) => counted(broker, listed)),
+      channels: page.flatMap((listed) => counted(broker, listed, holdsState)),
       more: channels.length > CHANNELS_PER_ANSWER_MAX,
     };
   });
@@ -70,8 +76,12 @@ async function channelsOf(broker: Broker, kind: Listed['kind'], prefix: string):
     .map(({ channel, subscribers }) => ({ kind, channel, subscribers }));
 }
 
-/** Adds the channel's counts. The result is empty if the channel has been deleted since it was listed. */
-function counted(broker: Broker, { kind, channel, subscribers }: Listed): Json<'Channel'>[] {
+/** Adds the channel's counts. The result is empty if the channel holds the broker's state, or has been deleted since it was listed. */
+function counted(
+  broker: Broker,
+  { kind, channel, subscribers }: Listed,
+  holdsState?: StateQueueTest,
+): Json<'Channel'>[] {
   if (subscribers !== undefined) return [{ kind, channel, messages: 0, subscribers }];
   if (kind === 'log') {
     const stats = broker.logStats(channel);
@@ -80,7 +90,7 @@ function counted(broker: Broker, { kind, channel, subscribers }: Listed): Json<'
       : [{ kind, channel, messages: stats.events, subscribers: stats.subscriptions }];
   }
   const stats = broker.queueStats(channel);
-  if (stats === undefined) return [];
+  if (stats === undefined || holdsState?.(stats) === true) return [];
   const { ready, delayed, inFlight, consumers, waiters } = stats;
   return [{ kind, channel, messages: ready + delayed + inFlight, subscribers: consumers + waiters }];
 }

@@ -81,7 +81,9 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
     const page = names.slice(0, QUEUES_PER_ANSWER_MAX);
     await broker.refresh(page);
     return {
-      queues: page.map((name) => broker.queueStats(name)).filter((stats) => stats !== undefined),
+      queues: page
+        .flatMap((name) => broker.queueStats(name) ?? [])
+        .filter((stats) => context.source?.holdsState?.(stats) !== true),
       more: names.length > QUEUES_PER_ANSWER_MAX,
     };
   });

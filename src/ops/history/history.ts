@@ -5,6 +5,7 @@ import type { Connector } from '../../connectors/kit/connector.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Placement } from '../../core/ports/placement.js';
+import type { StateQueueTest } from '../../core/queue-types.js';
 import {
   addSamples,
   EMPTY_SAMPLE,
@@ -30,6 +31,7 @@ export interface HistoryParts {
   readonly placement?: Placement | undefined;
   readonly connectors: readonly Connector[];
   readonly routes?: Pick<Connector, 'takePublishCounts'>;
+  readonly holdsState?: StateQueueTest;
   /** Message time. */
   readonly clock: Clock;
   readonly log: Log;
@@ -195,7 +197,7 @@ export class History {
     const { broker, placement } = this.#parts;
     round.channels++;
     const stats = placement?.owns({ queue: name }) === false ? undefined : broker.queueStats(name, true);
-    if (stats?.channel !== name) return;
+    if (stats?.channel !== name || this.#parts.holdsState?.(stats) === true) return;
     const { ready, delayed, inFlight, sent, acknowledged, deadLettered } = stats;
     const isUnused = ready + delayed + inFlight + sent + acknowledged + deadLettered === 0;
     if (isUnused && !this.#series.queue.has(name)) return;

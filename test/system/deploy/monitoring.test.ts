@@ -52,6 +52,8 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqDiskFillingUp', { 'polymq_store_free_bytes{}': '1000000000+0x30' }],
   ['PolymqDiskAlarm', { 'polymq_disk_alarm{}': '1+0x30' }],
   ['PolymqMemoryAlarm', { 'polymq_memory_alarm{}': '1+0x30' }],
+  ['PolymqMemoryLimitReached', { 'polymq_memory_actions_total{action="closed"}': '0+1x30' }],
+  [undefined, { 'polymq_memory_actions_total{action="paused"}': '0+1x30' }],
   ['PolymqSlowCommits', { 'polymq_journal_commit_duration_seconds_bucket{le="0.1"}': '0+90x30' }],
   ['PolymqStoreFailure', { 'polymq_store_unavailable{}': '1+0x30' }],
   ['PolymqRouteBacklog', { 'polymq_route_backlog_messages{route="r"}': '2000000+0x30' }],

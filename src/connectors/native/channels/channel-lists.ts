@@ -95,7 +95,7 @@ export class ChannelLists {
 
   #queue(name: string): readonly ListedChannel[] {
     const stats: QueueStats | undefined = this.#service.broker.queueStats(name as ChannelName);
-    if (stats === undefined) return [];
+    if (stats === undefined || this.#service.events.holdsState(stats)) return [];
     const waiting = stats.ready + stats.delayed + stats.inFlight;
     const { sent, delivered, acknowledged, expired, delayed } = stats;
     const listeners = stats.consumers + stats.waiters;

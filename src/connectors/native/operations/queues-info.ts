@@ -9,7 +9,7 @@ import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.js'
  * empty. Unknown names are left out.
  */
 export async function queuesInfo(
-  { broker }: NativeService,
+  { broker, events }: NativeService,
   request: QueuesInfoRequest,
 ): Promise<QueuesInfoResponse> {
   await broker.refresh([]);
@@ -23,7 +23,7 @@ export async function queuesInfo(
   await broker.refresh(names.map(({ channel }) => channel));
   const queues = names.flatMap(({ asked, channel }) => {
     const stats = broker.queueStats(channel);
-    return stats === undefined ? [] : [queueInfo(asked, stats)];
+    return stats === undefined || events.holdsState(stats) ? [] : [queueInfo(asked, stats)];
   });
   return {
     refRequestId: request.requestId,
