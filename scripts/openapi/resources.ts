@@ -22,6 +22,8 @@ export const RESOURCES: Topic = {
         search: 'Text in the name, id or channel, in any case.',
         kind: 'Kinds, separated by commas. The list by kind and id takes only one.',
         protocol: 'Protocols, separated by commas: `sqs`, `sns`, `pubsub`, `amqp`, `native` or `alias`.',
+        nested: '`false` leaves out built-in dead-letter queues, unless `kind` names only them.',
+        sort: "`backlog` is a queue's ready messages, a reader's lag or a route's backlog.",
         after: 'In the list by kind and id: the `next` of the previous page.',
       }),
       responses: { 200: ['One page.', 'ResourcePage'] },
@@ -112,6 +114,7 @@ export const RESOURCES: Topic = {
       query: query(topologyQuery, {
         search: 'Only the nodes with this text in their names, and their neighbours.',
         focus: 'Only the node with this id, and its neighbours.',
+        paths: 'With `focus`: all that its messages can come from or go to, in place of its neighbours.',
         depth: 'How many edges away a neighbour may be. The default is 2 for `focus` and 1 for `search`.',
         max: 'The most nodes to return.',
       }),

@@ -51,6 +51,7 @@ import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
 import type { Faults } from './faults/faults.js';
 import type { Snapshot } from './recovery/snapshot.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
+import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
 
 /**
@@ -152,11 +153,10 @@ export class LocalBroker implements OpenBroker {
 
   async inspect(request: InspectRequest): Promise<Inspection> {
     if (!this.#core.leadership.held) throw notLeader();
-    return inspect(
-      this.#core,
-      this.#queues.channels.forConsumer(request.channel, false).groupedQueue,
-      request,
-    );
+    const { groupedQueue } = this.#queues.channels.forConsumer(request.channel, false);
+    const found = inspect(this.#core, groupedQueue, request);
+    if (request.withGroups !== true) return found;
+    return { ...found, groups: await inspectGroups(this.#core, groupedQueue) };
   }
 
   take(request: TakeRequest): Promise<readonly TakeOutcome[]> {

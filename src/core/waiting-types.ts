@@ -59,6 +59,7 @@ export interface InspectRequest {
   /** Ready messages from a peek or a browse. The answer says which of them their group holds back. */
   readonly ready?: readonly { readonly channel: ChannelName; readonly sequence: number }[] | undefined;
   readonly withReceivers?: boolean | undefined;
+  readonly withGroups?: boolean | undefined;
 }
 
 export interface NamedConsumer {
@@ -103,6 +104,22 @@ export interface InspectedReceiver extends NamedConsumer {
   readonly paused?: string | undefined;
 }
 
+/** A message group, with the holder of its lock. Times are Unix ms. */
+export interface InspectedGroup extends NamedConsumer {
+  readonly channel: ChannelName;
+  readonly ready: number;
+  readonly inFlight: number;
+  readonly delayed: number;
+  readonly lockedUntil?: number | undefined;
+  /** A state that is large or damaged has no bytes here. */
+  readonly state?: { readonly setAt: number; readonly base64?: string } | undefined;
+}
+
+export interface InspectedGroups {
+  readonly listed: readonly InspectedGroup[];
+  readonly total: number;
+}
+
 /** The live state of a queue, as plain data. */
 export interface Inspection {
   readonly now: number;
@@ -116,6 +133,8 @@ export interface Inspection {
   /** The messages of `ready` that are blocked. */
   readonly blocked: readonly (Wait & { readonly sequence: number })[];
   readonly receivers: readonly InspectedReceiver[];
+  /** With `withGroups`, unless the queue's node runs an older version. */
+  readonly groups?: InspectedGroups;
 }
 
 /** A wait that has lasted this long counts as stuck. A shorter one may be a consumer's restart, or ordinary work. */

@@ -20,7 +20,7 @@ const TOPOLOGY_DEPTH_MAX = 10;
 const DEFINITION_BYTES_MAX = 1024 * 1024;
 
 /** Any of these parameters selects the list that is searched, sorted and counted. */
-const SEARCH_PARAMETERS = ['search', 'protocol', 'role', 'sort', 'order', 'offset'];
+const SEARCH_PARAMETERS = ['search', 'protocol', 'role', 'sort', 'order', 'offset', 'nested'];
 
 const text = v.string('may be given only once');
 const commaList = v.pipe(
@@ -39,6 +39,7 @@ export const searchQuery = v.object({
   kind: v.optional(commaList),
   protocol: v.optional(commaList),
   role: v.optional(v.pipe(commaList, v.array(oneOf(['queue', 'topic', 'route', 'reader'])))),
+  nested: v.optional(oneOf(['true', 'false'])),
   sort: v.optional(oneOf(SORT_KEYS), 'name'),
   order: v.optional(oneOf(['asc', 'desc']), 'asc'),
   offset: v.optional(wholeInQuery(0), '0'),
@@ -48,6 +49,7 @@ export const searchQuery = v.object({
 export const topologyQuery = v.object({
   search: v.optional(text),
   focus: v.optional(text),
+  paths: v.optional(oneOf(['true', 'false'])),
   depth: v.optional(wholeInQuery(0, TOPOLOGY_DEPTH_MAX)),
   max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '500'),
 });

@@ -5,6 +5,7 @@ import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { partitionDetails, readerDetails } from './partitions.js';
 import { missingTarget, Problems, routeProblems } from './problems.js';
+import { sessionDetails } from './sessions.js';
 import { routingOf, type ResourceView } from './view.js';
 import { receiversOf } from '../receivers.js';
 import { visibleConnection } from '../trace/waiting.js';
@@ -60,6 +61,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     relatedTotal: outgoing.length + counts.incoming,
     ...(resource.partitions !== undefined && (await partitionDetails(view, resource, readers))),
     ...(role === 'reader' && (await readerDetails(view, resource))),
+    ...(role === 'queue' && (await sessionDetails(view, resource))),
     aliases: aliases.filter((alias) => alias !== channel),
     watchChannel: hasMessages(view, resource) ? channel : undefined,
     consumers:

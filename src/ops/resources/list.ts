@@ -6,7 +6,7 @@ import type { Json } from '../api/responses/json.js';
 import { nodeIdOf } from './graph.js';
 import { Ranking, type Ranked } from './ranking.js';
 import type { ListQuery } from './types.js';
-import { matches, protocolOf, routingOf, type ResourceView } from './view.js';
+import { matches, protocolOf, routingOf, type ResourceStats, type ResourceView } from './view.js';
 
 /** One page of the resources that match, sorted over all of them. */
 export async function listResources(
@@ -30,9 +30,9 @@ export async function listResources(
     if (stats.ready !== undefined && view.parts.broker.resolve(resource.channel) === resource.channel)
       for (const state of ['ready', 'delayed', 'inFlight'] as const) totals[state] += stats[state] ?? 0;
     // Resources that have no such figure come last in both directions.
-    return stats[sort === 'age' ? 'oldestAgeMs' : sort] ?? direction * Number.MAX_SAFE_INTEGER;
+    return figureOf(stats, sort) ?? direction * Number.MAX_SAFE_INTEGER;
   };
-  for await (const batch of view.batches(manager.kinds)) {
+  for await (const batch of view.batches(countedKinds(view, query))) {
     const found = batch.filter((resource) => matches(resource, hasText));
     for (const { kind } of found) counts[kind] = (counts[kind] ?? 0) + 1;
     const listed = found.filter(({ kind, role }) => wanted.has(kind) && query.role?.includes(role) !== false);
@@ -63,6 +63,17 @@ export async function listResources(
     }),
   );
   return { resources, total, counts, totals: sort === 'name' ? undefined : totals };
+}
+
+function figureOf(stats: ResourceStats, sort: Exclude<ListQuery['sort'], 'name'>): number | undefined {
+  if (sort === 'backlog') return stats.ready ?? stats.lag ?? stats.backlog;
+  return stats[sort === 'age' ? 'oldestAgeMs' : sort];
+}
+
+function countedKinds(view: ResourceView, { nested, kind }: ListQuery): readonly string[] {
+  return view.manager.kinds.filter(
+    (one) => nested !== 'false' || view.descriptionOf(one).isNested !== true || kind?.join() === one,
+  );
 }
 
 /** The number of subscriptions or bindings of the topics and exchanges among the resources, by node id. */

@@ -71,6 +71,7 @@ async function select(
   query: TopologyQuery,
 ): Promise<Selection> {
   const { focus, search = '', depth, max } = query;
+  if (focus !== undefined && query.paths === 'true') return pathsThrough(nodeNamed(view, graph, focus));
   if (focus !== undefined) return neighbourhood([nodeNamed(view, graph, focus)], depth ?? DEPTHS.focus);
   const { nodes: seeds, total } = await mostImportant(view, graph, problems, {
     hasText: containsIgnoringCase(search),
@@ -152,6 +153,19 @@ async function neighbourhood(seeds: readonly GraphNode[], depth: number): Promis
     if (!distances.has(node)) distances.set(node, distance);
   });
   return { nodes: [...distances.keys()], total: distances.size };
+}
+
+/** The nodes that can pass messages to the focus, and those that can get messages from it. */
+async function pathsThrough(focus: GraphNode): Promise<Selection> {
+  const nodes = new Set([focus]);
+  for (const end of ['from', 'to'] as const) {
+    const reached = new Set([focus]);
+    await inSlices(reached, (node) => {
+      nodes.add(node);
+      for (const edge of node.edges) reached.add(edge[end]);
+    });
+  }
+  return { nodes: [...nodes], total: nodes.size };
 }
 
 function nodeNamed(view: ResourceView, graph: Graph, id: string): GraphNode {

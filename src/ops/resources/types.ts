@@ -39,6 +39,7 @@ export const SORT_KEYS = [
   'outRate',
   'consumers',
   'lag',
+  'backlog',
 ] as const;
 
 export interface ListQuery {
@@ -47,6 +48,8 @@ export interface ListQuery {
   readonly kind?: readonly string[] | undefined;
   readonly protocol?: readonly string[] | undefined;
   readonly role?: readonly string[] | undefined;
+  /** `false` leaves out the nested kinds, unless one of them is all that `kind` asks for. */
+  readonly nested?: 'true' | 'false' | undefined;
   readonly sort: (typeof SORT_KEYS)[number];
   readonly order: 'asc' | 'desc';
   readonly offset: number;
@@ -57,6 +60,7 @@ export interface TopologyQuery {
   readonly search?: string | undefined;
   /** The id of a node. */
   readonly focus?: string | undefined;
+  readonly paths?: 'true' | 'false' | undefined;
   readonly depth?: number | undefined;
   readonly max: number;
 }

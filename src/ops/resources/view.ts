@@ -181,6 +181,7 @@ export class ResourceView {
       ready,
       delayed,
       inFlight,
+      deadLetters: this.#deadLettersOf(resource),
       bytes,
       consumers,
       oldestAgeMs,
@@ -189,6 +190,13 @@ export class ResourceView {
       outRate,
       deadLetterRate,
     };
+  }
+
+  #deadLettersOf({ deadLetterQueues = [] }: Resource): number | undefined {
+    const visible = deadLetterQueues.filter((queue) => this.client.sees('queue', queue));
+    if (visible.length === 0) return undefined;
+    const all = visible.flatMap((queue) => this.parts.broker.queueStats(queue) ?? []);
+    return all.reduce((sum, { ready, delayed, inFlight }) => sum + ready + delayed + inFlight, 0);
   }
 
   #readerStats(reader: Resource): ResourceStats {
@@ -251,7 +259,9 @@ export function matches({ name, id, channel }: Resource, hasText: (text: string)
 function channelsOf(resource: Resource): readonly ChannelName[] {
   if (resource.progress !== undefined) return resource.progress().offsets.map(({ log }) => log);
   return (
-    resource.flow?.channels ?? resource.partitions?.() ?? (hasChannel(resource) ? [resource.channel] : [])
+    resource.flow?.channels ??
+    resource.partitions?.() ??
+    (hasChannel(resource) ? [resource.channel, ...(resource.deadLetterQueues ?? [])] : [])
   );
 }
 

@@ -421,7 +421,7 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     await shop.admin('resources/sqs-queue', { name: 'unread' });
     await shop.admin('resources/sns-topic', { name: 'unread-news' });
     await shop.admin('resources/sns-subscription', { topic: 'unread-news', queue: 'unread' });
-    await go('#/topology', '.node');
+    await go('#/topology?group=none', '.node');
     await press('Fit to window');
     let layouts = 0;
     page.on('worker', () => layouts++);
@@ -430,7 +430,7 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     await page.locator('.node.problem', { hasText: /SQS queue unread.*1 ready/s }).click();
     await see('no consumer', page.getByRole('complementary'));
     expect(layouts).toBe(0);
-    await follow('Show only its neighbours');
+    await follow('Show only its paths');
     await expect
       .poll(async () => (await page.locator('.node .name').allTextContents()).sort(), PATIENCE)
       .toEqual(['unread', 'unread-news']);
@@ -507,8 +507,10 @@ describe.skipIf(found === undefined)('the console in a browser', () => {
     await expectRows(['orders']);
     expect(page.url()).toContain('#/queues?search=orders&sort=ready&order=desc');
     await go('#/topology', '.node');
-    await see('Showing 500 of');
-    expect(await page.locator('.node').count()).toBeGreaterThan(490);
+    await see('Showing 2,000 of');
+    expect(await page.locator('.node').count()).toBeLessThanOrEqual(60);
+    await page.locator('.node:has(.pile)').first().click();
+    await page.getByRole('link', { name: /^All .* resources/ }).waitFor();
   });
 
   describe('of a broker that requires a token', () => {

@@ -1,6 +1,7 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { urlOf, useServer } from '../../support/broker/server.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
@@ -31,5 +32,18 @@ it.skipIf(found === undefined)(
     await texts('td[data-title="Message"]').toEqual(['', '', 'on']);
     await go('#/queues?kind=mqtt-session');
     await texts('td.main a').toEqual(['sensor']);
+
+    await new AdminApi(server()).create('mqtt-session', {
+      name: 'app',
+      subscriptions: [{ filter: 'garden/#', qos: 1 }],
+    });
+    await go('#/topics?kind=mqtt-topic&search=garden');
+    await page.getByRole('button', { name: 'Send a message' }).click();
+    await page.getByLabel('Topic', { exact: true }).fill('garden/pump');
+    await page.getByRole('button', { name: 'Send', exact: true }).click();
+    await texts('.level').toEqual(['garden', '#', 'pump']);
+    await texts('td[data-title="Subscriptions"]').toEqual(['', '1', '1']);
+    await go('#/');
+    await texts('[aria-label="Largest backlogs"] td.main a').toEqual(['app']);
   },
 );

@@ -93,6 +93,20 @@ describe.skipIf(found === undefined)('Service Bus in the console', () => {
     });
     await next();
 
+    await receiver.setSessionState({ step: 2 });
+    await client.createSender('orders').sendMessages({ body: 'other', sessionId: 'customer 8' });
+    await go('#/servicebus-queue/orders', 'td');
+    await column('Session id').toEqual([sessionId, 'customer 8']);
+    await column('Held by').toEqual([expect.stringContaining('127.0.0.1'), 'Nobody']);
+    await column('Active').toEqual(['1', '1']);
+    await column('Locked').toEqual(['1', '0']);
+    await column('Session state').toEqual([expect.stringContaining('{"step":2}'), 'None']);
+    await (
+      await client.acceptSession('orders', 'customer 8', { receiveMode: 'receiveAndDelete' })
+    ).receiveMessages(1);
+    await go('#/queues', 'td');
+    await texts('td.main a').toEqual(['orders', '1 dead letter']);
+
     await go('#/servicebus-queue/orders?tab=messages', 'td');
     await column('Session id').toEqual([sessionId]);
     await column('State').toEqual([expect.stringContaining(`session ${sessionId}`)]);

@@ -2,6 +2,8 @@ import type { KindPresentation, Message, Pairs, Resource, SendOption } from '../
 import { editableLines, escaped, hasUnsafe, unescaped, type EditableText } from '../lib/editable-text.js';
 import { presentationOf } from '../lib/protocols.js';
 
+export type SendTarget = Pick<Resource, 'kind' | 'id' | 'name'>;
+
 /** A text area with more than this makes the page unresponsive. It is the size of the largest SQS message. */
 export const EDITED_BYTES_MAX = 1024 * 1024;
 
@@ -51,19 +53,19 @@ export interface Draft {
 export const EMPTY_DRAFT: Draft = { text: '', attributes: [], options: {}, properties: {} };
 
 /** The optional fields that a resource takes. */
-export function optionsOf({ kind, name }: Resource): readonly SendOption[] {
+export function optionsOf({ kind, name }: SendTarget): readonly SendOption[] {
   return (presentationOf(kind)?.sendOptions ?? []).filter(
     ({ withSuffix = '', withoutSuffix }) =>
       name.endsWith(withSuffix) && (withoutSuffix === undefined || !name.endsWith(withoutSuffix)),
   );
 }
 
-export function propertiesOf({ kind }: Resource): NonNullable<KindPresentation['sendProperties']> {
+export function propertiesOf({ kind }: SendTarget): NonNullable<KindPresentation['sendProperties']> {
   return presentationOf(kind)?.sendProperties ?? [];
 }
 
 /** The draft of a copy of a whole message. */
-export function copyOf(original: Original, target: Resource): Draft {
+export function copyOf(original: Original, target: SendTarget): Draft {
   const {
     body,
     bodyEncoding,

@@ -1,7 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.js';
 import type { PublishResult } from '../api/gen/responses.js';
-import type { Resource } from '../api/types.js';
 import { nameOf } from '../lib/format.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
@@ -19,6 +18,7 @@ import {
   requestOf,
   type Draft,
   type Original,
+  type SendTarget,
 } from './draft.js';
 
 interface Destination {
@@ -29,7 +29,7 @@ interface Destination {
 }
 
 export function SendDialog(props: {
-  readonly resource: Resource;
+  readonly resource: SendTarget;
   /** The whole message that the form begins with. */
   readonly original?: Original;
   readonly sent?: () => void;
@@ -38,7 +38,9 @@ export function SendDialog(props: {
   const { resource, original, sent, close } = props;
   const [draft, setDraft] = useState(() => (original ? copyOf(original, resource) : EMPTY_DRAFT));
   const change = (part: Partial<Draft>): void => setDraft((before) => ({ ...before, ...part }));
-  const path = `${resourcePath(resource)}/publish`;
+  const nameField = presentationOf(resource.kind)?.nameField;
+  const [id, setId] = useState(resource.id);
+  const path = `${resourcePath({ kind: resource.kind, id })}/publish`;
   const send = async (): Promise<void> => {
     const { messageId, warnings = [] } = await api<PublishResult>(path, { body: requestOf(draft) });
     notify(
@@ -49,9 +51,12 @@ export function SendDialog(props: {
     );
     sent?.();
   };
-  const title = `Send ${original ? 'a copy ' : ''}to ${nameOf(resource)}`;
+  const title = nameField
+    ? `Send a ${original ? 'copy' : 'message'}`
+    : `Send ${original ? 'a copy ' : ''}to ${nameOf(resource)}`;
   return (
     <FormDialog title={title} isDrawer button="Send" submit={send} close={close}>
+      {nameField && <TextField {...nameField} required value={id} set={setId} />}
       <BodyField draft={draft} change={change} />
       <AttributesField
         of={presentationOf(resource.kind)}
@@ -72,7 +77,7 @@ export function SendDialog(props: {
         values={draft.properties}
         set={(properties) => change({ properties })}
       />
-      <Preview path={path} draft={draft} />
+      {id !== '' && <Preview path={path} draft={draft} />}
     </FormDialog>
   );
 }

@@ -19,7 +19,7 @@ const PROBLEMS_SHOWN = 5;
 export function OverviewPage({ overview }: { readonly overview: Overview }) {
   const points = useApi<{ points: readonly HistoryPoint[] }>('history', EVERY_MS).data?.points ?? [];
   const largest = useApi<ResourceList>(
-    `resources?role=queue&sort=ready&order=desc&max=${QUEUES_SHOWN}`,
+    `resources?role=queue,reader&nested=false&sort=backlog&order=desc&max=${QUEUES_SHOWN}`,
     EVERY_MS,
   );
   const { messages, connections, store } = overview;
@@ -49,20 +49,7 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
       </div>
       <div class="columns">
         <Card title="Largest backlogs" aside={<a href="#/queues?sort=ready&order=desc">All queues</a>}>
-          <Await of={largest}>
-            {({ resources }) =>
-              resources.length === 0 ? (
-                <FirstMessage title="No queues yet" />
-              ) : (
-                <Table
-                  label="Largest backlogs"
-                  columns={BACKLOG_COLUMNS}
-                  rows={resources}
-                  keyOf={({ kind, id }) => kind + id}
-                />
-              )
-            }
-          </Await>
+          <Await of={largest}>{({ resources }) => <Backlogs resources={resources} />}</Await>
         </Card>
         <div class="stack">
           <Problems />
@@ -70,6 +57,21 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
         </div>
       </div>
     </>
+  );
+}
+
+function Backlogs({ resources }: Pick<ResourceList, 'resources'>) {
+  if (resources.length === 0) return <FirstMessage title="No queues yet" />;
+  const rows = resources.filter(({ stats }) => (stats.ready ?? stats.lag ?? 0) > 0);
+  if (rows.length === 0)
+    return <p class="card-text">No queue has ready messages, and no consumer group lags.</p>;
+  return (
+    <Table
+      label="Largest backlogs"
+      columns={BACKLOG_COLUMNS}
+      rows={rows}
+      keyOf={({ kind, id }) => kind + id}
+    />
   );
 }
 

@@ -12,6 +12,7 @@ import { Copyable, JsonText } from '../ui/code.js';
 import { Card, Facts, TypeMark } from '../ui/layout.js';
 import { keyOf, labelOf } from './form-values.js';
 import { listOf } from './lists.js';
+import { Sessions } from './sessions.js';
 import type { Receiver } from '../api/gen/responses.js';
 import { ConnectionLink } from '../ui/connection-link.js';
 import { ReceiverLoad } from '../ui/receiver-load.js';
@@ -91,6 +92,7 @@ export function Details({
         />
       )}
       <TopicTables resource={resource} />
+      <Sessions resource={resource} />
       <div class="columns">
         <div class="stack">
           {names.some(([, text]) => text !== undefined) && (
@@ -191,7 +193,7 @@ function NextTimes({ times }: { readonly times: readonly number[] }) {
 }
 
 function Links({
-  resource: { kind, id, related, relatedTotal, nextTimes },
+  resource: { kind, id, related, relatedTotal, nextTimes, stats },
 }: {
   readonly resource: ResourceDetail;
 }) {
@@ -205,7 +207,7 @@ function Links({
       <Facts
         entries={related.map((link) => [
           RELATIONS[`${link.direction} ${link.relation}`] ?? link.relation,
-          <Link link={link} />,
+          <Link link={link} deadLetters={link.relation === 'dead-letter' ? stats.deadLetters : undefined} />,
         ])}
       />
       {related.length === 0 && <p class="card-text">Nothing is linked to this resource.</p>}
@@ -216,12 +218,19 @@ function Links({
   );
 }
 
-function Link({ link }: { readonly link: Related }) {
+function Link({
+  link,
+  deadLetters = 0,
+}: {
+  readonly link: Related;
+  readonly deadLetters: number | undefined;
+}) {
   return (
     <div class="linked">
       <span>
         {link.missing ? nameOf(link) : <a href={linkTo(link.kind, link.id)}>{nameOf(link)}</a>}{' '}
         {link.missing && <span class="badge error">missing</span>}
+        {deadLetters > 0 && <span class="badge warning">{count(deadLetters)}</span>}
       </span>
       <TypeMark of={link} />
       {link.label !== undefined && <code class="muted">{link.label}</code>}

@@ -4,6 +4,7 @@ import { count } from '../lib/format.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkWith, query } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
+import { SendDialog } from '../messages/send-dialog.js';
 import { FirstMessage } from '../pages/endpoints.js';
 import { Icon } from '../ui/icon.js';
 import { SearchBox } from '../ui/inputs.js';
@@ -31,16 +32,16 @@ export function ListPage({
   const offset = offsetOf(page);
   const all = Object.keys(tabsOf(list));
   const loaded = useApi<ResourceList>(
-    `resources${query({ kind: kind === '' ? all.join() : kind, search, sort, order, offset, max: PAGE_SIZE })}`,
+    `resources${query({ kind: kind === '' ? all.join() : kind, nested: 'false', search, sort, order, offset, max: PAGE_SIZE })}`,
   );
-  const [isCreating, setCreating] = useState(false);
   const creatable = all.flatMap((key) =>
     kinds.filter((one) => one.kind === key && one.actions.includes('create')),
   );
-  // A kind that cannot be created gets a tab only while it has resources.
+  // A kind that cannot be created or named freely gets a tab only while it has resources.
   const hasTab = (key: string): boolean =>
     key === '' ||
     key === kind ||
+    (presentationOf(key)?.nameField !== undefined && kinds.some((one) => one.kind === key && one.enabled)) ||
     creatable.some((one) => one.kind === key) ||
     (loaded.data?.counts[key] ?? 0) > 0;
   const tabs = Object.entries({ '': 'All', ...tabsOf(list) })
@@ -54,11 +55,7 @@ export function ListPage({
   return (
     <>
       <PageHeader title={list.title} about={list.about}>
-        {list.page !== 'groups' && (
-          <button class="primary" disabled={creatable.length === 0} onClick={() => setCreating(true)}>
-            <Icon name="plus" /> Create
-          </button>
-        )}
+        {list.page !== 'groups' && <MainAction kind={kind} creatable={creatable} />}
       </PageHeader>
       <Card>
         <div class="toolbar">
@@ -68,7 +65,7 @@ export function ListPage({
         <Await of={loaded}>
           {({ resources, total, counts }) =>
             total === 0 ? (
-              <Nothing list={list} search={search} counts={counts} />
+              <Nothing kind={kind} list={list} search={search} counts={counts} />
             ) : (
               <>
                 <Rows list={list} kind={kind} rows={resources} sorting={{ sort, order }} />
@@ -78,7 +75,23 @@ export function ListPage({
           }
         </Await>
       </Card>
-      {isCreating && <CreateDialog kinds={creatable} preferred={kind} close={() => setCreating(false)} />}
+    </>
+  );
+}
+
+/** A tab offers only what applies to its own kind. */
+function MainAction({ kind, creatable }: { readonly kind: string; readonly creatable: readonly Kind[] }) {
+  const [isOpen, setOpen] = useState(false);
+  const close = (): void => setOpen(false);
+  const isSend = presentationOf(kind)?.nameField !== undefined;
+  if (!isSend && !creatable.some((one) => kind === '' || one.kind === kind)) return null;
+  return (
+    <>
+      <button class="primary" onClick={() => setOpen(true)}>
+        <Icon name={isSend ? 'send' : 'plus'} /> {isSend ? 'Send a message' : 'Create'}
+      </button>
+      {isOpen && isSend && <SendDialog resource={{ kind, id: '', name: '' }} close={close} />}
+      {isOpen && !isSend && <CreateDialog kinds={creatable} preferred={kind} close={close} />}
     </>
   );
 }
@@ -100,11 +113,13 @@ function Rows(props: {
 }
 
 function Nothing({
+  kind,
   list,
   search,
   counts,
 }: {
   readonly list: List;
+  readonly kind: string;
   readonly search: string;
   readonly counts: ResourceList['counts'];
 }) {
@@ -113,6 +128,12 @@ function Nothing({
     return (
       <Empty icon="group" title="No consumer groups yet">
         <p>A group appears when a consumer joins it or commits an offset.</p>
+      </Empty>
+    );
+  if (search === '' && presentationOf(kind)?.nameField !== undefined)
+    return (
+      <Empty icon="topic" title="No topics in use">
+        <p>A topic appears when a client publishes or subscribes to it, or when you send a message.</p>
       </Empty>
     );
   if (search === '')

@@ -1,5 +1,5 @@
 import type { Resource, Stats } from '../api/types.js';
-import { age, count, moment, nameOf, rate, shorten } from '../lib/format.js';
+import { age, count, moment, nameOf, plural, rate, shorten } from '../lib/format.js';
 import { textOf, valueAt } from '../lib/json.js';
 import { allKinds, presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
@@ -23,13 +23,25 @@ function minor(column: Column<Resource>): Column<Resource> {
   return { ...column, look: 'number minor' };
 }
 
+function DeadLetterCount({ of: { links, stats } }: { readonly of: Resource }) {
+  const { deadLetters = 0 } = stats;
+  const queue = links.find(({ relation }) => relation === 'dead-letter');
+  if (deadLetters === 0 || queue === undefined) return null;
+  return (
+    <a class="badge warning" href={linkTo(queue.kind, queue.id, { tab: 'messages' })}>
+      {plural(deadLetters, 'dead letter')}
+    </a>
+  );
+}
+
 const NAME: Column<Resource> = {
   title: 'Name',
   look: 'main',
   sort: 'name',
   show: (resource) => (
     <>
-      <a href={linkTo(resource.kind, resource.id)}>{nameOf(resource)}</a> <small>{scopeOf(resource)}</small>
+      <a href={linkTo(resource.kind, resource.id)}>{nameOf(resource)}</a> <small>{scopeOf(resource)}</small>{' '}
+      <DeadLetterCount of={resource} />
     </>
   ),
 };
@@ -108,7 +120,9 @@ const FILTER: Column<Resource> = {
   },
 };
 
-export const BACKLOG_COLUMNS = [NAME, TYPE, READY, minor(OLDEST), CONSUMERS];
+const WAITING = figure('Backlog', 'backlog', ({ ready, lag }) => count(ready ?? lag));
+
+export const BACKLOG_COLUMNS = [NAME, TYPE, WAITING, minor(OLDEST), CONSUMERS];
 
 export const LISTS: readonly List[] = [
   {

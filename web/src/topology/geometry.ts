@@ -41,3 +41,25 @@ export function curveThrough(points: readonly Point[]): string {
     })
     .join('');
 }
+
+/** The sets of nodes that edges join, in either direction. */
+export function connectedParts(
+  nodes: readonly string[],
+  edges: readonly { readonly from: string; readonly to: string }[],
+): ReadonlySet<string>[] {
+  const neighbours = new Map(nodes.map((id): [string, string[]] => [id, []]));
+  for (const { from, to } of edges) {
+    neighbours.get(from)?.push(to);
+    neighbours.get(to)?.push(from);
+  }
+  const parts = [];
+  for (const first of neighbours.keys()) {
+    const part = new Set([first]);
+    for (const id of part) {
+      for (const next of neighbours.get(id) ?? []) part.add(next);
+      neighbours.delete(id);
+    }
+    parts.push(part);
+  }
+  return parts;
+}

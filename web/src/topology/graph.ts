@@ -1,5 +1,6 @@
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
 import { compact, rate } from '../lib/format.js';
+import { groupBy } from '../lib/group-by.js';
 
 export interface DeadLetterQueue {
   readonly queue: TopologyNode;
@@ -7,13 +8,7 @@ export interface DeadLetterQueue {
 }
 
 export function edgesBySource(edges: readonly TopologyEdge[]): ReadonlyMap<string, readonly TopologyEdge[]> {
-  const outgoing = new Map<string, TopologyEdge[]>();
-  for (const edge of edges) {
-    const known = outgoing.get(edge.from);
-    if (known) known.push(edge);
-    else outgoing.set(edge.from, [edge]);
-  }
-  return outgoing;
+  return groupBy(edges, ({ from }) => from);
 }
 
 /** The queues in which dead letters end up, the fullest first. AMQP and Pub/Sub send them through an exchange or a topic. */
@@ -61,8 +56,40 @@ export function withAliasesAsEdges(topology: Topology): Topology {
   };
 }
 
+/** Shows a built-in dead-letter queue as a count on its parent. It stays a node if it forwards its messages, or is `pinned`. */
+export function withDeadLettersOnParents(topology: Topology, pinned: string): Topology {
+  const outgoing = edgesBySource(topology.edges);
+  const byId = new Map(topology.nodes.map((node) => [node.id, node]));
+  for (const { from, to, relation } of topology.edges) {
+    const parent = byId.get(from);
+    if (relation !== 'dead-letter' || parent?.stats.deadLetters === undefined) continue;
+    if (outgoing.has(to) || to === pinned) continue;
+    byId.set(from, { ...parent, problems: [...parent.problems, ...(byId.get(to)?.problems ?? [])] });
+    byId.delete(to);
+  }
+  return { ...topology, nodes: [...byId.values()], edges: topology.edges.filter(({ to }) => byId.has(to)) };
+}
+
+/** The ids of the nodes and edges through which messages can reach a node or leave it. */
+export function pathsThrough(id: string, edges: readonly TopologyEdge[]): ReadonlySet<string> {
+  const found = new Set([id]);
+  for (const [near, far] of [
+    ['from', 'to'],
+    ['to', 'from'],
+  ] as const) {
+    const byNode = groupBy(edges, (edge) => edge[near]);
+    const reached = new Set([id]);
+    for (const node of reached)
+      for (const edge of byNode.get(node) ?? []) {
+        reached.add(edge[far]);
+        found.add(edge[far]).add(edge.id);
+      }
+  }
+  return found;
+}
+
 /** The id of the node with the most outgoing edges. */
-export function hubOf({ nodes, edges }: Topology): string {
+export function hubOf({ nodes, edges }: Pick<Topology, 'nodes' | 'edges'>): string {
   const [busiest] = [...edgesBySource(edges)].sort(([, a], [, b]) => b.length - a.length);
   return busiest?.[0] ?? nodes[0]?.id ?? '';
 }
@@ -80,9 +107,13 @@ export function flowOf({ rate: perSecond = 0, backlog = 0 }: TopologyEdge): stri
 }
 
 /** A node's backlog and rate in a few characters. */
-export function figuresOf({ missing, stats: { ready, lag, inRate = 0 } }: TopologyNode): string {
+export function figuresOf({
+  missing,
+  stats: { ready, lag, inRate = 0, deadLetters = 0 },
+}: TopologyNode): string {
   if (lag !== undefined) return `lag ${compact(lag)}`;
   if (missing) return 'does not exist';
+  if (deadLetters > 0) return `${compact(ready ?? 0)} + ${compact(deadLetters)} dead`;
   return [ready !== undefined && `${compact(ready)} ready`, inRate > 0 && rate(inRate)]
     .filter(Boolean)
     .join(' · ');

@@ -1,10 +1,20 @@
 import { Graph, layout, type EdgeLabel, type GraphLabel, type NodeLabel } from '@dagrejs/dagre';
-import { LABEL_HEIGHT, NODE_HEIGHT, NODE_WIDTH, type Layout, type Point, type Shape } from './geometry.js';
+import {
+  connectedParts,
+  LABEL_HEIGHT,
+  NODE_HEIGHT,
+  NODE_WIDTH,
+  type Layout,
+  type Point,
+  type Shape,
+} from './geometry.js';
 
 const GAP = 44;
 const NODE_GAP = 18;
 /** The ratio of width to height that the map aims at. */
 const ASPECT = 1.6;
+/** The widths of a row that are tried, as multiples of the ideal one. */
+const ROW_FACTORS = [1, 1.15, 1.3, 1.5];
 
 /** A part with more edges gets a simpler assignment of columns. The best one can take many seconds. */
 const CAREFUL_EDGES_MAX = 150;
@@ -13,21 +23,9 @@ const TRIES_MAX = 6;
 
 /** Splits the graph into its connected parts, the largest first. */
 function partsOf({ nodes, edges }: Shape): Shape[] {
-  const neighbours = new Map(nodes.map((id): [string, string[]] => [id, []]));
-  for (const { from, to } of edges) {
-    neighbours.get(from)?.push(to);
-    neighbours.get(to)?.push(from);
-  }
-  const parts: Shape[] = [];
-  for (const first of neighbours.keys()) {
-    const part = new Set([first]);
-    for (const id of part) {
-      for (const next of neighbours.get(id) ?? []) part.add(next);
-      neighbours.delete(id);
-    }
-    parts.push({ nodes: [...part].sort(), edges: edges.filter(({ from }) => part.has(from)) });
-  }
-  return parts.sort((a, b) => b.nodes.length - a.nodes.length);
+  return connectedParts(nodes, edges)
+    .map((part) => ({ nodes: [...part].sort(), edges: edges.filter(({ from }) => part.has(from)) }))
+    .sort((a, b) => b.nodes.length - a.nodes.length);
 }
 
 /** `labelRoom` is the same for all parts, so that their columns line up. */
@@ -55,19 +53,22 @@ function layOutPart({ nodes, edges }: Shape, labelRoom: number): Layout {
     const { x, y } = corner(id);
     return { x: towards.x > x ? x + NODE_WIDTH : x, y: y + NODE_HEIGHT / 2 };
   };
+  const columnWidths = new Map([
+    ...graph.edges().map((edge) => [graph.edge(edge).x, labelRoom] as const),
+    ...nodes.map((id) => [graph.node(id).x, NODE_WIDTH] as const),
+  ]);
   const routes = edges.map(({ id, from, to }, index) => {
     const { points = [], x = 0, y = 0 } = graph.edge(from, to, String(index));
     const label = { x, y };
-    // Edges run straight through the column of labels, so that none crosses another's label.
-    const half = (corner(from).x < corner(to).x ? labelRoom : -labelRoom) / 2;
-    const bends = points.slice(1, -1).flatMap((point) =>
-      point.x === x
-        ? [
-            { x: x - half, y },
-            { x: x + half, y },
-          ]
-        : [point],
-    );
+    // Edges run straight through each column, and bend only between columns. So none passes behind a node or a label.
+    const direction = corner(from).x < corner(to).x ? 1 : -1;
+    const bends = points.slice(1, -1).flatMap((point) => {
+      const half = (direction * (columnWidths.get(point.x) ?? 0)) / 2;
+      return [
+        { x: point.x - half, y: point.y },
+        { x: point.x + half, y: point.y },
+      ];
+    });
     return [id, { points: [port(from, label), ...bends, port(to, label)], label }] as const;
   });
   const { width = 0, height = 0 } = graph.graph();
@@ -92,7 +93,14 @@ export function layOut(shape: Shape): Layout {
   const labelRoom = shape.edges.reduce((most, { labelWidth }) => Math.max(most, labelWidth), 1);
   const parts = partsOf(shape).map((part) => bestLayoutOf(part, labelRoom));
   const area = parts.reduce((sum, { width, height }) => sum + (width + GAP) * (height + GAP), 0);
-  const rowWidth = Math.max(Math.sqrt(area * ASPECT), ...parts.map(({ width }) => width));
+  const widest = Math.max(0, ...parts.map(({ width }) => width));
+  const extentOf = ({ width, height }: Layout): number => Math.max(width, height * ASPECT);
+  return ROW_FACTORS.map((factor) => pack(parts, Math.max(Math.sqrt(area * ASPECT) * factor, widest))).reduce(
+    (best, next) => (extentOf(next) < extentOf(best) ? next : best),
+  );
+}
+
+function pack(parts: readonly Layout[], rowWidth: number): Layout {
   const nodes: Layout['nodes'] = new Map();
   const edges: Layout['edges'] = new Map();
   let [left, top, rowTop, columnRight, width, height] = [0, 0, 0, -GAP, 0, 0];

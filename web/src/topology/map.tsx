@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
+import type { TopologyEdge, TopologyNode } from '../api/types.js';
 import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.js';
 import { colorStyle, presentationOf } from '../lib/protocols.js';
 import { linkWith } from '../lib/route.js';
@@ -15,7 +15,8 @@ import {
   type Point,
   type Shape,
 } from './geometry.js';
-import { figuresOf, flowOf, hubOf, labelOf } from './graph.js';
+import { figuresOf, flowOf, hubOf, labelOf, pathsThrough } from './graph.js';
+import type { MapGraph, MapNode } from './groups.js';
 import { NodeLink } from './node-list.js';
 import { useViewport, ZOOM_STEP } from './use-viewport.js';
 
@@ -25,13 +26,28 @@ const NAME_CHARACTERS = 23;
 const LABEL_CHARACTERS = 22;
 const LABEL_CHARACTER_PX = 6.4;
 
+const ARROW = (
+  <marker
+    id="arrow"
+    viewBox="0 0 8 8"
+    refX="8"
+    refY="4"
+    markerWidth="8"
+    markerHeight="8"
+    markerUnits="userSpaceOnUse"
+    orient="auto"
+  >
+    <path d="M0 0.5L8 4L0 7.5z" />
+  </marker>
+);
+
 function labelWidthOf(edge: TopologyEdge): number {
   const { length } = shorten(labelOf(edge), LABEL_CHARACTERS);
   return length === 0 ? 0 : Math.round(length * LABEL_CHARACTER_PX) + 14;
 }
 
 /** Computes the layout in a worker, and again only when nodes or edges come or go. */
-function useLayout({ nodes, edges }: Topology): Layout | 'failed' | undefined {
+function useLayout({ nodes, edges }: MapGraph): Layout | 'failed' | undefined {
   const [layout, setLayout] = useState<Layout | 'failed'>();
   const ids = new Set(nodes.map(({ id }) => id));
   const shape: Shape = {
@@ -64,41 +80,34 @@ function useLayout({ nodes, edges }: Topology): Layout | 'failed' | undefined {
   return layout;
 }
 
-export function TopologyMap({ topology }: { readonly topology: Topology }) {
+export function TopologyMap(props: {
+  readonly topology: MapGraph;
+  readonly focus: string;
+  readonly openGroup: (id: string) => void;
+}) {
+  const { topology, focus, openGroup } = props;
   const result = useLayout(topology);
   const layout = result === 'failed' ? undefined : result;
-  const { viewport, frame, content } = useViewport(layout, layout?.nodes.get(hubOf(topology)));
+  const { viewport, frame, content } = useViewport(
+    layout,
+    layout?.nodes.get(focus) ?? layout?.nodes.get(hubOf(topology)),
+  );
   const [selectedId, select] = useState('');
   const selected = topology.nodes.find(({ id }) => id === selectedId);
+  const paths = selected && pathsThrough(selected.id, topology.edges);
   if (result === 'failed')
     return <Alert tone="error">The map could not be drawn. Use the list, or narrow the search.</Alert>;
   return (
     <div class="map">
       <div {...frame} class="map-frame" tabIndex={0} role="img" aria-label={DESCRIPTION}>
         <svg>
-          <marker
-            id="arrow"
-            viewBox="0 0 8 8"
-            refX="8"
-            refY="4"
-            markerWidth="8"
-            markerHeight="8"
-            markerUnits="userSpaceOnUse"
-            orient="auto"
-          >
-            <path d="M0 0.5L8 4L0 7.5z" />
-          </marker>
+          {ARROW}
           <g {...content}>
             {topology.edges.map((edge) => {
               const route = layout?.edges.get(edge.id);
               return (
                 route && (
-                  <Edge
-                    key={edge.id}
-                    edge={edge}
-                    {...route}
-                    isSelected={edge.from === selectedId || edge.to === selectedId}
-                  />
+                  <Edge key={edge.id} edge={edge} {...route} isDimmed={paths?.has(edge.id) === false} />
                 )
               );
             })}
@@ -106,7 +115,16 @@ export function TopologyMap({ topology }: { readonly topology: Topology }) {
               const at = layout?.nodes.get(node.id);
               return (
                 at && (
-                  <Node key={node.id} node={node} at={at} isSelected={node === selected} select={select} />
+                  <Node
+                    key={node.id}
+                    node={node}
+                    at={at}
+                    isMarked={node.id === (selected?.id ?? focus)}
+                    isDimmed={paths?.has(node.id) === false}
+                    choose={() =>
+                      node.members ? openGroup(node.id) : select(node === selected ? '' : node.id)
+                    }
+                  />
                 )
               );
             })}
@@ -134,13 +152,13 @@ function Edge(props: {
   readonly edge: TopologyEdge;
   readonly points: readonly Point[];
   readonly label: Point;
-  readonly isSelected: boolean;
+  readonly isDimmed: boolean;
 }) {
-  const { edge, points, label, isSelected } = props;
+  const { edge, points, label, isDimmed } = props;
   const width = labelWidthOf(edge);
   const isFlowing = (edge.rate ?? 0) > 0;
   return (
-    <g class={`edge ${edge.relation}${isFlowing ? ' flowing' : ''}${isSelected ? ' selected' : ''}`}>
+    <g class={`edge ${edge.relation}${isFlowing ? ' flowing' : ''}${isDimmed ? ' dimmed' : ''}`}>
       <title>{labelOf(edge)}</title>
       <path d={curveThrough(points)} marker-end="url(#arrow)" />
       <g transform={`translate(${label.x} ${label.y})`}>
@@ -170,24 +188,32 @@ function shortNameOf(node: TopologyNode): string {
 }
 
 function Node(props: {
-  readonly node: TopologyNode;
+  readonly node: MapNode;
   readonly at: Point;
-  readonly isSelected: boolean;
-  readonly select: (id: string) => void;
+  readonly isMarked: boolean;
+  readonly isDimmed: boolean;
+  readonly choose: () => void;
 }) {
-  const { node, at, isSelected, select } = props;
+  const { node, at, isMarked, isDimmed, choose } = props;
   const hasProblem = node.problems.length > 0;
-  const classes = ['node', hasProblem && 'problem', node.missing && 'missing', isSelected && 'selected'];
+  const classes = [
+    'node',
+    hasProblem && 'problem',
+    node.missing && 'missing',
+    isMarked && 'selected',
+    isDimmed && 'dimmed',
+  ];
   return (
     <g
       class={classes.filter(Boolean).join(' ')}
       style={colorStyle({ protocol: node.protocol })}
       transform={`translate(${at.x} ${at.y})`}
-      onClick={() => select(isSelected ? '' : node.id)}
+      onClick={choose}
     >
       <title>
         {[`${node.type} ${node.name}`, ...node.problems.map(({ message }) => message)].join('\n')}
       </title>
+      {node.members && <rect class="pile" x="5" y="5" width={NODE_WIDTH} height={NODE_HEIGHT} rx="9" />}
       <rect width={NODE_WIDTH} height={NODE_HEIGHT} rx="9" />
       <circle class="protocol" cx="15" cy="18" r="4" />
       <text class="name" x="26" y="22.5">
@@ -237,8 +263,8 @@ function NodePanel({ node, close }: { readonly node: TopologyNode; readonly clos
         ]}
       />
       <div class="card-footer">
-        <a class="button small" href={linkWith({ focus: node.id, search: '' })}>
-          Show only its neighbours
+        <a class="button small" href={linkWith({ focus: node.id, search: '', group: '' })}>
+          Show only its paths
         </a>
       </div>
     </aside>

@@ -8,16 +8,26 @@ import { SearchBox } from '../ui/inputs.js';
 import { Card, PageHeader, Tabs } from '../ui/layout.js';
 import { Alert, Await, Empty } from '../ui/states.js';
 import { offsetOf } from '../ui/table.js';
-import { withAliasesAsEdges } from './graph.js';
+import { withAliasesAsEdges, withDeadLettersOnParents } from './graph.js';
+import { openGroups } from './groups.js';
 import { TopologyMap } from './map.js';
 import { NodeList } from './node-list.js';
 
 const EVERY_MS = 3_000;
+const NODES_MAX = 2_000;
+/** Between the ids of the opened groups in the address. No id contains it. */
+const GROUP_SEPARATOR = '\n';
+const UNGROUPED = 'none';
+/** The layout of more nodes takes too long. */
+const UNGROUPED_NODES_MAX = 500;
 const PHONE = '(max-width: 760px)';
 
 export function TopologyPage({ params }: { readonly params: Pairs }) {
   const { search = '', focus = '', view = matchMedia(PHONE).matches ? 'list' : 'map', page } = params;
-  const loaded = useApi<Topology>(`topology${query({ search, focus })}`, EVERY_MS);
+  const loaded = useApi<Topology>(
+    `topology${query({ search, focus, paths: focus && 'true', max: NODES_MAX })}`,
+    EVERY_MS,
+  );
   const problems = loaded.data?.nodes.filter((node) => node.problems.length > 0).length ?? 0;
   const tabs = Object.entries({ map: 'Map', list: 'List' }).map(([key, title]) => ({
     title,
@@ -34,7 +44,7 @@ export function TopologyPage({ params }: { readonly params: Pairs }) {
         <div class="toolbar">
           <SearchBox label="Search the topology" value={search} />
           {focus !== '' && (
-            <a class="button" href={linkWith({ focus: '' })}>
+            <a class="button" href={linkWith({ focus: '', group: '' })}>
               <Icon name="close" /> Show everything
             </a>
           )}
@@ -64,13 +74,54 @@ export function TopologyPage({ params }: { readonly params: Pairs }) {
                 {view === 'list' ? (
                   <NodeList topology={topology} offset={offsetOf(page)} />
                 ) : (
-                  <TopologyMap key={`${search} ${focus}`} topology={withAliasesAsEdges(topology)} />
+                  <GroupedMap topology={topology} params={params} />
                 )}
               </>
             );
           }}
         </Await>
       </Card>
+    </>
+  );
+}
+
+function GroupedMap({ topology, params }: { readonly topology: Topology; readonly params: Pairs }) {
+  const { search = '', focus = '', group = '' } = params;
+  const drawn = withAliasesAsEdges(withDeadLettersOnParents(topology, focus));
+  const { shown, opened, hiddenEdges } =
+    group === UNGROUPED
+      ? { shown: drawn, opened: [], hiddenEdges: 0 }
+      : openGroups(drawn, group.split(GROUP_SEPARATOR), focus);
+  const path = opened.map(({ id }) => id);
+  const linkToGroup = (ids: readonly string[]): string => linkWith({ group: ids.join(GROUP_SEPARATOR) });
+  const hasGroups = shown.nodes.some((node) => 'members' in node);
+  const trail = [`All ${plural(drawn.nodes.length, 'resource')}`, ...opened.map(({ name }) => name)];
+  return (
+    <>
+      {(hasGroups || group === UNGROUPED || opened.length > 0) && (
+        <nav class="map-trail row" aria-label="Opened groups">
+          {trail.slice(0, -1).map((title, depth) => (
+            <span key={depth}>
+              <a href={linkToGroup(path.slice(0, depth))}>{title}</a> ›
+            </span>
+          ))}
+          <b>{trail.at(-1)}</b>
+          <span class="muted">
+            {hasGroups && 'Click a group to open it. '}
+            {hiddenEdges > 0 &&
+              `Not drawn: ${plural(hiddenEdges, 'link')} to the outside. A resource’s paths include them.`}
+          </span>
+          {opened.length === 0 && drawn.nodes.length <= UNGROUPED_NODES_MAX && (
+            <a href={linkWith({ group: hasGroups ? UNGROUPED : '' })}>{hasGroups ? 'Ungroup' : 'Group'}</a>
+          )}
+        </nav>
+      )}
+      <TopologyMap
+        key={[search, focus, hasGroups, ...path].join()}
+        topology={shown}
+        focus={focus}
+        openGroup={(id) => location.assign(linkToGroup([...path, id]))}
+      />
     </>
   );
 }

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Topology } from '../api/types.js';
 import { NODE_HEIGHT, NODE_WIDTH } from './geometry.js';
 import { deadLetterQueues, withAliasesAsEdges } from './graph.js';
+import { openGroups } from './groups.js';
 import { layOut } from './layout.js';
 
 /** Nodes are `role:name`, and edges are `from relation to`. */
@@ -38,6 +39,47 @@ describe('the topology', () => {
     );
     expect(nodes.map(({ name }) => name)).toEqual(['a', 'b', 'y']);
     expect(edges.map(({ from, to }) => `${from} ${to}`)).toEqual(['queue:a queue:b', 'alias:y queue:b']);
+  });
+
+  it.each<[string, (i: number) => string]>([
+    ['one wide fan-out', (i) => `topic:t x queue:q${i}`],
+    ['separate flows', (i) => `topic:t${i >> 2} x queue:q${i}`],
+    ['one tangle', (i) => `queue:q${(i * 37) % 101} x queue:q${i}`],
+  ])('groups %s into small maps in which each resource is found once', (_, lineOf) => {
+    const topology = topologyOf(...Array.from({ length: 600 }, (_, i) => lineOf(i)));
+    const leavesOf = (path: readonly string[]): string[] => {
+      const { nodes } = openGroups(topology, path, '').shown;
+      expect(nodes.length).toBeLessThanOrEqual(60);
+      return nodes.flatMap(({ id, members }) => (members ? leavesOf([...path, id]) : id));
+    };
+    expect(leavesOf([]).sort()).toEqual(topology.nodes.map(({ id }) => id).sort());
+  });
+
+  it('leads no edge behind a node', () => {
+    const { nodes, edges } = topologyOf(
+      ...Array.from({ length: 30 }, (_, i) => `q:${(i * 5) % 7} x q:${7 + (i % 11)}`),
+      'q:7 x q:8',
+      'q:8 x q:9',
+      'q:9 x q:1',
+    );
+    const layout = layOut({
+      nodes: nodes.map(({ id }) => id),
+      edges: edges.map((edge) => ({ ...edge, labelWidth: 0 })),
+    });
+    // A curve stays inside the box of its two ends.
+    const overlaps = (a: number, b: number, from: number, size: number) =>
+      Math.max(a, b) > from && Math.min(a, b) < from + size;
+    const hidden = [...layout.edges].filter(([, { points }]) =>
+      points
+        .slice(1)
+        .some((end, i) =>
+          [...layout.nodes.values()].some(
+            ({ x, y }) =>
+              overlaps(points[i]!.x, end.x, x, NODE_WIDTH) && overlaps(points[i]!.y, end.y, y, NODE_HEIGHT),
+          ),
+        ),
+    );
+    expect(hidden.map(([id]) => id)).toEqual([]);
   });
 
   it('is laid out without overlaps, also with loops, parallel edges and separate parts', () => {

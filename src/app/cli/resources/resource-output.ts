@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { escapeLine } from '../../../base/terminal-text.js';
 import { isTable } from '../../../input/schemas/read.js';
 import type { Terminal } from '../terminal/output.js';
-import { size, table, type Column } from '../terminal/table.js';
+import { oneLine, size, table, type Column } from '../terminal/table.js';
 import { receiverLine } from '../traces/receiver-text.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 
@@ -36,6 +36,8 @@ export const detail = v.looseObject({
     'members',
     'offsets',
     'offsetsTotal',
+    'sessions',
+    'sessionsTotal',
   ),
   problems,
 });
@@ -96,10 +98,10 @@ export function printList(
     { heading: 'NAME', value: (row) => row.name },
     ...statsColumns((row: (typeof resources)[number]) => row.stats),
     { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
-    ...['events', 'lag', 'backlog']
-      .filter((name) => resources.some(({ stats }) => name in stats))
-      .map((name) => ({
-        heading: name === 'events' ? 'STORED' : name.toUpperCase(),
+    ...Object.entries({ deadLetters: 'DEAD LETTERS', events: 'STORED', lag: 'LAG', backlog: 'BACKLOG' })
+      .filter(([name]) => resources.some(({ stats }) => name in stats))
+      .map(([name, heading]) => ({
+        heading,
         value: (row: (typeof resources)[number]) => row.stats[name] ?? '',
       })),
     ...(resources.some(stateOf) ? [{ heading: 'STATE', value: stateOf }] : []),
@@ -137,6 +139,7 @@ export function printDetail(
     Now: linesOf({ state: resource.state, ...stats, subscriptions }),
     'Next times': resource.nextTimes?.map((time) => new Date(time).toISOString()) ?? [],
     ...partitionSections(resource),
+    Sessions: sessionLines(resource),
     Links: related.map((one) => {
       const other = `${one.type} ${one.name}${one['missing'] === true ? ' (missing)' : ''}`;
       return one.direction === 'out' ? `${one.relation}: ${other}` : `${one.relation} of ${other}`;
@@ -148,39 +151,50 @@ export function printDetail(
     if (lines.length > 0) terminal.out(`${[heading, ...lines].map(escapeLine).join('\n  ')}\n`);
 }
 
+function tableLines<Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] {
+  const headed = Object.entries(columns).map(([heading, value]) => ({ heading, value }));
+  return rows.length === 0 ? [] : table(rows, headed).trimEnd().split('\n');
+}
+
+function sessionLines({ sessions = [], sessionsTotal = 0 }: v.InferOutput<typeof detail>): readonly string[] {
+  const lines = tableLines(sessions, {
+    SESSION: (row) => row.id,
+    READY: (row) => row.ready,
+    'IN FLIGHT': (row) => row.inFlight,
+    DELAYED: (row) => row.delayed,
+    'HELD BY': (row) => row.connection?.address ?? row.consumer ?? '',
+    UNTIL: (row) => (row.lockedUntil === undefined ? '' : new Date(row.lockedUntil).toISOString()),
+    STATE: (row) => (row.stateSetAt === undefined ? '' : oneLine(row.state?.body ?? '(too large to show)')),
+  });
+  return sessionsTotal > sessions.length
+    ? [...lines, `${sessionsTotal - sessions.length} more are not shown.`]
+    : lines;
+}
+
 /** The tables of a topic with partitions and of a consumer group. */
 function partitionSections(resource: v.InferOutput<typeof detail>): Record<string, readonly string[]> {
   const { partitions = [], readers = [], members = [], offsets = [], offsetsTotal = 0 } = resource;
-  const lines = <Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] =>
-    rows.length === 0
-      ? []
-      : table(
-          rows,
-          Object.entries(columns).map(([heading, value]) => ({ heading, value })),
-        )
-          .trimEnd()
-          .split('\n');
   return {
-    Partitions: lines(partitions, {
+    Partitions: tableLines(partitions, {
       PARTITION: (row) => row.partition,
       START: (row) => row.start,
       END: (row) => row.end,
       SIZE: (row) => size(row.bytes),
       'OPEN TRANSACTION AT': (row) => row.openTransactionAt ?? '',
     }),
-    Groups: lines(readers, {
+    Groups: tableLines(readers, {
       GROUP: (row) => row.name,
       MEMBERS: (row) => row.consumers,
       LAG: (row) => row.lag ?? '',
     }),
-    Members: lines(members, {
+    Members: tableLines(members, {
       'CLIENT ID': (row) => row.clientId,
       HOST: (row) => row.host,
       ASSIGNMENT: (row) => row.assignment.map((one) => `${one.topic} ${one.partitions.join()}`).join('; '),
       ID: (row) => row.id,
     }),
     Offsets: [
-      ...lines(offsets, {
+      ...tableLines(offsets, {
         TOPIC: (row) => row.topic,
         PARTITION: (row) => row.partition,
         COMMITTED: (row) => row.committed ?? '',

@@ -69,7 +69,9 @@ function readingCommands(define: Define, terminal: Terminal): void {
     .action(async (search?: string) => {
       const { kind, protocol, sort, max, offset, reverse } = list.opts<Record<string, string | undefined>>();
       const order = (sort === 'name') === (reverse === undefined) ? 'asc' : 'desc';
-      const path = withQuery('resources', { search, kind, protocol, sort, order, max, offset });
+      // The table counts built-in dead-letter queues on the rows of their parents.
+      const nested = String(kind !== undefined || list.opts()['json'] === true);
+      const path = withQuery('resources', { search, kind, protocol, nested, sort, order, max, offset });
       const { resources, total } = await new ApiClient(list).get(listAnswer, path);
       printList(terminal, list, resources);
       const end = Number(offset) + resources.length;

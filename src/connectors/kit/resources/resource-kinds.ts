@@ -11,6 +11,8 @@ export interface KindDescription {
   readonly edge?: 'subscription' | 'binding' | 'route';
   /** Set for a kind that is a node of the topology, but counts as a subscription of its source: the source's kind. */
   readonly subscribesTo?: string;
+  /** Its resources are parts of others, whose stats count their messages. */
+  readonly isNested?: boolean;
   /** The `name` of its definition is a full resource name, by which clients address it. */
   readonly hasFullNames?: boolean;
   /** The structures of its definition that the protocol's update replaces as a whole, although a form edits their fields singly. */

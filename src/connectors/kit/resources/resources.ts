@@ -92,12 +92,12 @@ export interface Resource {
   readonly usesLog: boolean;
   /** A topic that nobody has to create, because every name is one. */
   readonly isImplicit?: boolean;
-  /** Of a topic filter: whether it takes the messages of a channel. */
-  readonly covers?: (channel: string) => boolean;
   /** Of a topic that is divided into batch logs: their names, by partition. The first is `channel`. */
   readonly partitions?: () => readonly ChannelName[];
   /** Set by `find` for the name of a further partition, which need not exist. A publish then goes to that partition. */
   readonly partition?: number;
+  /** The dead-letter queues that are part of it. They need not exist. */
+  readonly deadLetterQueues?: readonly ChannelName[] | undefined;
   /** Of a reader. */
   readonly progress?: () => ReaderProgress;
   /** Of a running route: the queues or logs that it reads, the messages that it has yet to finish, and why it waits. */

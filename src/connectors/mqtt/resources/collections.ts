@@ -17,14 +17,7 @@ import type { SessionRecord } from '../sessions/session.js';
 import type { ShareRecord } from '../sessions/shares.js';
 import { recordsWith } from '../store/queues.js';
 import type { RetainedMessage } from '../store/retained.js';
-import {
-  filterProblem,
-  hasWildcards,
-  matcherOf,
-  parseFilter,
-  sharedFilter,
-  textProblem,
-} from '../topics/filters.js';
+import { filterProblem, hasWildcards, parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
 import {
   INBOX_CHANNEL,
   keyOf,
@@ -58,17 +51,22 @@ function topicResource(name: string, services: Services | undefined): Resource {
     (hasWildcards(name) ? [] : (services?.parts.tree.match(name) ?? [])).flatMap(({ filter }) =>
       filter === name ? [] : [{ relation: 'target', kind: TOPIC, id: filter } as const],
     );
-  const covers = (channel: string): boolean => {
-    const topic = topicOfChannel(channel);
-    return topic !== undefined && matcherOf(parseFilter(name).filter)(topic);
-  };
   return {
     ...basicsOf(TOPIC, name, topicChannel(name)),
     isImplicit: true,
-    ...(hasWildcards(name) && { type: 'MQTT topic filter', covers }),
+    subscriptionCount: () => countSubscriptions(name, services),
+    ...(hasWildcards(name) && { type: 'MQTT topic filter' }),
     describe: () => ({ definition: { name }, links: links() }),
     routing: () => ({ links: links(), isBuiltIn: links().length === 0 }),
   };
+}
+
+/** A topic has the subscriptions of all filters that match it. */
+function countSubscriptions(name: string, services: Services | undefined): number {
+  if (services === undefined) return 0;
+  const { tree } = services.parts;
+  if (hasWildcards(name)) return [...tree.valuesOf(name)].length;
+  return tree.match(name).reduce((sum, { values }) => sum + values.size, 0);
 }
 
 function retainedResource({ message, note }: RetainedMessage): Resource {

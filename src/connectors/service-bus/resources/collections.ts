@@ -149,6 +149,7 @@ function entityResource(registry: RegistryView, entity: Entity): Resource {
     channel,
     role: kind === 'topic' ? 'topic' : 'queue',
     usesLog: false,
+    deadLetterQueues: kind === 'topic' ? undefined : [entity.deadLetters, entity.transferDeadLetters],
     subscriptionCount: kind === 'topic' ? () => subscriptionsOf(registry, entity).length : undefined,
     queueDeletion: `Delete the ${kind} with a Service Bus administration client, or as a resource.`,
     // A subscription's rules are its edges from the topic.

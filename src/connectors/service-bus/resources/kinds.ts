@@ -144,6 +144,7 @@ export const DESCRIPTIONS = {
     protocolName,
     type: 'Service Bus dead-letter queue',
     role: 'queue',
+    isNested: true,
     linksTo: [QUEUE, TOPIC],
     fields: [],
   },

@@ -51,6 +51,12 @@ const kindPresentation = object({
     ),
   ),
   delayedTab: v.optional(text('Of a topic that holds delayed messages itself: the title of their tab.')),
+  nameField: v.optional(
+    object(
+      { label: text(), help: text() },
+      "Of topics that need no creating: the send form's field for the name.",
+    ),
+  ),
   tree: v.optional(
     object(
       {

@@ -2,6 +2,7 @@ import * as v from 'valibot';
 import { RemovedMessages } from './channels.js';
 import {
   anyObject,
+  BODY,
   boolean,
   choice,
   integer,
@@ -13,7 +14,7 @@ import {
   text,
   time,
 } from './fields.js';
-import { Receiver } from './waiting.js';
+import { ConsumerConnection, Receiver } from './waiting.js';
 
 const ROLE = choice(
   ['queue', 'topic', 'route', 'reader'],
@@ -41,6 +42,7 @@ export const ResourceStats = object(
     ready: v.optional(integer()),
     delayed: v.optional(integer()),
     inFlight: v.optional(integer()),
+    deadLetters: v.optional(integer('Of a queue with built-in dead-letter queues: the messages in them.')),
     events: v.optional(integer('The events that a log keeps.')),
     bytes: v.optional(integer()),
     partitions: v.optional(integer('Of a topic that has partitions. Its other figures are sums over them.')),
@@ -142,6 +144,16 @@ const PARTITION_DETAILS = {
   offsetsTotal: v.optional(integer('Their number before the list was cut.')),
 };
 
+const SESSION = object({
+  id: text(),
+  ...MESSAGE_COUNTS,
+  lockedUntil: v.optional(time('Present while a receiver holds it.')),
+  consumer: v.optional(text('That receiver.')),
+  connection: v.optional(ConsumerConnection),
+  stateSetAt: v.optional(time('Present if it has a state.')),
+  state: v.optional(object(BODY, 'A state of up to about 4 KiB.')),
+});
+
 export const ResourceDetail = object({
   ...SUMMARY,
   actions: ACTIONS,
@@ -162,6 +174,13 @@ export const ResourceDetail = object({
   receivers: v.optional(list(Receiver, "A queue's consumers and pollers. Absent if its node cannot say.")),
   problems: PROBLEMS,
   ...PARTITION_DETAILS,
+  sessions: v.optional(
+    list(
+      SESSION,
+      'Of a queue with sessions that the caller may read: first the held ones, then the longest.',
+    ),
+  ),
+  sessionsTotal: v.optional(integer('Their number before the list was cut.')),
 });
 
 export const ResourceSummary = object(SUMMARY);

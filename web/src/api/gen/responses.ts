@@ -471,6 +471,10 @@ export type Protocols = {
         readonly group: string;
       };
       /** Of a topic that holds delayed messages itself: the title of their tab. */ readonly delayedTab?: string;
+      /** Of topics that need no creating: the send form's field for the name. */ readonly nameField?: {
+        readonly label: string;
+        readonly help: string;
+      };
       /** Of topics that are listed as a tree. */ readonly tree?: {
         /** Divides the names into levels. */ readonly separator: string;
         /** The definition's field that is shown beside a name. */ readonly valueField?: string;
@@ -678,6 +682,22 @@ export type ResourceDetail = {
     /** The id of the member that reads it. */ readonly member?: string;
   }>;
   /** Their number before the list was cut. */ readonly offsetsTotal?: number;
+  /** Of a queue with sessions that the caller may read: first the held ones, then the longest. */ readonly sessions?: ReadonlyArray<{
+    readonly id: string;
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+    /** Present while a receiver holds it. Unix time in milliseconds. */ readonly lockedUntil?: number;
+    /** That receiver. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+    /** Present if it has a state. Unix time in milliseconds. */ readonly stateSetAt?: number;
+    /** A state of up to about 4 KiB. */ readonly state?: {
+      readonly body: string;
+      /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+      /** The size of the whole body. */ readonly bytes: number;
+    };
+  }>;
+  /** Their number before the list was cut. */ readonly sessionsTotal?: number;
 };
 export type ResourceKind = {
   readonly kind: string;
@@ -738,6 +758,7 @@ export type ResourceSearchPage = {
   readonly ready?: number;
   readonly delayed?: number;
   readonly inFlight?: number;
+  /** Of a queue with built-in dead-letter queues: the messages in them. */ readonly deadLetters?: number;
   /** The events that a log keeps. */ readonly events?: number;
   readonly bytes?: number;
   /** Of a topic that has partitions. Its other figures are sums over them. */ readonly partitions?: number;
