@@ -83,6 +83,27 @@ it('blocks only the publisher of the queue that fills the memory, and loses none
   await expect.poll(() => received, { timeout: 10_000 }).toBe(80);
 });
 
+it('makes a route wait for a full queue in memory, instead of raising the alarm', async () => {
+  const channel = await (await openAmqp()).createConfirmChannel();
+  await channel.assertQueue('feed');
+  await channel.assertQueue('fed', { durable: false });
+  for (let i = 0; i < 80; i++) channel.sendToQueue('feed', BODY, { persistent: true });
+  await channel.waitForConfirms();
+  const response = await fetch(`${urlOf(server(), 'api')}/api/v1/resources/route`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ name: 'feeding', from: 'amqp.default.feed', to: 'amqp.default.fed' }),
+  });
+  expect(response.status, await response.text()).toBe(201);
+  await expect
+    .poll(async () => (await report()).actions[0]?.name, { timeout: 30_000 })
+    .toBe('amqp.default.fed');
+  expect(server().broker.resourceAlarms()).toEqual([]);
+  let received = 0;
+  await channel.consume('fed', () => received++, { noAck: true });
+  await expect.poll(() => received, { timeout: 30_000 }).toBe(80);
+});
+
 it('keeps one body for all transient queues of a fan-out, until the last one lets it go', async () => {
   const channel = await (await openAmqp()).createConfirmChannel();
   const storedMib = async (): Promise<number> =>

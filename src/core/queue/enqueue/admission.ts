@@ -26,7 +26,7 @@ const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 export class Admission implements StoredState {
   readonly #core: CoreContext;
   draining = false;
-  /** The node's stored state when `check` last admitted a batch, or 0 for a move, which no queue refuses. */
+  /** The node's stored state when `check` last admitted a batch, or 0 for a move. */
   #checkedBytes = 0;
   /** Set during a memory alarm. */
   #otherBytesMax: number | undefined;
@@ -62,11 +62,14 @@ export class Admission implements StoredState {
 
   /**
    * For the batch that `check` has just admitted: the refusal if memory is short and this queue is among its largest holders.
-   * `comingBytes` is what the batch's earlier messages add to the memory.
+   * `comingBytes` is what the batch's earlier messages add to the memory. With `isGrowth`, a move is refused too.
    */
-  refusalFor(queue: GroupedQueue, comingBytes = 0): string | undefined {
+  refusalFor(queue: GroupedQueue, comingBytes = 0, isGrowth = false): string | undefined {
     const { memory, limits } = this.#core;
-    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, limits.memoryBytesMax);
+    const shareBytes = storedShareBytes(
+      (isGrowth ? memory.storedBytes : this.#checkedBytes) + comingBytes,
+      limits.memoryBytesMax,
+    );
     if (shareBytes === Infinity || memory.mayGrow(describeQueue(queue), shareBytes)) return undefined;
     return `${LOW_MEMORY}, and queue '${queue.base.name}' holds too much of it. Consume or purge that queue`;
   }

@@ -258,7 +258,11 @@ export class Enqueuer {
         }
         const { durable } = last.groupedQueue.settings;
         if (!durable || options.isShared !== true) {
-          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes);
+          memoryRefusal = this.#admission.refusalFor(
+            last.groupedQueue,
+            keptBytes,
+            !durable && canWait(options),
+          );
           if (memoryRefusal !== undefined && options.isShared === true)
             this.#deadLetters.refuse(last, message);
           if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
@@ -406,6 +410,11 @@ export class Enqueuer {
 }
 
 const NOBODY: readonly Acceptance[] = [];
+
+/** A route or shovel keeps what is refused in its source, which is better than loading it into a full queue in memory. */
+function canWait({ transfer, isMove, isShared }: SendOptions): boolean {
+  return transfer !== undefined || (isMove === true && isShared !== true);
+}
 
 function isMove(options: SendOptions): boolean {
   return options.isMove ?? (options.acks?.length ?? 0) > 0;
