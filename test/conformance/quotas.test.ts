@@ -21,13 +21,14 @@ const [free, burst, slow, single] = [
   await loginsOf('slow'),
   await loginsOf('single'),
 ];
+const returning = await loginOf('returning');
 const clock = new StoppableClock();
 const broker = useBroker(
   {
-    ...authentication([free, burst, ...slow, ...single]),
+    ...authentication([free, burst, returning, ...slow, ...single]),
     QUOTAS_USERS: JSON.stringify([
       { name: 'burst', messagesPerSecond: 500 },
-      ...slow.map(({ user }) => ({ name: user, bytesPerSecond: 10_000 })),
+      ...[returning, ...slow].map(({ user }) => ({ name: user, bytesPerSecond: 10_000 })),
       ...single.map(({ user }) => ({ name: user, connections: 1 })),
     ]),
   },
@@ -92,4 +93,21 @@ it('paces each publish of one AMQP read, and stores all that came before the clo
   await connection.close();
   expect(await countOf('slowed')).toBe(before + 10);
   expect(depthOf(broker(), `amqp.default.${name}`)).toBe(511);
+});
+
+it('does not let a Kafka producer escape its quota by connecting again', async () => {
+  const [, driver] = EACH_DRIVER.find(([name]) => name === 'Kafka')!;
+  const { name } = await openQueue(driver, broker(), { login: free });
+  const login = returning;
+  const before = await countOf('slowed');
+  const [first, second] = [
+    await connect(driver, broker(), { login }),
+    await connect(driver, broker(), { login }),
+  ];
+  const restart = stopClock();
+  await first.send(name, 'x'.repeat(10_500), 'red');
+  await second.send(name, 'next', 'red');
+  restart();
+  // Each connection is muted after its batch, and the second also waits before it.
+  expect(await countOf('slowed')).toBe(before + 3);
 });

@@ -20,7 +20,9 @@ const DEBT_MS_MAX = 60_000;
 const SENDERS_MAX = 10_000;
 /** Each request of a connection may name another user. It counts for the latest ones. */
 const USERS_PER_CONNECTION_MAX = 16;
-const LOG_INTERVAL_MS = 10_000;
+/** Each user and action is logged once in this time, up to a number of lines. */
+const LOG_INTERVAL_MS = 60_000;
+const LOG_LINES_MAX = 50;
 
 type Limits = Omit<QuotasConfig, 'users'>;
 export type QuotaAction = 'slowed' | 'refused_send' | 'refused_connection';
@@ -43,7 +45,7 @@ export class UserQuotas implements Quotas {
   readonly #sockets = new Map<string, Set<Socket>>();
   readonly #usersOfSockets = new WeakMap<Socket, string[]>();
   readonly #senders = new Map<string, UsedUntil>();
-  readonly #loggedAt = new Map<QuotaAction, number>();
+  #logged = { until: -Infinity, keys: new Set<string>() };
 
   /** `clock` is real time. */
   constructor(config: QuotasConfig, clock: Clock, log: Log) {
@@ -137,8 +139,10 @@ export class UserQuotas implements Quotas {
   #report(action: QuotaAction, user: string): void {
     this.actions[action]++;
     const now = this.#clock.now();
-    if (now < (this.#loggedAt.get(action) ?? -Infinity) + LOG_INTERVAL_MS) return;
-    this.#loggedAt.set(action, now);
+    if (now >= this.#logged.until) this.#logged = { until: now + LOG_INTERVAL_MS, keys: new Set() };
+    const [{ keys }, key] = [this.#logged, `${action} ${user}`];
+    if (keys.has(key) || keys.size === LOG_LINES_MAX) return;
+    keys.add(key);
     this.#log.warn('A user has reached a quota of the settings QUOTAS_*', { user, action });
   }
 }

@@ -65,7 +65,9 @@ async function startBatches(
 ): Promise<Promise<{ name: string; partitionResponses: ProduceResponsePartition[] }>[]> {
   const { slice, produceGate } = call.connection;
   const topics = [];
-  let release: (() => void) | undefined;
+  const pause = call.client.quota && call.connection.pauseBeforeProduce(call.client.quota);
+  let release = pause && produceGate.hold();
+  if (pause !== undefined) await pause;
   let count = 0;
   for (const { name, partitionData } of request.topicData) {
     const partitions = [];

@@ -5,6 +5,7 @@ import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { Login } from './login.js';
 import type { Logins } from '../../kit/access/logins.js';
 import { realTime } from '../../../base/clock.js';
+import type { Pause, Quota } from '../../kit/quotas/quota.js';
 
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
@@ -26,6 +27,7 @@ export class Connection {
   hasFailedBatch = false;
   /** The real time before which no request starts, because the user is over the quota. */
   #mutedUntil = 0;
+  #hasProduced = false;
   readonly #over = new AbortController();
 
   constructor(context: SessionContext, users: Logins) {
@@ -43,6 +45,13 @@ export class Connection {
   /** The rest of the time for which it is muted. */
   get throttleTimeMs(): number {
     return this.#mutedUntil === 0 ? 0 : Math.max(0, this.#mutedUntil - realTime(this.context.clock).now());
+  }
+
+  /** A new connection waits for what its user has sent before, or reconnecting would escape the quota. */
+  pauseBeforeProduce(quota: Quota): Pause {
+    const isFirst = !this.#hasProduced;
+    this.#hasProduced = true;
+    return isFirst ? quota.pace({ messages: 0, bytes: 0 }) : undefined;
   }
 
   mute(durationMs: number): void {
