@@ -1,4 +1,5 @@
 import type { KeptContent } from './store.js';
+import { headersInMetadata } from '../../connectors/kit/portable/metadata-headers.js';
 
 /** SDKs write one property as `correlation-id`, `correlationId`, `CorrelationID` and `correlation_id`. */
 function fold(name: string): string {
@@ -22,6 +23,8 @@ export function attributeValues(
   const real = attributes.has(name) ? name : (lookUp(details?.propertyAliases, name) ?? name);
   const value =
     attributes.get(real) ??
+    // A native client gets the headers of some protocols in the metadata.
+    new Map(headersInMetadata(properties['metadata'] ?? '')).get(real) ??
     lookUp(properties, real) ??
     lookUp({ messageId, ...details?.propertyDefaults }, real);
   const others = details?.otherValues?.filter(([other]) => other === real).map(([, text]) => text) ?? [];

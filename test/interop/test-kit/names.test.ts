@@ -122,6 +122,13 @@ describe('an alias', () => {
     );
   });
 
+  it("shows the AMQP headers in a native message's metadata", async () => {
+    const { mq, publish, alias } = await start({ connectors: { native: { queues: ['n'] } } });
+    await alias('amqp.default.second', 'n');
+    await publish('second', 'x', { headers: { h: 'v' } });
+    await expectMatch(mq, { channel: 'n', attributes: { h: 'v' } });
+  });
+
   it('is matched by a pattern', async () => {
     const { mq, publish, alias } = await start();
     await alias('amqp.default.second', 'sqs.real');
