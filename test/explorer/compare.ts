@@ -13,6 +13,7 @@ export type Verdict =
   | 'accepted'
   | 'restless'
   | 'stuck'
+  | 'misreported'
   | 'error';
 
 export class Violation extends Error {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { Violation, type Verdict } from './compare.js';
 import { Scripts } from './generate/scripts.js';
@@ -111,11 +112,11 @@ export class Explorer {
     return new Scripts(seed, this.#options.isCluster ?? false, this.#faults);
   }
 
-  async #brokerFor({ isCluster, hasBridge }: Script): Promise<Broker> {
-    if (this.#broker?.setup.isCluster === isCluster && this.#broker.setup.hasBridge === hasBridge)
-      return this.#broker;
+  async #brokerFor({ isCluster, hasBridge, isTraced = false }: Script): Promise<Broker> {
+    const setup = { isCluster, hasBridge, isTraced };
+    if (this.#broker && isDeepStrictEqual(this.#broker.setup, setup)) return this.#broker;
     await this.close();
-    const broker = (this.#broker = new Broker({ isCluster, hasBridge }, this.#options.build));
+    const broker = (this.#broker = new Broker(setup, this.#options.build));
     await broker.start();
     return broker;
   }

@@ -6,6 +6,7 @@ import { backlogHolder, routeName } from './model/kinds/cross-protocol.js';
 import { kindName } from './model/model.js';
 import { seenBy } from './model/steps.js';
 import type { World } from './world/world.js';
+import { checkDeliveries, checkTestKit } from './test-kit.js';
 
 type Invariant = (world: World) => Promise<Violation | undefined>;
 
@@ -87,10 +88,12 @@ const logsHoldTheirMessages: Invariant = async (world) => {
       model.copies(log).map((copy) => seenBy(via, copy)),
     );
     // Retention can remove the record that a reader is about to fetch, so an error is tried again too.
-    const violation = await CLIENTS[via].read!(world, log).then(
-      (received) => compare(log.name, expected, received),
-      toViolation,
-    );
+    const violation = await CLIENTS[via].read!(world, log).then(async (received) => {
+      const found = compare(log.name, expected, received);
+      // The admin API only looks at a log.
+      if (!found && via !== 'admin') await checkDeliveries(world, log, expected, received);
+      return found;
+    }, toViolation);
     if (violation) return violation;
     readLogs.set(log.name, state);
   }
@@ -102,6 +105,7 @@ const INVARIANTS: readonly Invariant[] = [
   routesHaveCaughtUp,
   outboxesAreEmpty,
   logsHoldTheirMessages,
+  checkTestKit,
 ];
 
 export function toViolation(error: unknown): Violation {

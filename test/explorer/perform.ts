@@ -15,6 +15,7 @@ import {
   purgeResource,
 } from './world/resources.js';
 import type { World } from './world/world.js';
+import { checkDeliveries } from './test-kit.js';
 
 function raise(violation: Violation | undefined): void {
   if (violation) throw violation;
@@ -46,6 +47,7 @@ async function receive(world: World, step: Step<'receive'>, prediction: Predicti
     },
   );
   raise(compare(from.name, expected, received));
+  await checkDeliveries(world, from, expected, received);
   if (step.outcomes.includes('expire')) await broker.advance(EXPIRE_MINUTES * MINUTE_MS);
 }
 

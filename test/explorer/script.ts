@@ -127,6 +127,8 @@ export interface Setup {
   readonly isCluster: boolean;
   /** MQTT's topics are joined with `amq.topic`. */
   readonly hasBridge: boolean;
+  /** Tracing is on, and the test kit's answers are checked. The broker takes other paths without it, so only some scripts have it. */
+  readonly isTraced?: boolean | undefined;
 }
 
 export interface Script extends Setup {

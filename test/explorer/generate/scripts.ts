@@ -59,7 +59,8 @@ export class Scripts extends Arbitrary<Script> {
 
   constructor(seed: number, isCluster: boolean, faults: readonly KnownFault[]) {
     super();
-    this.#head = { seed, isCluster, hasBridge: Math.floor(seed / SEEDS_PER_SETUP) % 2 === 1 };
+    const setup = Math.floor(seed / SEEDS_PER_SETUP);
+    this.#head = { seed, isCluster, hasBridge: setup % 2 === 1, isTraced: !isCluster && setup % 3 !== 0 };
     this.#faults = faults;
   }
 

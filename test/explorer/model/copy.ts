@@ -9,6 +9,7 @@ import {
   type Property,
   type Protocol,
 } from '../script.js';
+import type { Visit } from './arrivals.js';
 
 /** JSON that the broker has put around a body: SNS's notification, an event, or the detail that stands for text or bytes. */
 export type Envelope = 'notification' | 'event' | 'text' | 'bytes';
@@ -52,6 +53,9 @@ export interface Copy
       isAliased: boolean;
       /** Dead-lettering or a bridge has added attributes, which the model does not list. */
       hasAddedAttributes: boolean;
+      /** The topics and forwarding queues that it has passed since a client could last receive it. */
+      way: readonly Visit[];
+      wasDeadLetter: boolean;
     }> {
   /** The protocols whose form it has had: the sender's first, and the current one last. */
   readonly protocols: readonly Protocol[];
@@ -116,6 +120,10 @@ export function through(copy: Copy, part: string | undefined): Copy {
 
 export function unordered(copy: Copy): Copy {
   return { ...copy, lane: undefined };
+}
+
+export function asDeadLetter(copy: Copy): Copy {
+  return { ...unordered(copy), way: undefined, wasDeadLetter: true };
 }
 
 export function wrap(copy: Copy, ...envelopes: Envelope[]): Copy {

@@ -1,5 +1,6 @@
 import type { ClientName, Protocol, Resource, Settings, Setup } from '../script.js';
-import { assume, unordered, type Copy } from './copy.js';
+import { asDeadLetter, assume, unordered, type Copy } from './copy.js';
+import { Arrivals } from './arrivals.js';
 
 /** Random choices, for a kind's `generate`. */
 export interface Dice {
@@ -38,6 +39,8 @@ export interface Kind {
   channel?(self: Resource, model: Model): string;
   /** Calls `assume` for what must hold after every step. */
   check?(self: Resource, model: Model): void;
+  /** Whether a queue passes all its messages on, so that no client can receive from it. */
+  forwards?(self: Resource, model: Model): boolean;
   /** Whether a sender gets an error. */
   refuses?(self: Resource, copy: Copy, model: Model): boolean;
   /** Default: a queue or log stores the message, and a topic offers it to all that have it as `from`. */
@@ -69,6 +72,9 @@ export class Model {
   readonly usedAt = new Map<string, number>();
   /** The targets of aborted transactions, whose records take room in a Kafka topic. */
   readonly aborted = new Set<string>();
+  readonly arrivals = new Arrivals();
+  /** The resources that messages have left in this step. */
+  readonly emptied = new Set<string>();
   now = 0;
   step = 0;
   /** The ends of remote shovels cannot be reached. */
@@ -136,6 +142,7 @@ export class Model {
   /** Removes and returns the ready messages, or those of them that pass the test. */
   take(self: Resource, test: (copy: Copy) => boolean = () => true): Copy[] {
     const taken = this.ready(self).filter(test);
+    if (taken.length > 0) this.emptied.add(self.name);
     this.#copies.set(
       self.name,
       this.copies(self).filter((copy) => !taken.includes(copy)),
@@ -166,10 +173,11 @@ export class Model {
     return this.kind(name).refuses?.(this.get(name), copy, this) ?? false;
   }
 
-  publish(name: string, copy: Copy): void {
+  publish(name: string, given: Copy): void {
     assume(++this.moves < MOVES_PER_STEP_MAX, 'messages do not multiply or circle for ever');
     const self = this.get(name);
     const kind = this.kind(name);
+    const copy = kind.role === 'topic' ? this.#visiting(self, given) : given;
     if (kind.accept) kind.accept(self, copy, this);
     else if (kind.role === 'topic') this.fanOut(self, copy);
     else this.store(self, copy);
@@ -179,7 +187,17 @@ export class Model {
     for (const one of this.all()) if (one.from === self.name) this.kind(one.name).offer?.(one, copy, this);
   }
 
-  store(self: Resource, copy: Copy): void {
+  /** A client can receive the message, so it has arrived everywhere on its way. */
+  arrive(copy: Copy): Copy {
+    for (const visit of copy.way ?? []) visit.arrivedIn ??= this.step;
+    return { ...copy, way: undefined };
+  }
+
+  store(self: Resource, given: Copy): void {
+    const kind = this.kind(self.name);
+    const keeps = kind.role === 'queue' || kind.role === 'log';
+    const here = keeps ? this.#visiting(self, given) : given;
+    const copy = keeps && !kind.forwards?.(self, this) ? this.arrive(here) : here;
     const delay = copy.delayMinutes ?? self.delayMinutes;
     const ttl = Math.min(copy.ttlMinutes ?? Infinity, self.ttlMinutes ?? Infinity);
     assume(delay === undefined || ttl === Infinity, 'a delayed message does not expire');
@@ -209,11 +227,12 @@ export class Model {
 
   deadLetter(self: Resource, copy: Copy, death: Death): void {
     this.moves++;
-    this.kind(self.name).deadLetter?.(self, { ...unordered(copy), ttlMinutes: undefined }, this, death);
+    this.kind(self.name).deadLetter?.(self, { ...asDeadLetter(copy), ttlMinutes: undefined }, this, death);
   }
 
   /** The message passes a step that a crash may repeat. */
   atLeastOnce(copy: Copy): Copy {
+    this.arrivals.mayRepeat ||= this.during === 'crash';
     return this.during === 'crash' ? { ...copy, mayRepeat: true } : copy;
   }
 
@@ -235,6 +254,10 @@ export class Model {
     }
     assume(this.isInOrder(first, current), 'duplicates do not race');
     return true;
+  }
+
+  #visiting({ name }: Resource, copy: Copy): Copy {
+    return { ...copy, way: [...(copy.way ?? []), this.arrivals.visit(this.channel(name), this.step)] };
   }
 
   #isAhead(time: number | undefined): boolean {

@@ -323,6 +323,8 @@ export function predict<Name extends StepName>(model: Model, step: Step<Name>): 
   assume(!isUnsure || outcomes?.join() === 'ack', 'messages that may have been repeated are only read');
   model.step++;
   model.moves = 0;
+  model.emptied.clear();
+  if (step.do === 'restart' || step.do === 'kill') model.arrivals.restartedIn = model.step;
   model.during = undefined;
   const prediction = EFFECTS[step.do](model, step);
   comeToRest(model);

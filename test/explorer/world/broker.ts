@@ -12,6 +12,8 @@ const NODES = 2;
 const PARTITIONS = 5;
 const RESET_MS_MAX = 30_000;
 const START_MS_MAX = 180_000;
+/** Enough for one script. Every wait reads them all. */
+const TRACE_EVENTS_MAX = 2_000;
 
 const SETTINGS = {
   ...EVERY_LISTENER,
@@ -118,7 +120,7 @@ export class Broker {
 
   /** Starts the nodes that do not run. */
   async start(config: object = {}): Promise<void> {
-    const { isCluster, hasBridge } = this.setup;
+    const { isCluster, hasBridge, isTraced = false } = this.setup;
     const file = join(this.#folder.path, 'polymq.json');
     writeFileSync(file, JSON.stringify(config));
     this.#hasDeclarations = Object.keys(config).length > 0;
@@ -131,7 +133,11 @@ export class Broker {
           NATS_PARTITIONS: String(PARTITIONS),
           NATS_LEASE_MS: '6000',
         }
-      : { TEST_API_ENABLE: 'true' };
+      : {
+          TEST_API_ENABLE: 'true',
+          TRACE_ENABLE: String(isTraced),
+          TRACE_EVENTS_MAX: String(TRACE_EVENTS_MAX),
+        };
     while (this.#nodes.length < (isCluster ? NODES : 1)) {
       const node = await spawnBroker({
         folder: join(this.#folder.path, 'store'),

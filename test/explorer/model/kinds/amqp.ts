@@ -202,7 +202,7 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       }
     },
     run(self, model) {
-      for (const due of model.take(self)) model.publish(self.name, due);
+      for (const due of model.take(self)) this.accept!(self, due, model);
     },
   },
 
@@ -274,7 +274,8 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       assume(!model.get(self.to).idleMinutes, 'the target stays');
       assume(!isExchange(source.name) || self.type === undefined, 'a remote shovel reads a queue');
     },
-    offer: (self, copy, model) => model.store(self, copy),
+    // A shovel is a client with a queue of its own.
+    offer: (self, copy, model) => model.store(self, model.arrive(copy)),
     run(self, model) {
       if (self.type === 'remote' && model.isTargetDown) return;
       const source = isExchange(self.from!) ? self : model.get(self.from);

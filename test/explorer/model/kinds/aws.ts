@@ -1,5 +1,6 @@
 import type { Filter, Resource } from '../../script.js';
 import {
+  asDeadLetter,
   assume,
   exceeds,
   isEmpty,
@@ -45,7 +46,7 @@ export function sqsRefuses(_self: Resource, copy: Copy): boolean {
 /** Gives a copy to the target of a subscription or a rule, or else to its dead-letter queue. */
 function deliver(self: Resource, copy: Copy, model: Model, deadLetter: Copy): void {
   if (model.has(self.to) && !model.refuses(self.to, copy)) model.publish(self.to, through(copy, self.name));
-  else if (model.has(self.deadLetter)) model.publish(self.deadLetter, unordered(deadLetter));
+  else if (model.has(self.deadLetter)) model.publish(self.deadLetter, asDeadLetter(deadLetter));
 }
 
 function toEvent(copy: Copy): Copy {
@@ -240,7 +241,7 @@ export const AWS_KINDS: Readonly<Record<string, Kind>> = {
     generate: (dice) => ({ from: dice.some('eventbridge-bus') }),
     channel: ({ name }) => `eventbridge-archive.${name}`,
     define: ({ name, from }) => ({ name, bus: from }),
-    offer: (self, event, model) => model.store(self, event),
+    offer: (self, event, model) => model.store(self, { ...event, way: undefined }),
   },
 
   // The requests that the explorer's HTTP server has got are its log.

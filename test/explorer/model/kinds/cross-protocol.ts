@@ -1,5 +1,5 @@
 import type { Resource } from '../../script.js';
-import { assume, convert, matches, through, unordered, type Copy } from '../copy.js';
+import { asDeadLetter, assume, convert, matches, through, unordered, type Copy } from '../copy.js';
 import { kindName, type Kind, type Model } from '../model.js';
 import { amqpRefuses } from './amqp.js';
 import { sqsRefuses } from './aws.js';
@@ -49,9 +49,8 @@ function move(route: Resource, copy: Copy, model: Model): void {
   if (copy.hops < HOPS_MAX && !model.refuses(target.name, moved)) model.publish(target.name, moved);
   else
     model.store(model.get(model.childOf(route)), {
-      ...convert(copy, 'native'),
+      ...asDeadLetter(convert(copy, 'native')),
       hops: moved.hops,
-      lane: undefined,
     });
 }
 

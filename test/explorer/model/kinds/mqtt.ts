@@ -67,7 +67,9 @@ export const MQTT_KINDS: Readonly<Record<string, Kind>> = {
     offer(self, copy, model) {
       // The bridge keeps the first user property of a name.
       const first = { ...copy, attributes: copy.attributes?.toReversed() };
-      model.publish(self.to!, convert(first, 'amqp'));
+      // An AMQP client's message goes from the exchange to the queue without passing the topic.
+      const way = copy.protocols.at(-1) === 'mqtt' ? copy.way : undefined;
+      model.publish(self.to!, { ...convert(first, 'amqp'), way });
     },
   },
 };

@@ -50,6 +50,7 @@ const HOLDER = {
   protocol: 'servicebus',
   role: 'queue',
   receivers: CLIENTS,
+  forwards: ({ to }) => to !== undefined,
   child: 'servicebus-dead-letters',
   check(self, model) {
     assume(!self.isGrouped || !self.ttlMinutes, 'sessions do not expire');
@@ -67,6 +68,7 @@ const HOLDER = {
   run(self, model) {
     if (self.to !== undefined)
       for (const copy of model.take(self)) forward(self.to, through(copy, self.name), model);
+    else model.update(self, (copy) => model.arrive(copy));
     if (self.deadLetter === undefined) return;
     for (const copy of model.take(model.get(model.childOf(self)))) forward(self.deadLetter, copy, model);
   },
@@ -161,6 +163,7 @@ export const SERVICE_BUS_KINDS: Readonly<Record<string, Kind>> = {
     role: 'queue',
     receivers: CLIENTS,
     goesWith: ['from'],
+    forwards: ({ from }, model) => model.get(from).deadLetter !== undefined,
     channel: ({ from }, model) => `${model.channel(from!)}/$deadletterqueue`,
   },
 };
