@@ -64,10 +64,15 @@ async function round(number: number): Promise<HeapCensus> {
 function grownPaths(earlier: HeapCensus, later: HeapCensus): string[] {
   const hasGrown = (label: string) =>
     (later.counts.get(label) ?? 0) - (earlier.counts.get(label) ?? 0) >= REPEATS;
-  const before = earlier.holdersOf(hasGrown);
-  return [...later.holdersOf(hasGrown)]
+  const [before, after] = [earlier.holdersOf(hasGrown), later.holdersOf(hasGrown)];
+  // The shortest path to a holder can change between snapshots, which moves its objects to a path with the same end.
+  const endOf = (path: string) => path.split(' > ').slice(-2).join();
+  const heldAt = (paths: Map<string, number>, end: string) =>
+    [...paths].reduce((sum, [path, count]) => (endOf(path) === end ? sum + count : sum), 0);
+  return [...after]
     .filter(([path, count]) => count - (before.get(path) ?? 0) >= REPEATS && isLeak(path))
-    .map(([path]) => path);
+    .map(([path]) => path)
+    .filter((path) => heldAt(after, endOf(path)) - heldAt(before, endOf(path)) >= REPEATS);
 }
 
 beforeAll(async () => {
