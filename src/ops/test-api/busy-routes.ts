@@ -1,6 +1,12 @@
 import type { RouteHost } from '../routes/host.js';
 import { deadLetterQueueOf } from '../routes/records.js';
 import type { BusyQueue } from './backlog.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
+
+/** How much is read after the beginning of an open transaction. Whatever lies beyond counts as work. */
+const READ_BYTES_MAX = 1024 * 1024;
 
 /** Adds the routes that have messages left for, or from, the chosen channels. Their dead letters are no work unless someone reads them. */
 export function withRoutes(
@@ -22,4 +28,50 @@ export function withRoutes(
     return [{ channel: from, ready, inFlight: 0, lag: `route '${name}' has ${ready} left${why}` }];
   });
   return [...routes, ...busy.filter(({ channel }) => !finished.has(channel))];
+}
+
+/** The routes for, or from, the chosen channels that cannot read confirmed records yet, because an open transaction precedes them. */
+export async function blockedRoutes(
+  { running }: Pick<RouteHost, 'running'>,
+  broker: Broker,
+  isChannel: (name: string) => boolean,
+): Promise<readonly BusyQueue[]> {
+  const blocked: BusyQueue[] = [];
+  for (const { record, source } of running?.all ?? []) {
+    const { name, from, to } = record.definition;
+    if (!isChannel(from) && !isChannel(to)) continue;
+    for (const log of source.channels) {
+      const ready = await countBlocked(broker, log).catch((error: unknown) => {
+        if (BrokerError.from(error).kind === 'not-found') return 0;
+        throw error;
+      });
+      if (ready > 0)
+        blocked.push({
+          channel: from,
+          ready,
+          inFlight: 0,
+          lag: `route '${name}' has ${ready} left behind an open transaction`,
+        });
+    }
+  }
+  return blocked;
+}
+
+async function countBlocked(broker: Broker, channel: ChannelName): Promise<number> {
+  const stats = broker.logStats(channel);
+  if (!stats?.settings.batchFormat) return 0;
+  const request = { channel, maxBytes: READ_BYTES_MAX, atLeastOne: true, committedOnly: false };
+  const { stable, end } = (await broker.batches.read({ ...request, offset: stats.lastSequence })).offsets;
+  if (stable >= end) return 0;
+  const { batches, next } = await broker.batches.read({ ...request, offset: stable });
+  const open = new Map<number, number>();
+  let confirmed = Math.max(end - next, 0);
+  for (const { kind, count, producerId } of batches) {
+    const held = open.get(producerId) ?? 0;
+    if (kind === 'commit') confirmed += held;
+    if (kind === 'commit' || kind === 'abort') open.delete(producerId);
+    else if (kind === 'transactional') open.set(producerId, held + count);
+    else confirmed += count;
+  }
+  return confirmed;
 }

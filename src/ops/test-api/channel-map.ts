@@ -92,10 +92,12 @@ export class ChannelMap {
   }
 
   /** Present if the pattern matches topics that nobody has to create. */
-  implicitTopicOf({ address }: ChannelPattern): { readonly hasSubscribers: boolean } | undefined {
+  implicitTopicOf({ address, matches }: ChannelPattern): { readonly hasSubscribers: boolean } | undefined {
     const sample = address.filter?.sample ?? address.channel.replaceAll('*', 'x');
     const topic = this.#sources.manager.find(sample as ChannelName);
-    return topic?.isImplicit === true ? { hasSubscribers: routingOf(topic).links.length > 0 } : undefined;
+    if (topic?.isImplicit !== true) return undefined;
+    const isRead = [...this.#feeds.keys(), ...this.#consumed].some(matches);
+    return { hasSubscribers: isRead || routingOf(topic).links.length > 0 };
   }
 
   isImplicitTopic(channel: ChannelName): boolean {
@@ -161,7 +163,7 @@ export class ChannelMap {
     const sample = pattern.replaceAll('*', 'x') as ChannelName;
     const queue = broker.baseOf(sample);
     if (queue !== broker.resolve(sample)) return [queue];
-    const meant = [...this.#prefixed.values()].filter(spellingTest(pattern));
+    const meant = [...this.#prefixed.values()].filter(spellingTest(pattern, !this.isImplicitTopic(sample)));
     return meant.slice(0, SUGGESTIONS_MAX).map(({ channel }) => channel);
   }
 

@@ -97,7 +97,7 @@ export class ContentConditions {
       const stored = readings.map((reading) => ({ reading, searched: reading, isCut: false }));
       if (stored.some((one) => firstOf(one).length === 0)) return [[]];
       const decoded = decodeBody(content, this.#decoders());
-      const opaque = opaqueTo(this.#query.body, decoded, content);
+      const opaque = opaqueTo(this.#query, decoded, content);
       return [...decodedReadingsOf(decoded, readings[0], parse), ...stored].map((one) =>
         firstOf(one, opaque),
       );
@@ -115,10 +115,11 @@ export class ContentConditions {
     const { body, text } = this.#query;
     const part = this.#part;
     const place = part && content.properties[part.property];
-    if (place !== undefined && part?.matches(place) === false)
+    const further = part?.attribute === undefined ? [] : attributeValues(part.attribute, content, messageId);
+    if (part !== undefined && place !== undefined && ![place, ...further].some(part.matches))
       yield () => `its ${part.property} is ${shown(place)}`;
     yield* this.#attributeDifferences(reading, content, messageId);
-    if (this.#findText?.(searched.body) === -1)
+    if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1)
       yield isCut ? UNDECODED : opaque.text ? OPAQUE : () => `the body does not contain ${shown(text)}`;
     if (body !== undefined && isCut) yield UNDECODED;
     else if (body !== undefined)
@@ -151,6 +152,14 @@ export class ContentConditions {
       } else yield () => `attributes.${name} is missing`;
     }
   }
+}
+
+/** Resolves the escapes that JSON writers use for ordinary characters. Empty if the text has none. */
+function unescaped(text: string): string {
+  if (!text.includes('\\')) return '';
+  return text.replaceAll(/\\(?:u([\da-fA-F]{4})|["/\\])/g, (escape, hex: string | undefined) =>
+    hex === undefined ? escape.charAt(1) : String.fromCharCode(parseInt(hex, 16)),
+  );
 }
 
 function* bodyDifferences(wanted: unknown, reading: Reading, content: KeptContent): Generator<Difference> {

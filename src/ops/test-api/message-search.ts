@@ -7,6 +7,7 @@ import { viewOf, type MessageView } from './message-view.js';
 import type { MessageQuery } from './requests.js';
 import { ARRIVAL_EVENTS, Arrivals, type Arrival } from '../trace/arrivals.js';
 import { isTapName } from '../../core/channel-name.js';
+import { RecentIds } from '../trace/recent-ids.js';
 
 /** Events that are read in one step, unless one of them needs its content compared. */
 const EVENTS_PER_STEP = 500;
@@ -39,6 +40,8 @@ export class MessageSearch {
   /** The arrivals that have been counted, by their key and by channel and id. */
   readonly #counted = new Set<number | string>();
   readonly #arrivals: Arrivals;
+  /** By target and id: the sequences of the `dead-lettered` events whose copy is still to come, or `NO_EVENT` if they have matched. */
+  readonly #deadLetters = new RecentIds<number[]>();
   #next: number;
   #hasMissedEvents = false;
   /** Events that may match. One without an id stands for any number. */
@@ -124,9 +127,26 @@ export class MessageSearch {
   #read(entry: TraceEntry): void {
     if (entry.parentId !== undefined && this.#ids?.has(entry.parentId) === true)
       this.#ids.add(entry.messageId);
-    if (this.query.event !== undefined) {
+    if (this.query.event === 'dead-lettered') this.#readDeadLetter(entry);
+    else if (this.query.event !== undefined) {
       if (entry.event === this.query.event && this.isAt(entry)) this.#offer(entry);
     } else for (const arrival of this.#arrivals.read(entry)) this.#count(arrival);
+  }
+
+  /** Dead-lettering adds attributes, such as its reason, which only the copy at the target has. */
+  #readDeadLetter(entry: TraceEntry): void {
+    const { event, resource, target, sequence, contentAt, messageId, parentId = messageId } = entry;
+    if (event === 'dead-lettered') {
+      if (!this.isAt(entry)) return;
+      const open = this.#offer(entry) ? NO_EVENT : sequence;
+      if (target === undefined) return;
+      const waiting = this.#deadLetters.get(`${target} ${messageId}`) ?? [];
+      waiting.push(open);
+      this.#deadLetters.set(`${target} ${messageId}`, waiting);
+    } else if (entry.source !== undefined && (event === 'enqueued' || event === 'published')) {
+      const death = this.#store.at(this.#deadLetters.get(`${resource} ${parentId}`)?.shift() ?? NO_EVENT);
+      if (death !== undefined) this.#offer({ ...death, sequence, contentAt });
+    }
   }
 
   #count({ entry, key = keyOf(entry), isCertain }: Arrival): void {

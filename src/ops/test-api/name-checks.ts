@@ -2,7 +2,7 @@
 import { CALL_FAULT_KINDS, FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
-import type { TraceStore } from '../trace/store.js';
+import type { TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
 import type { FaultTarget } from './possible-faults.js';
@@ -23,12 +23,14 @@ export function checkKnown(
   needsReceiver = false,
 ): readonly string[] {
   const { text, matches } = pattern;
-  if (channels.has(pattern)) return [];
   const implicit = channels.implicitTopicOf(pattern);
-  if (implicit !== undefined && (!needsReceiver || implicit.hasSubscribers)) return [];
+  if (implicit === undefined ? channels.has(pattern) : !needsReceiver || implicit.hasSubscribers) return [];
+  const showsUse = ({ event, resource, source = resource }: TracedEvent): boolean =>
+    implicit === undefined
+      ? event !== 'refused' && matches(resource)
+      : event === 'enqueued' && matches(source);
   const hasHadMessages =
-    store.forgottenIndex.includes(matches, ARRIVAL_EVENTS) ||
-    store.select(({ event, resource }) => event !== 'refused' && matches(resource), 1).length > 0;
+    store.forgottenIndex.includes(matches, ARRIVAL_EVENTS) || store.select(showsUse, 1).length > 0;
   if (hasHadMessages) return [];
   const problem =
     implicit === undefined

@@ -1,8 +1,12 @@
 import { isUtf8 } from 'node:buffer';
+import { brotliDecompressSync, inflateRawSync } from 'node:zlib';
 import { isTable } from '../../input/schemas/read.js';
 import type { DecodedBody } from '../messages/decode/decode-body.js';
 import { attributeValues } from '../trace/attribute-values.js';
 import type { KeptContent } from '../trace/store.js';
+import type { MessageQuery } from './requests.js';
+import { boundedJsonOf } from './message-view.js';
+import { textFinder } from '../../base/text-search.js';
 
 // eslint-disable-next-line no-control-regex -- control characters are what tells binary data from text
 const NOT_IN_TEXT = /[\x00-\x08\x0e-\x1a]/;
@@ -10,22 +14,73 @@ const SAMPLE_BYTES = 4096;
 /** The first bytes, in hex, of gzip, zlib, Zstandard, LZ4, Snappy, bzip2, xz and ZIP. */
 const COMPRESSED = /^(?:1f8b|78(?:01|5e|9c|da)|28b52ffd|04224d18|ff060000|82534e41|425a68|fd377a58|504b0304)/;
 
+/** A body that expands to more than this is compressed, so the attempt ends there. */
+const PROBE_BYTES_MAX = 64 * 1024;
+
 /** Which conditions could hold for what a consumer makes of a body, although they do not for what the broker has decoded. */
 export function opaqueTo(
-  wantedBody: unknown,
+  { body: wantedBody, text: wantedText }: Pick<MessageQuery, 'body' | 'text'>,
   { body, isGuess, layers, notes }: DecodedBody,
   content: KeptContent,
 ): { readonly body: boolean; readonly text: boolean } {
-  const isBinary = !isUtf8(body) || NOT_IN_TEXT.test(body.toString('latin1', 0, SAMPLE_BYTES));
+  const isBinary = isBinaryData(body);
   const hasEncoding =
     layers.length === 0 &&
     attributeValues('content-encoding', content, '').some(
       (name) => !/^(?:utf-?8|identity|binary)$/i.test(name),
     );
-  const text = isBinary && (hasEncoding || COMPRESSED.test(body.toString('hex', 0, 4)));
+  const text = isBinary
+    ? hasEncoding || isCompressed(body) || hasInOtherCharset(body, wantedText)
+    : isWrappedInBase64(body);
   const isByFieldNumber = isTable(wantedBody) && Object.keys(wantedBody).every((key) => /^\d+$/.test(key));
   const hasFailed = !isGuess && notes.length > 0;
   // A string stands for the whole body, so bytes that claim no encoding simply differ from it. Null stands for a tombstone.
   if (typeof wantedBody === 'string') return { text, body: text || hasFailed };
-  return { text, body: wantedBody !== null && (isGuess ? !isByFieldNumber : isBinary || hasFailed) };
+  return {
+    text,
+    body:
+      wantedBody !== null && (isGuess ? !isByFieldNumber : isBinary || hasFailed || text || isLaxJson(body)),
+  };
+}
+
+function isBinaryData(bytes: Buffer): boolean {
+  return !isUtf8(bytes) || NOT_IN_TEXT.test(bytes.toString('latin1', 0, SAMPLE_BYTES));
+}
+
+/** Raw deflate and Brotli have no signature, so they are tried. */
+function isCompressed(bytes: Buffer): boolean {
+  if (COMPRESSED.test(bytes.toString('hex', 0, 4))) return true;
+  return [inflateRawSync, brotliDecompressSync].some((expand) => {
+    try {
+      return expand(bytes, { maxOutputLength: PROBE_BYTES_MAX }).length > 0;
+    } catch (error) {
+      return error instanceof RangeError;
+    }
+  });
+}
+
+function hasInOtherCharset(bytes: Buffer, text: string | undefined): boolean {
+  if (text === undefined) return false;
+  const forms = [
+    Buffer.from(text, 'latin1'),
+    Buffer.from(text, 'utf16le'),
+    Buffer.from(text, 'utf16le').swap16(),
+  ];
+  const all = bytes.toString('latin1');
+  return forms.some((form) => textFinder(form.toString('latin1'))(all) >= 0);
+}
+
+/** Many words and ids are valid Base64, so it counts only around JSON or compressed data. */
+function isWrappedInBase64(bytes: Buffer): boolean {
+  if (bytes.length % 4 !== 0 || !/^[A-Za-z\d+/]{8,}=*$/.test(bytes.toString('latin1', 0, SAMPLE_BYTES)))
+    return false;
+  const inner = Buffer.from(bytes.toString('latin1'), 'base64');
+  return isBinaryData(inner) ? isCompressed(inner) : /^[[{]/.test(inner.toString('latin1', 0, 1));
+}
+
+/** Python writes `NaN` and `Infinity` into JSON. */
+function isLaxJson(bytes: Buffer): boolean {
+  if (!/^[[{]/.test(bytes.toString('latin1', 0, 1)) || !(bytes.includes('NaN') || bytes.includes('Infinity')))
+    return false;
+  return boundedJsonOf(bytes.toString()) === undefined;
 }

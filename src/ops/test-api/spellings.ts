@@ -6,9 +6,9 @@ import { protocolOf } from '../resources/view.js';
 export type Spelled = Pick<Resource, 'kind' | 'name'> & { readonly channel: string };
 
 /** Returns the test for whether a pattern is a resource's address, its channel without a part of the prefix, or another spelling of those. */
-export function spellingTest(pattern: string): (resource: Spelled) => boolean {
+export function spellingTest(pattern: string, mayBeAddress = true): (resource: Spelled) => boolean {
   const matchers = [pattern, unescape(pattern)].map((text) => globMatcher(folded(text)));
-  const addressed = /[/:]([^/:]+)$/.exec(pattern)?.[1];
+  const addressed = mayBeAddress ? /[/:]([^/:]+)$/.exec(pattern)?.[1] : undefined;
   return ({ channel, name, kind }) => {
     const decoded = unescape(channel);
     const [prefix = '', ...rest] = decoded.split('.');

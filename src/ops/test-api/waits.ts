@@ -17,7 +17,7 @@ import { MessageSearch, type FoundMessage } from './message-search.js';
 import { nearestTo, nearLines, refusalLines } from './nearest.js';
 import { TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
 import type { RouteHost } from '../routes/host.js';
-import { withRoutes } from './busy-routes.js';
+import { blockedRoutes, withRoutes } from './busy-routes.js';
 import { checkApplicable, checkKnown, type NameParts } from './name-checks.js';
 import { resolveAddress } from '../resources/resolve-address.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
@@ -234,7 +234,10 @@ export class Waits {
       const isLast = isLate || (quietPolls + 1) * IDLE_POLL_MS >= QUIET_MS;
       // The channel may have been created, or have got a subscription, during the wait.
       if (isLast && channels !== undefined) fed = (channels = await this.#channels()).fedBy(matches);
-      const lagging = await this.#backlog.busyLogs(isChannel);
+      const lagging = [
+        ...(await this.#backlog.busyLogs(isChannel)),
+        ...(await blockedRoutes(this.#parts.routes, this.#parts.broker, isChannel)),
+      ];
       const busy = withRoutes(
         [...this.#backlog.busyQueues(isChannel), ...lagging],
         this.#parts.routes,

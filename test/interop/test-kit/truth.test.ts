@@ -1,6 +1,6 @@
 import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { ServiceBusClient } from '@azure/service-bus';
-import { deflateSync } from 'node:zlib';
+import { deflateRawSync, deflateSync } from 'node:zlib';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -137,7 +137,8 @@ describe('a message has arrived only where a client can receive it', () => {
     const mq = await start({ mqtt: { exchange: 'amq.topic' } });
     const [client, amqp] = [await mq.mqtt(), await mq.amqp()];
     await client.publishAsync('s/k', 'kept', { qos: 1, retain: true });
-    await mq.none('mqtt.s/k');
+    for (const channel of ['mqtt.s/k', 'mqtt.+/k', 'mqtt.other/amq.topic'])
+      await expect(mq.none(channel)).rejects.toThrow('Nothing subscribes');
     await client.subscribeAsync('s/#', { qos: 1 });
     await mq.once('mqtt.s/k');
     amqp.publish('amq.topic', 's.b', Buffer.from('bridged'));
@@ -274,5 +275,66 @@ describe('conditions on content', () => {
     await sender.sendMessages({ body, bodyType: 'value' });
     await sender.sendMessages({ body: [1, 'two'], bodyType: 'sequence' });
     for (const one of [body, [1, 'two']]) await mq.once('servicebus.q', { body: one });
+  });
+});
+
+describe('a check does not pass', () => {
+  it('for a body or an attribute in another form', async () => {
+    const mq = await start({
+      aws: { queues: ['q'] },
+      amqp: { queues: ['q'], bindings: [{ source: 'amq.topic', destination: 'q', routingKey: '#' }] },
+    });
+    const amqp = await mq.amqp();
+    const json = '{"id":7,"name":"Zoë"}';
+    const bodies = [
+      json.replace('ë', '\\u00eb'),
+      json.replace('}', ',"x":NaN}'),
+      deflateRawSync(json),
+      Buffer.from(json, 'utf16le'),
+      Buffer.from(json, 'latin1'),
+      Buffer.from(json).toString('base64'),
+      deflateSync(json).toString('base64'),
+    ];
+    for (const [form, body] of bodies.entries()) {
+      amqp.sendToQueue('q', Buffer.from(body), { headers: { form } });
+      await amqp.waitForConfirms();
+      for (const query of [{ text: 'Zoë' }, { body: { id: 7 } }])
+        await expect(mq.none('/queue/q', { ...query, attributes: { form } }), `form ${form}`).rejects.toThrow(
+          /Cannot know|Expected no/,
+        );
+    }
+    amqp.publish('amq.topic', 'a', Buffer.from('x'), { CC: 'b', headers: { h: Buffer.from('hi') } });
+    await mq.once('/topic/b', { attributes: { h: 'hi' } });
+    await mq.send('q', 'x', { MessageAttributes: { n: { DataType: 'Number', StringValue: '1.50' } } });
+    await mq.once('sqs.q', { attributes: { n: 1.5 } });
+  });
+
+  it('for the reason of a dead letter', async () => {
+    const mq = await start({ serviceBus: { queues: ['q'] } });
+    const client = mq.serviceBus();
+    await client.createSender('q').sendMessages({ body: 1 });
+    const receiver = client.createReceiver('q');
+    const [message] = await receiver.receiveMessages(1);
+    await receiver.deadLetterMessage(message!, { deadLetterReason: 'why', deadLetterErrorDescription: '' });
+    for (const attributes of [{ deadLetterReason: 'why' }, {}])
+      await mq.once('servicebus.q', { event: 'dead-lettered', attributes });
+  });
+
+  it('while a route has records behind an open transaction', async () => {
+    const mq = await start(
+      { aws: { queues: ['dst'] }, kafka: { topics: ['src'] } },
+      { routes: [{ from: 'kafka.src', to: 'sqs.dst' }] },
+    );
+    const kafka = new Kafka({ brokers: [mq.env['KAFKA_BROKERS']!], logLevel: logLevel.NOTHING });
+    const [first, second] = [kafka.producer({ transactionalId: 't', idempotent: true }), kafka.producer()];
+    for (const producer of [first, second]) {
+      await producer.connect();
+      onTestFinished(() => producer.disconnect());
+    }
+    const record = { topic: 'src', messages: [{ value: 'x' }] };
+    await (await first.transaction()).send(record);
+    await mq.waitUntilIdle({ channel: 'sqs.dst' });
+    await second.send(record);
+    await expect(mq.waitUntilIdle({ channel: 'sqs.dst', ...NOW })).rejects.toThrow('1 left behind an open');
   });
 });

@@ -31,7 +31,7 @@ export function readAddress(
   if (exchange === '') return undefined;
   const whole = named(path.startsWith('/topic/') ? topicExchange : exchange);
   if (routingKey === '' || routingKey === '#') return whole;
-  return { ...whole, part: { property: 'routingKey', matches: keyMatcher(routingKey) } };
+  return { ...whole, part: { property: 'routingKey', attribute: 'CC', matches: keyMatcher(routingKey) } };
 }
 
 function keyMatcher(routingKey: string): (key: string) => boolean {

@@ -69,7 +69,14 @@ export function publishedContent(
     const { exchange, routingKey } = routeOf();
     return { ...propertiesByName(properties), exchange, routingKey };
   };
-  return { body, attributes: headersOf(properties), readProperties, details: DETAILS };
+  const otherValues: [string, string][] = [];
+  const attributes = headersOf(properties, otherValues);
+  return {
+    body,
+    attributes,
+    readProperties,
+    details: otherValues.length === 0 ? DETAILS : { ...DETAILS, otherValues },
+  };
 }
 
 function decodePublish(encoded: Uint8Array): MessageContent {
@@ -106,12 +113,15 @@ export class PublishContent extends LazyContent {
   }
 }
 
-/** The headers of a property list, with values that are not text as JSON. */
-export function headersOf(properties: Uint8Array): Tags {
+/** The headers of a property list, with values that are not text as JSON. `otherValues` gets bytes as text, and the items of arrays. */
+export function headersOf(properties: Uint8Array, otherValues?: [string, string][]): Tags {
   const headers = new Map<string, string>();
   try {
-    for (const [name, field] of decodeProperties(properties).headers ?? [])
+    for (const [name, field] of decodeProperties(properties).headers ?? []) {
       headers.set(name, formatField(field));
+      if (field.tag === 'x') otherValues?.push([name, Buffer.from(field.value).toString()]);
+      if (field.tag === 'A') for (const item of field.value) otherValues?.push([name, formatField(item)]);
+    }
   } catch {
     // A publish does not parse nested header values, so a malformed one can be stored.
   }

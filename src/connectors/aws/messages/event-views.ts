@@ -10,8 +10,9 @@ import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
 import { sqsViewOf } from '../sqs/messages/sqs-view.js';
 import type { MessageAttribute } from '../wire/message-attributes.js';
 import { isBodyOnly } from '../wire/origin.js';
+import { numberTypeOf } from '../../kit/portable/message.js';
 
-export const AWS_DETAILS: ContentDetails = {
+const AWS_DETAILS: ContentDetails = {
   propertyAliases: { MessageGroupId: 'groupId', deduplicationId: 'MessageDeduplicationId' },
   untracedProperties: [
     'ApproximateReceiveCount',
@@ -50,12 +51,13 @@ export const SQS_VIEW: ProtocolView = {
     const view = sqsViewOf(message);
     // The body of another protocol's message may reach SQS clients in base64.
     const body = view.hasPlainId ? message.body : Buffer.from(view.body);
+    const attributes = view.attributes?.() ?? [];
     return {
       body,
-      attributes: attributeTexts(view.attributes?.() ?? []),
+      attributes: attributeTexts(attributes),
       readProperties,
       stored: message,
-      details: AWS_DETAILS,
+      details: detailsOf(attributes),
     };
   },
   unsearchedProperties: ['SenderId', 'SentTimestamp'],
@@ -81,4 +83,15 @@ export function attributeTexts(attributes: readonly MessageAttribute[]): Tags {
       typeof value === 'string' ? value : Buffer.from(value).toString('base64'),
     ]),
   );
+}
+
+/** Adds bytes as text, and numbers without padding zeros. */
+export function detailsOf(attributes: readonly MessageAttribute[]): ContentDetails {
+  const otherValues: [string, string][] = [];
+  for (const { name, dataType, value } of attributes) {
+    if (typeof value !== 'string') otherValues.push([name, Buffer.from(value).toString()]);
+    else if (dataType.startsWith('Number') && numberTypeOf(value) === 'number')
+      otherValues.push([name, String(Number(value))]);
+  }
+  return otherValues.length === 0 ? AWS_DETAILS : { ...AWS_DETAILS, otherValues };
 }

@@ -5,7 +5,12 @@ export interface ChannelAddress {
   /** Present if only some of the names that `channel` matches are meant. */
   readonly filter?: { readonly matches: (channel: string) => boolean; readonly sample: string };
   /** Present if only some of the channel's messages are meant. */
-  readonly part?: { readonly property: string; readonly matches: (value: string) => boolean };
+  readonly part?: {
+    readonly property: string;
+    /** Its values select the message too. */
+    readonly attribute?: string;
+    readonly matches: (value: string) => boolean;
+  };
   /** The channel exists for clients even while the broker stores nothing about it. */
   readonly isBuiltIn?: boolean;
 }

@@ -8,7 +8,7 @@ import {
 } from '../../../../core/ports/observer.js';
 import { endpointName } from '../../../../transport/outgoing/post-events.js';
 import { topicResource } from '../../access/requirements.js';
-import { attributeTexts, AWS_DETAILS } from '../../messages/event-views.js';
+import { attributeTexts, detailsOf } from '../../messages/event-views.js';
 import { queueChannel } from '../../names.js';
 import type { AwsServices } from '../../operation.js';
 import type { Subscription } from '../subscriptions/subscription.js';
@@ -48,7 +48,7 @@ function publishedEvent({ clock }: Services, topic: string, publication: Publica
   event.content = () => ({
     body: Buffer.from(publication.message),
     attributes: attributeTexts(publication.attributes),
-    details: AWS_DETAILS,
+    details: detailsOf(publication.attributes),
     readProperties: () => ({
       Subject: publication.subject,
       groupId: publication.groupId,
