@@ -4,9 +4,7 @@ import type { BusyQueue } from './backlog.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-
-/** How much is read after the beginning of an open transaction. Whatever lies beyond counts as work. */
-const READ_BYTES_MAX = 1024 * 1024;
+import { countBlockedRecords } from '../../core/log/batches/blocked-records.js';
 
 /** Adds the routes that have messages left for, or from, the chosen channels. Their dead letters are no work unless someone reads them. */
 export function withRoutes(
@@ -60,18 +58,7 @@ export async function blockedRoutes(
 async function countBlocked(broker: Broker, channel: ChannelName): Promise<number> {
   const stats = broker.logStats(channel);
   if (!stats?.settings.batchFormat) return 0;
-  const request = { channel, maxBytes: READ_BYTES_MAX, atLeastOne: true, committedOnly: false };
+  const request = { channel, maxBytes: 1, atLeastOne: true, committedOnly: false };
   const { stable, end } = (await broker.batches.read({ ...request, offset: stats.lastSequence })).offsets;
-  if (stable >= end) return 0;
-  const { batches, next } = await broker.batches.read({ ...request, offset: stable });
-  const open = new Map<number, number>();
-  let confirmed = Math.max(end - next, 0);
-  for (const { kind, count, producerId } of batches) {
-    const held = open.get(producerId) ?? 0;
-    if (kind === 'commit') confirmed += held;
-    if (kind === 'commit' || kind === 'abort') open.delete(producerId);
-    else if (kind === 'transactional') open.set(producerId, held + count);
-    else confirmed += count;
-  }
-  return confirmed;
+  return stable < end ? countBlockedRecords(broker.batches, channel, stable) : 0;
 }

@@ -320,7 +320,7 @@ describe('a check does not pass', () => {
       await mq.once('servicebus.q', { event: 'dead-lettered', attributes });
   });
 
-  it('while a route has records behind an open transaction', async () => {
+  it('while a route or a group has records behind an open transaction', async () => {
     const mq = await start(
       { aws: { queues: ['dst'] }, kafka: { topics: ['src'] } },
       { routes: [{ from: 'kafka.src', to: 'sqs.dst' }] },
@@ -336,5 +336,10 @@ describe('a check does not pass', () => {
     await mq.waitUntilIdle({ channel: 'sqs.dst' });
     await second.send(record);
     await expect(mq.waitUntilIdle({ channel: 'sqs.dst', ...NOW })).rejects.toThrow('1 left behind an open');
+    const consumer = kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50 });
+    onTestFinished(() => consumer.disconnect());
+    await consumer.subscribe({ topic: 'src', fromBeginning: true });
+    await consumer.run({ eachMessage: async () => undefined });
+    await expect(mq.waitUntilIdle(NOW)).rejects.toThrow('group g has a lag of 1');
   });
 });

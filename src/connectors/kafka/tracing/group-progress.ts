@@ -15,6 +15,7 @@ import { RecordPlaces, type RecordPlace } from './record-places.js';
 import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
 import { producersOf } from '../transactions/markers.js';
 import { transactionalIdOf } from '../transactions/transaction.js';
+import { countBlockedRecords } from '../../../core/log/batches/blocked-records.js';
 
 /** Most groups that the reasons of one record name. */
 const GROUPS_NAMED_MAX = 5;
@@ -174,9 +175,9 @@ export class GroupProgress implements LogReaders {
   async #lagFrom(log: ChannelName, position: number): Promise<number> {
     for (let [offset, pages] = [position, 0]; ; pages++) {
       const page = await pageAt(this.#broker.batches, log, offset);
-      const { start, stable } = page.offsets;
+      const { start, stable, end } = page.offsets;
       const from = Math.max(offset, start);
-      if (from >= stable) return 0;
+      if (from >= stable) return from < end ? countBlockedRecords(this.#broker.batches, log, from) : 0;
       if (pages === SKIPPED_PAGES_MAX) return stable - from;
       for (const batch of visibleBatchesOf(page))
         for (const record of recordsOf(log, batch, from)) return stable - record.offset;
