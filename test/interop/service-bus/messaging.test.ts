@@ -36,6 +36,15 @@ async function setUp(definition: object = {}, ...messages: ServiceBusMessage[]) 
   return { name, client, sender, receiver, dead, peek };
 }
 
+/** A lock's end is given in the client's time, whatever the broker's clock shows. */
+async function expectLockOfOneMinute(renew: () => Promise<Date>) {
+  const toleranceMs = 1000;
+  const before = Date.now();
+  const renewedAt = (await renew()).getTime() - MINUTE_MS;
+  expect(renewedAt).toBeGreaterThan(before - toleranceMs);
+  expect(renewedAt).toBeLessThan(Date.now() + toleranceMs);
+}
+
 describe('a queue', () => {
   it("keeps a message's properties, and adds the broker's", async () => {
     const sent = {
@@ -187,8 +196,8 @@ describe('a queue', () => {
     it('renews a lock, and refuses one that has expired', async () => {
       const { receiver } = await setUp({}, { body: 1 });
       const message = await next(receiver);
-      const now = await namespace.advance(40_000);
-      expect((await receiver.renewMessageLock(message)).getTime()).toBeGreaterThanOrEqual(now + MINUTE_MS);
+      await namespace.advance(40_000);
+      await expectLockOfOneMinute(() => receiver.renewMessageLock(message));
       await namespace.advance(40_000);
       await receiver.renewMessageLock(message);
       await namespace.advance(MINUTE_MS);
@@ -389,9 +398,8 @@ describe('a session', () => {
       const { name, client } = await withSessions('a');
       const session = await client.acceptSession(name, 'a', MANUAL);
       const message = await next(session);
-      const before = session.sessionLockedUntilUtc.getTime();
       await namespace.advance(40_000);
-      expect((await session.renewSessionLock()).getTime()).toBeGreaterThanOrEqual(before + 40_000);
+      await expectLockOfOneMinute(() => session.renewSessionLock());
       await namespace.advance(40_000);
       await session.setSessionState('held');
       const waiting = next(session).catch((error: unknown) => error);
