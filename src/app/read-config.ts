@@ -3,6 +3,7 @@ import { asBoolean } from '../input/files/scalars.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
+import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import { readForeignVariables } from './foreign-variables.js';
 import type { ImportRequest } from './import/imports.js';
 import { valueAt } from './serving/connectors.js';
@@ -23,33 +24,39 @@ export interface ConfigInput {
   readonly only?: readonly string[] | undefined;
   /** Files of other tools. */
   readonly imports?: ImportRequest;
+  /** A private broker has its own defaults, and uses `environment` only for the variables that its files name. */
+  readonly isPrivate?: boolean;
 }
 
 /** Loads the configuration. Precedence: flags, environment, file, imports, defaults. Rejects with ConfigError. */
 export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
-  const file = input.file ?? input.environment['POLYMQ_CONFIG'];
+  const { isPrivate = false } = input;
+  const environment = isPrivate ? {} : input.environment;
+  const file = input.file ?? environment['POLYMQ_CONFIG'];
   const choice = input.only && chooseProtocols(input.only, configOfSources([]));
   if (choice !== undefined && choice.problems.length > 0)
     throw new ConfigError(choice.problems.map((problem) => `--only: ${problem}`));
   const flags = new Map([...(choice?.switches ?? []), ...input.flags]);
-  const sources: Source[] = [flagSource(flags), environmentSource(input.environment)];
+  const sources: Source[] = [flagSource(flags), environmentSource(environment)];
+  if (isPrivate) sources.unshift(valuesSource('flag', new Map(Object.entries(PRIVATE_SETTINGS))));
   if (file !== undefined && file !== '') {
     const text = textOf(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
     const { yamlSource } = await import('../ops/config/yaml-source.js');
     sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
   const switches = input.all ? Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])) : {};
-  const profile = profileSources(sources, input.environment);
+  const profile = profileSources(sources, environment);
   const isOn = (key: string): boolean => asBoolean(givenValue([...sources, ...profile], key)) === true;
   const imports =
     input.imports === undefined || input.imports.files.length === 0
       ? undefined
       : await (await import('./import/imports.js')).readImports({ ...input.imports, isOn }, sources);
   const defaults = [
+    valuesSource('default', new Map(isPrivate ? Object.entries(privateDefaults()) : [])),
     ...profile,
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ];
-  const foreign = await readForeignVariables([...sources, ...defaults], input.environment);
+  const foreign = await readForeignVariables([...sources, ...defaults], environment);
   const loaded = loadConfig(settingsSchema, [
     // First, because its lists include the entries of the other sources.
     valuesSource('import', imports?.values ?? new Map()),

@@ -65,10 +65,10 @@ export function warningsOf(
   terminal: Terminal,
 ): readonly ConfigWarning[] {
   const messages = [...ignoredDevVariables(config, terminal.environment), ...warnings];
-  return [...variableWarnings(terminal), ...messages.map((message) => ({ message }))];
+  return [...variableWarnings(terminal.environment), ...messages.map((message) => ({ message }))];
 }
 
-function variableWarnings({ environment }: Terminal): readonly ConfigWarning[] {
+function variableWarnings(environment: Terminal['environment']): readonly ConfigWarning[] {
   return misspeltVariables(environment).map(({ name, suggestion }) => ({
     message: `The environment variable ${name} is not a setting and is ignored${didYouMean(suggestion)}`,
     fields: { name, ...(suggestion !== undefined && { suggestion }) },
@@ -76,7 +76,11 @@ function variableWarnings({ environment }: Terminal): readonly ConfigWarning[] {
 }
 
 /** The configuration a command was given. Rejects with CommandFailure with one line per problem. */
-export async function configOf(command: Command, terminal: Terminal): Promise<Loaded<Config>> {
+export async function configOf(
+  command: Command,
+  terminal: Terminal,
+  { isPrivate = false } = {},
+): Promise<Loaded<Config>> {
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
   if (given['strict'] === true) flags.set('strict.enable', 'true');
@@ -84,6 +88,7 @@ export async function configOf(command: Command, terminal: Terminal): Promise<Lo
     const value = given[optionOf(setting).attributeName()];
     if (value !== undefined) flags.set(setting.key, value);
   }
+  const variables = isPrivate ? {} : terminal.environment;
   try {
     return await readConfig({
       flags,
@@ -91,12 +96,13 @@ export async function configOf(command: Command, terminal: Terminal): Promise<Lo
       environment: terminal.environment,
       all: given['all'] === true,
       only: given['only'] as readonly string[] | undefined,
-      imports: importRequestOf(command, terminal.environment),
+      imports: { ...importRequestOf(command, variables), environment: terminal.environment },
+      isPrivate,
     });
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     // A misspelt variable is often the reason why a required setting is missing.
-    const warnings = variableWarnings(terminal).map(({ message }) => `warning: ${message}`);
+    const warnings = variableWarnings(variables).map(({ message }) => `warning: ${message}`);
     throw new CommandFailure(EXIT.usage, [...error.problems, ...warnings]);
   }
 }

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import { SystemClock } from '../../../base/clock.js';
 import { SystemIds } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
 import { createLog, standardOutput } from '../../../ops/logging.js';
 import { warnIfExposed } from '../../../ops/security/exposure.js';
+import { crashOnBugs } from '../../process/crash-on-bugs.js';
 import { collectNearLimit } from '../../process/memory-guard.js';
 import { enabledConnectors } from '../../serving/connectors.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
@@ -35,11 +35,17 @@ export function serveCommand(program: Command, terminal: Terminal): void {
 export function devCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('dev')
-    .description('run the broker for development and tests: every protocol, in memory, on this machine only');
+    .description('run the broker for development and tests: every protocol, in memory, on this machine only')
+    .option(
+      '--private',
+      'for one test run: use free ports, ignore the environment, print one line of JSON, and stop when standard input closes',
+    );
   addSettings(command)
     .setOptionValue('profile', 'dev')
     .action(async () => {
-      await serve(command, terminal);
+      if (command.getOptionValue('private') === true)
+        await (await import('./private.js')).servePrivately(command, terminal);
+      else await serve(command, terminal);
     });
 }
 
@@ -116,14 +122,4 @@ function readyFields(running: RunningBroker): Readonly<Record<string, unknown>> 
     store: engine === 'disk' ? path : engine,
     addresses: Object.fromEntries(addresses),
   };
-}
-
-/** A bug must not leave a broker that answers wrongly: the store is crash-safe, so crash and say why. */
-function crashOnBugs(log: Log): void {
-  const crash = (what: string) => (error: unknown) => {
-    log.error(what, { error });
-    process.exit(EXIT.failed);
-  };
-  process.on('uncaughtException', crash('uncaught exception'));
-  process.on('unhandledRejection', crash('unhandled rejection'));
 }

@@ -1,0 +1,78 @@
+import type { Command } from 'commander';
+import { SystemIds } from '../../../base/ids.js';
+import type { Log } from '../../../base/log.js';
+import { createLog } from '../../../ops/logging.js';
+import { warnIfExposed } from '../../../ops/security/exposure.js';
+import { connectionDetails } from '../../dev/private-broker.js';
+import { crashOnBugs } from '../../process/crash-on-bugs.js';
+import { collectNearLimit } from '../../process/memory-guard.js';
+import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
+import { growWithUse } from '../../process/v8-settings.js';
+import { explainListenFailure } from '../../serving/listen-failure.js';
+import { SingleNodeRoot } from '../../single-node-root.js';
+import { configOf } from '../options.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { stopOnSignal } from '../terminal/stop-signals.js';
+
+/** `polymq dev --private`. Whoever holds the other end of standard input owns the broker, so it ends with that process. */
+export async function servePrivately(command: Command, terminal: Terminal): Promise<void> {
+  const { root, log } = await createPrivateBroker(command, terminal, () => stopped.ask());
+  const stopped = stopOnSignal(() => root.stop(), { clock: terminal.clock, log });
+  let isReady = false;
+  void endOf(terminal.input()).then(() => {
+    if (!isReady)
+      log.warn('Stopping, because standard input is closed. Give a private broker a pipe, and keep it open');
+    stopped.ask();
+  });
+  await startPrivateBroker(root).catch((error: unknown) => {
+    if (!stopped.asked()) throw error;
+  });
+  isReady = !stopped.asked();
+  if (isReady) terminal.out(`${JSON.stringify(connectionDetails(root))}\n`);
+  const lost = await Promise.race([root.ended, stopped.done]);
+  if (typeof lost === 'string') throw new CommandFailure(EXIT.failed, [`stopped, because ${lost}`]);
+}
+
+/** Sets this process up for a broker that logs to standard error and takes no setting from the environment. */
+export async function createPrivateBroker(
+  command: Command,
+  terminal: Terminal,
+  onStopRequest?: () => void,
+): Promise<{ readonly root: SingleNodeRoot; readonly log: Log }> {
+  const { config, warnings } = await configOf(command, terminal, { isPrivate: true });
+  const { clock, interactive = false, unescaped = terminal } = terminal;
+  const log = createLog(config.log, { write: unescaped.error, terminal: interactive });
+  crashOnBugs(log);
+  for (const warning of warnings) log.warn(warning);
+  warnIfExposed(config, log);
+  releaseMemoryAfterBursts(clock);
+  collectNearLimit(clock);
+  const parts = { config, clock, ids: new SystemIds(), log, ...(onStopRequest && { onStopRequest }) };
+  return { root: new SingleNodeRoot(parts), log };
+}
+
+/** Rejects with CommandFailure. A failed init script fails the start, because the tests would miss its resources. */
+export async function startPrivateBroker(root: SingleNodeRoot): Promise<void> {
+  try {
+    await root.start();
+    const failed = root.initScripts.find(({ state }) => state === 'failed');
+    if (failed !== undefined) {
+      await root.stop(0);
+      throw new Error(`the init script ${failed.name} failed. Add --log-level info to see its output`);
+    }
+  } catch (error) {
+    const explained = explainListenFailure(error, root.config);
+    const reason = explained instanceof Error ? explained.message : String(explained);
+    throw new CommandFailure(EXIT.failed, [`cannot start: ${reason}`]);
+  }
+  growWithUse();
+}
+
+async function endOf(input: AsyncIterable<Buffer>): Promise<void> {
+  const chunks = input[Symbol.asyncIterator]();
+  try {
+    while ((await chunks.next()).done !== true);
+  } catch {
+    // A socket whose other end was killed reports a reset in place of its end.
+  }
+}
