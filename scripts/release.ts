@@ -1,0 +1,26 @@
+// `npm run release [-- NAME...]`: builds the packages into release/. It publishes nothing.
+import { join } from 'node:path';
+import { archive } from './release/archive.js';
+import { buildPackages } from './release/build-packages.js';
+import { npmPackage } from './release/npm-package.js';
+import { ROOT, VERSION } from './release/stage.js';
+import { runTool, type PackageStep } from './release/step.js';
+
+const STEPS: readonly PackageStep[] = [npmPackage, archive];
+
+const names = process.argv.slice(2);
+const known = STEPS.map(({ name }) => name);
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined) {
+  console.error(`There is no package '${unknown}'. The packages are: ${known.join(' ')}`);
+  process.exit(2);
+}
+
+console.log(`Building Polymq ${VERSION} into release/`);
+runTool(ROOT, [process.execPath, 'scripts/build.js']);
+const steps = STEPS.filter(({ name }) => names.length === 0 || names.includes(name));
+const { skipped, failed } = await buildPackages(steps, join(ROOT, 'release'), console.log);
+if (skipped.length > 0) console.log(`Skipped: ${skipped.join(', ')}`);
+if (failed.length > 0) console.log(`Failed: ${failed.join(', ')}`);
+// A package that was asked for by name may not be skipped.
+process.exitCode = failed.length > 0 || (names.length > 0 && skipped.length > 0) ? 1 : 0;
