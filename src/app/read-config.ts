@@ -50,16 +50,21 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const imports =
     input.imports === undefined || input.imports.files.length === 0
       ? undefined
-      : await (await import('./import/imports.js')).readImports({ ...input.imports, isOn }, sources);
+      : await (
+          await import('./import/imports.js')
+        ).readImports({ ...input.imports, isOn, isPrivate }, sources);
+  const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults()) : []);
+  // The port in another tool's file must not replace a free one.
+  const imported = new Map([...(imports?.values ?? [])].filter(([key]) => !ownDefaults.has(key)));
   const defaults = [
-    valuesSource('default', new Map(isPrivate ? Object.entries(privateDefaults()) : [])),
+    valuesSource('default', ownDefaults),
     ...profile,
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ];
   const foreign = await readForeignVariables([...sources, ...defaults], environment);
   const loaded = loadConfig(settingsSchema, [
     // First, because its lists include the entries of the other sources.
-    valuesSource('import', imports?.values ?? new Map()),
+    valuesSource('import', imported),
     ...sources,
     foreign.source,
     ...defaults,

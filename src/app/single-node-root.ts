@@ -5,6 +5,7 @@ import type { InitProgress, InitScript } from '../connectors/kit/lifetime.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
+import type { StrictHit } from '../core/strict/strict-mode.js';
 import { hasInitScripts } from '../ops/config/init-scripts.js';
 import { readiness, type Phase } from '../ops/health.js';
 import type { TestApi } from '../ops/test-api/test-api.js';
@@ -72,6 +73,10 @@ export class SingleNodeRoot implements Instance, RunningBroker {
 
   get traces(): Traces {
     return this.#serving.traces;
+  }
+
+  get strictHits(): readonly StrictHit[] {
+    return this.#serving.strict.hits;
   }
 
   get testApi(): TestApi | undefined {

@@ -85,12 +85,12 @@ async function commandLines(load: Load, words: readonly string[] = []): Promise<
   };
   let help = '';
   const write = (text: string): string => (help += text);
-  await runProgram([...words, '--help'], {
-    environment: {},
-    out: write,
-    error: write,
-    input: () => Readable.from([]),
-  });
+  const terminal = { environment: {}, out: write, error: write, input: () => Readable.from([]) };
+  await runProgram([...words, '--help'], terminal);
+  if (help.includes('--help-all')) {
+    help = '';
+    await runProgram([...words, '--help-all'], terminal);
+  }
   // An unknown command gets the help of its parent, which would lead to the same command without end.
   const command = ['polymq', ...words].join(' ');
   if (!help.includes(`Usage: ${command}`)) throw new Error(`'${command}' has no help of its own:\n${help}`);

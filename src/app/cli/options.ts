@@ -2,6 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander';
 import { didYouMean } from '../../input/files/suggest.js';
 import { ConfigError, type Loaded } from '../../ops/config/load.js';
 import { textOfDefault, type Setting } from '../../ops/config/setting.js';
+import { privateDefaults } from '../dev/private-broker.js';
 import { ignoredDevVariables } from '../profile.js';
 import { misspeltVariables, readConfig } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
@@ -24,7 +25,10 @@ export function addSettings(command: Command): Command {
     repeated,
   );
   addImportOptions(command);
-  for (const setting of SETTINGS) command.addOption(optionOf(setting, command.name() === 'dev'));
+  const defaults = command.name() === 'exec' ? privateDefaults() : {};
+  const isDev = ['dev', 'exec'].includes(command.name());
+  for (const setting of SETTINGS)
+    command.addOption(optionOf(setting, isDev ? (defaults[setting.key] ?? setting.devDefault) : undefined));
   return command;
 }
 
@@ -35,9 +39,9 @@ function protocolWords(value: string, earlier: readonly string[] | undefined): r
   return [...(earlier ?? []), ...words];
 }
 
-function optionOf(setting: Setting, showsDevDefault = false): Option {
+function optionOf(setting: Setting, ownDefault?: unknown): Option {
   const value = setting.kind === 'boolean' ? '[true|false]' : `<${valueOf(setting)}>`;
-  const fallback = textOfDefault(setting, showsDevDefault ? setting.devDefault : undefined);
+  const fallback = textOfDefault(setting, ownDefault);
   const shown = fallback === '' ? '' : ` (default ${fallback})`;
   const option = new Option(
     `${setting.flag} ${value}`,

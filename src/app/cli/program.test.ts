@@ -50,8 +50,22 @@ describe('polymq', () => {
 });
 
 describe('polymq serve --help', () => {
-  it('lists every flag with its variable', async () => {
-    const { out } = await run(['serve', '--help']);
+  it.each(['serve', 'dev', 'exec'])('shows only the common flags of %s', async (name) => {
+    const { out } = await run([name, '--help']);
+    expect(out.split('\n').length).toBeLessThan(60);
+    for (const flag of ['--config', '--log-level', '--help-all']) expect(out).toContain(flag);
+  });
+
+  it('finds flags by a word, and still suggests those that it does not show', async () => {
+    const { out } = await run(['serve', '--help-all', 'Kafka']);
+    expect(out).toContain('--connectors-kafka-port');
+    expect(out).not.toContain('--connectors-aws-port');
+    expect(await run(['serve', '--help-all', 'zebra'])).toMatchObject({ code: 2, out: '' });
+    expect((await run(['serve', '--connectors-aws-prot'])).error).toContain('--connectors-aws-port');
+  });
+
+  it('lists every flag with its variable on request', async () => {
+    const { out } = await run(['serve', '--help-all']);
     expect(out).toContain('--connectors-aws-port <number>');
     expect(out).toContain('[CONNECTORS_AWS_PORT]');
     expect(out).toContain('connectors.aws:');

@@ -17,6 +17,7 @@ interface CommandModule {
 /** In the order of the help. */
 const MODULES: readonly CommandModule[] = [
   { names: ['dev'], load: async () => (await import('./broker/serve.js')).devCommand },
+  { names: ['exec'], load: async () => (await import('./exec/command.js')).execCommand },
   { names: ['serve'], load: async () => (await import('./broker/serve.js')).serveCommand },
   { names: ['config'], load: async () => (await import('./broker/config.js')).configCommand },
   { names: ['import'], load: async () => (await import('./broker/import.js')).importCommand },
@@ -53,7 +54,7 @@ const MODULES: readonly CommandModule[] = [
   },
 ];
 
-const HELP_WORDS: readonly string[] = ['-h', '--help', 'help'];
+const HELP_WORDS: readonly string[] = ['-h', '--help', '--help-all', 'help'];
 
 /** What a command line needs: the command that it names alone, as what is loaded stays; all for the help, and to say what there is. */
 function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {

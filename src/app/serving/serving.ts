@@ -55,7 +55,7 @@ export class Serving {
   readonly traces: Traces;
   readonly backups: Backups;
   readonly memory: MemoryAccount;
-  readonly #strict: StrictMode;
+  readonly strict: StrictMode;
   readonly #routes: RouteHost;
   /** Message time. Only with the test API does it differ from the clock that the broker was given. */
   readonly clock: Clock;
@@ -86,7 +86,7 @@ export class Serving {
       () => this.#serves().broker.registry,
       this.addresses,
     );
-    this.#strict = new StrictMode(parts.config.strict.enable, parts.log);
+    this.strict = new StrictMode(parts.config.strict.enable, parts.log);
     const isTesting = parts.config.testApi.enable;
     this.clock = isTesting ? new MovableClock(parts.clock) : parts.clock;
     this.events = new MessageEvents((error) =>
@@ -184,7 +184,7 @@ export class Serving {
         this.#faults = await store().broker.loadFaults();
         this.testApi = new TestApi({
           faults: this.#faults,
-          strict: this.#strict,
+          strict: this.strict,
           ...store(),
           clock,
           connectors,
@@ -228,7 +228,7 @@ export class Serving {
       ...this.#serves(),
       events: this.events,
       faults: this.#faults,
-      strict: this.#strict,
+      strict: this.strict,
       lifetime: this.#lifetime,
       nodes: this.nodes,
       bridge: this.#bridge,

@@ -4,26 +4,17 @@ import { stringifyExactJson } from '../../base/exact-json.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog, type Log } from '../../base/log.js';
 import { readTextFile } from '../../input/files/read-file.js';
-import type { Environment } from '../../input/files/variables.js';
 import { isTable, readShape } from '../../input/schemas/read.js';
 import { structure } from '../../input/schemas/shapes.js';
 import { valuesSource } from '../../ops/config/source.js';
 import { yamlSource } from '../../ops/config/yaml-source.js';
-import { clientSetup, listenerUrls } from '../dev/client-setup.js';
+import { connectionDetails, PRIVATE_SETTINGS, privateDefaults } from '../dev/private-broker.js';
 import { started } from '../instance.js';
 import { chooseProtocols } from '../protocol-choice.js';
 import { configOfSources } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
 import { SingleNodeRoot } from '../single-node-root.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
 import { explainListenFailure } from '../serving/listen-failure.js';
-
-/** Long enough to say goodbye to connected clients, which some of them need in order not to throw. */
-const STOP_GRACE_MS = 1_000;
-
-const TEST_VARIABLES: Environment = Object.fromEntries(
-  DESCRIPTORS.flatMap(({ testVariables = {} }) => Object.entries(testVariables)),
-);
 
 const optionsShape = structure({
   config: v.optional(
@@ -49,12 +40,8 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
     throw explainListenFailure(error, config);
   });
   const api = started(root.testApi);
-  const { variables, secrets } = clientSetup(root, {});
-  const env: Environment = { ...TEST_VARIABLES, ...variables, ...secrets };
   return {
-    env,
-    endpoints: listenerUrls(root),
-    ports: Object.fromEntries(root.addresses.map(({ name, port }) => [name, port])),
+    ...connectionDetails(root),
     methods: {
       waitForMessage: (input: unknown) => api.waitForMessage(input),
       expectNoMessage: (input: unknown) => api.expectNoMessage(input).then(() => undefined),
@@ -88,18 +75,9 @@ function configOf(options: unknown): Config {
     typeof config === 'string'
       ? yamlSource(config, readTextFile('config', config), SETTINGS)
       : yamlSource('config', stringifyExactJson(config), SETTINGS);
-  const ports = SETTINGS.filter(({ key }) => /(\.p|P)ort$/.test(key)).map(({ key }) => [key, 0] as const);
-  const defaults = {
-    host: '127.0.0.1',
-    'shutdown.graceMs': STOP_GRACE_MS,
-    ...Object.fromEntries(ports),
-    ...(protocols && switchesFor(protocols)),
-  };
+  const defaults = { ...privateDefaults(), ...(protocols && switchesFor(protocols)) };
   return configOfSources([
-    valuesSource(
-      'flag',
-      new Map(Object.entries({ profile: 'dev', 'testApi.enable': true, 'strict.enable': strict })),
-    ),
+    valuesSource('flag', new Map(Object.entries({ ...PRIVATE_SETTINGS, 'strict.enable': strict }))),
     given,
     valuesSource('default', new Map(Object.entries(defaults))),
   ]);

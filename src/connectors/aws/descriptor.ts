@@ -189,6 +189,20 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       `aws --endpoint-url {url} sqs send-message --queue-url "$url" --message-body 'Hello'`,
     ],
   },
+  cloudVariables: {
+    isRemoved: (name, value) =>
+      /^AWS_((DEFAULT_)?PROFILE$|(SESSION|SECURITY)_TOKEN$|(ACCESS|SECRET)_KEY$|CREDENTIAL_|ROLE_|WEB_IDENTITY_|CONTAINER_)/.test(
+        name,
+      ) ||
+      /^AWS_ENDPOINT_URL_(SQS|SNS|EVENTBRIDGE|CLOUDWATCH_EVENTS|SCHEDULER|STS)$/.test(name) ||
+      // The endpoint of another service stays if it is an emulator's.
+      (name.startsWith('AWS_ENDPOINT_URL_') && /\.(amazonaws|amazonwebservices|aws)\b/i.test(value)),
+    added: () => ({
+      AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'false',
+      AWS_USE_FIPS_ENDPOINT: 'false',
+      AWS_USE_DUALSTACK_ENDPOINT: 'false',
+    }),
+  },
   testVariables: { AWS_EC2_METADATA_DISABLED: 'true' },
   channels: [
     ...EVENT_PREFIXES,

@@ -90,6 +90,14 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       `curl {url}/v1/projects/demo/topics/orders:publish -H 'content-type: application/json' -d '{"messages":[{"data":"SGVsbG8="}]}'`,
     ],
   },
+  cloudVariables: {
+    isRemoved: (name) =>
+      /^(GOOGLE_((APPLICATION_)?CREDENTIALS|OAUTH_ACCESS_TOKEN)$|CLOUDSDK_AUTH_)/.test(name),
+    // gcloud ignores PUBSUB_EMULATOR_HOST.
+    added: (own) => ({
+      CLOUDSDK_API_ENDPOINT_OVERRIDES_PUBSUB: `http://${own['PUBSUB_EMULATOR_HOST'] ?? ''}/`,
+    }),
+  },
   testVariables: { METADATA_SERVER_DETECTION: 'none' },
   channels: [
     {

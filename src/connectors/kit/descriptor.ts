@@ -67,6 +67,13 @@ export interface ConnectorDescriptor<
   readonly rights?: RightSpellings<Settings>;
   /** Variables that keep its clients from looking for a cloud. The test kit gives them even when the connector is disabled. */
   readonly testVariables?: Environment;
+  /** Keeps the command of `polymq exec` away from the real service. */
+  readonly cloudVariables?: {
+    /** Whether an inherited variable holds real credentials, or would override the broker's endpoint. */
+    isRemoved(name: string, value: string): boolean;
+    /** Variables that override the user's configuration files. `own` has those of `clientSetup`. */
+    added?(own: Environment): Environment;
+  };
   /** The line that tools look for in the output of the product that the connector replaces. It is printed with the banner. */
   readyLine?(settings: Settings): string;
   /** Called for each port that has been bound, to log what tools wait for. */

@@ -12,6 +12,8 @@ export interface ImportOptions {
   /** The Lambda Invoke API that runs a template's functions. */
   readonly lambdaEndpoint?: string | undefined;
   readonly environment: Environment;
+  /** Take no setting of the broker, such as its region, from a variable that the file does not name. */
+  readonly isPrivate?: boolean;
   /** Whether a switch is on in the broker that imports the files, by its key. Absent when the files are only converted. */
   readonly isOn?: (key: string) => boolean;
 }

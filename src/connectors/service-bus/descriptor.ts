@@ -102,6 +102,12 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
     },
     correct: (pattern) => pattern.replace(/^(?:servicebus\.)?sb:\/\/[^/]+\/|^servicebus\.\//, PREFIX),
   },
+  cloudVariables: {
+    // Applications name their connection string as they like.
+    isRemoved: (name, value) =>
+      /^AZURE_(CLIENT_(SECRET|CERTIFICATE_PATH)|FEDERATED_TOKEN_FILE|PASSWORD)$/.test(name) ||
+      /\w\.servicebus\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)/i.test(value),
+  },
   clientExample: {
     tool: "Azure's SDK for JavaScript",
     listener: 'service-bus',

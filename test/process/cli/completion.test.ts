@@ -58,7 +58,8 @@ describe('the completion', () => {
     );
     expect(await complete('')).toEqual(commands);
     for (const command of commands.filter((name) => !['help', 'connections'].includes(name))) {
-      const flags = [...(await run([command, '--help'])).matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)];
+      const helpFlag = ['dev', 'exec', 'serve'].includes(command) ? '--help-all' : '--help';
+      const flags = [...(await run([command, helpFlag])).matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)];
       const offered = await complete(`${command} --`);
       expect([offered].flat().sort(), command).toEqual(flags.map(([, flag]) => flag).sort());
     }

@@ -13,10 +13,12 @@ import { VERSION } from '../../version.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
 import { growWithUse } from '../../process/v8-settings.js';
 import { addSettings, configOf, warningsOf } from '../options.js';
+import { shortenHelp } from '../short-help.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { stopOnSignal } from '../terminal/stop-signals.js';
 
 const ALIVE_MS = 60_000;
+const COMMON_SETTINGS = ['host', 'api.port', 'store.path', 'log.level'];
 
 const SWITCH_VARIABLES = SETTINGS.filter(({ key }) =>
   DESCRIPTORS.some(({ switches }) => switches.includes(key)),
@@ -27,9 +29,11 @@ const NO_CONNECTOR =
 
 export function serveCommand(program: Command, terminal: Terminal): void {
   const command = program.command('serve').description('run the broker until SIGTERM or SIGINT');
-  addSettings(command).action(async () => {
-    await serve(command, terminal);
-  });
+  shortenHelp(addSettings(command), [...COMMON_SETTINGS, 'store.engine', 'log.format', 'nats.url']).action(
+    async () => {
+      await serve(command, terminal);
+    },
+  );
 }
 
 export function devCommand(program: Command, terminal: Terminal): void {
@@ -40,7 +44,7 @@ export function devCommand(program: Command, terminal: Terminal): void {
       '--private',
       'for one test run: use free ports, ignore the environment, print one line of JSON, and stop when standard input closes',
     );
-  addSettings(command)
+  shortenHelp(addSettings(command), [...COMMON_SETTINGS, 'initScripts.path'])
     .setOptionValue('profile', 'dev')
     .action(async () => {
       if (command.getOptionValue('private') === true)

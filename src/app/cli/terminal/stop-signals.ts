@@ -56,8 +56,7 @@ export function stopOnSignal(
     ask = () => {
       if (askedAt === undefined) onSignal('SIGTERM');
     };
-    // npx runs its command in `sh -c` and passes SIGTERM to that shell. Debian's shell then ends without passing it on.
-    if (isRunByNpx(environment)) whenParentEnds(source, clock, ask);
+    whenNpxEnds({ clock, environment, source }, ask);
   });
   // Observed at the end of `serve`; until then a rejection is not an unhandled one.
   done.catch(() => undefined);
@@ -77,7 +76,12 @@ function isRunByNpx(environment: Terminal['environment']): boolean {
   );
 }
 
-function whenParentEnds(source: SignalSource, clock: Clock, then: () => void): void {
+/** npx runs its command in `sh -c` and passes SIGTERM to that shell. Debian's shell then ends without passing it on. */
+export function whenNpxEnds(
+  { clock, environment = {}, source = process }: Omit<StopOptions, 'log'>,
+  then: () => void,
+): void {
+  if (!isRunByNpx(environment)) return;
   const parent = source.ppid;
   const poll = (): void => {
     if (source.ppid === parent) clock.after(PARENT_POLL_MS, poll);

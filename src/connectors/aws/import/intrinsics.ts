@@ -67,7 +67,8 @@ export function isCall(value: unknown): boolean {
   return callOf(value) !== undefined;
 }
 
-export function environmentRegion({ environment }: ImportOptions): string | undefined {
+export function environmentRegion({ environment, isPrivate }: ImportOptions): string | undefined {
+  if (isPrivate === true) return undefined;
   return [environment['AWS_REGION'], environment['AWS_DEFAULT_REGION']].find(Boolean);
 }
 

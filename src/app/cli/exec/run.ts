@@ -1,0 +1,63 @@
+import { constants } from 'node:os';
+import type { Command } from 'commander';
+import { createPrivateBroker, startPrivateBroker } from '../broker/private.js';
+import { CommandFailure, type Terminal } from '../terminal/output.js';
+import { whenNpxEnds } from '../terminal/stop-signals.js';
+import { startChild, type Child, type Ending } from './child.js';
+import { childEnvironment } from './environment.js';
+
+const PASSED_SIGNALS: readonly NodeJS.Signals[] =
+  process.platform === 'win32'
+    ? ['SIGINT', 'SIGBREAK', 'SIGHUP']
+    : ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'];
+/** A shell leaves a loop only if its command died of the signal. The other signals would dump our core, or mean something to Node. */
+const RAISED_SIGNALS: readonly NodeJS.Signals[] =
+  process.platform === 'win32' ? [] : ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGKILL'];
+/** Shells report death by a signal as this plus the signal's number. */
+const SIGNAL_EXIT_BASE = 128;
+
+/** Runs the broker in this process, so that it cannot outlive it, and ends as the command did. */
+export async function runBesideBroker(
+  words: readonly string[],
+  command: Command,
+  terminal: Terminal,
+): Promise<void> {
+  const { root } = await createPrivateBroker(command, terminal);
+  // The lifecycle logs what fails to stop, and the command's result matters more.
+  const stop = (): Promise<void> => root.stop(0).catch(() => undefined);
+  let child: Child | undefined;
+  let ending: Ending | undefined;
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (child !== undefined) child.signal(signal);
+    else {
+      ending = signal;
+      void stop();
+    }
+  };
+  for (const signal of PASSED_SIGNALS) process.on(signal, onSignal);
+  whenNpxEnds(terminal, () => onSignal('SIGTERM'));
+  try {
+    await startPrivateBroker(root).catch((error: unknown) => {
+      if (ending === undefined) throw error;
+    });
+    if (ending === undefined) {
+      child = startChild(words, childEnvironment(root, terminal.environment), terminal);
+      ending = await child.ended;
+      if (ending !== 0) terminal.error(await (await import('./problem-report.js')).problemReport(root));
+      if (root.strictHits.length > 0)
+        terminal.error((await import('./strict-report.js')).strictReport(root.strictHits));
+    }
+  } finally {
+    await stop();
+    for (const signal of PASSED_SIGNALS) process.off(signal, onSignal);
+  }
+  // An exit would discard the part of the reports that a pipe has not taken yet.
+  await new Promise((resolve) => process.stderr.write('', resolve));
+  endAs(ending);
+}
+
+function endAs(ending: Ending): never {
+  if (typeof ending === 'number') throw new CommandFailure(ending, []);
+  if (RAISED_SIGNALS.includes(ending)) process.kill(process.pid, ending);
+  throw new CommandFailure(SIGNAL_EXIT_BASE + constants.signals[ending], []);
+}

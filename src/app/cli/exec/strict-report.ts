@@ -1,0 +1,16 @@
+import { STRICT_POINTS } from '../../../core/strict/points.js';
+import type { StrictHit } from '../../../core/strict/strict-mode.js';
+
+/** Each rule of strict mode that was broken, with the resources that broke it. */
+export function strictReport(hits: readonly StrictHit[]): string {
+  const lines = [...new Set(hits.map(({ point }) => point))].flatMap((point) => [
+    '',
+    `${point}: ${STRICT_POINTS[point].rule}`,
+    ...hits
+      .filter((hit) => hit.point === point)
+      .map(
+        ({ resource, problem, count }) => `  ${resource}${count > 1 ? ` (${count} times)` : ''}: ${problem}`,
+      ),
+  ]);
+  return ['', 'polymq: With --strict, these would have been refused:', ...lines, ''].join('\n');
+}

@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import { launch } from './launch.js';
+
+const node = (source: string): string[] => [
+  'exec',
+  '--',
+  process.execPath,
+  '--input-type=module',
+  '-e',
+  source,
+];
+const shell = (script: string) => launch(['exec', 'sh', '-c', script]);
+
+describe('polymq exec', () => {
+  it("reports lost messages and strict mode's findings after a failure", async () => {
+    const { ending, out, error } = await launch(
+      node(`
+        import { SNS } from '@aws-sdk/client-sns';
+        const sns = new SNS();
+        const { TopicArn } = await sns.createTopic({ Name: 'orders' });
+        await sns.publish({ TopicArn, Message: 'order 7' });
+        await fetch(process.env.POLYMQ_API + '/api/v1/test/wait-until-idle', {
+          method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"channel":"sqs.misspelt"}',
+        });
+        process.exit(7);`),
+      { AWS_PROFILE: 'missing', AWS_ENDPOINT_URL_SNS: 'not a URL' },
+    ).ended;
+    expect({ ending, out }, error).toEqual({ ending: 7, out: '' });
+    expect(error).toMatch(/had problems:\s+order 7\n.*sns\.orders/s);
+    expect(error).toMatch(/refused:\s+unknown-channel: .*must name a channel.*\n {2}sqs\.misspelt: /);
+  });
+
+  it("keeps the application's variables, except those that lead to a cloud", async () => {
+    const kept = {
+      LOG_LEVEL: 'WARNING',
+      AWS_ENDPOINT_URL_S3: 'http://minio:9000',
+      HTTP_PROXY: 'http://proxy.invalid',
+    };
+    const removed = {
+      AWS_DEFAULT_PROFILE: 'production',
+      AWS_SESSION_TOKEN: 'token',
+      AWS_ENDPOINT_URL_SQS: 'https://sqs.invalid',
+      AWS_ENDPOINT_URL_KMS: 'https://kms.amazonaws.invalid',
+      GOOGLE_APPLICATION_CREDENTIALS: 'key.json',
+      ConnectionStrings__Bus: 'Endpoint=sb://shop.servicebus.windows.net.invalid/',
+    };
+    const inherited = { ...kept, ...removed, AWS_ACCESS_KEY_ID: 'real', no_proxy: 'intranet' };
+    const { ending, out, error } = await launch(node('console.log(JSON.stringify(process.env))'), inherited)
+      .ended;
+    expect({ ending, error }).toEqual({ ending: 0, error: '' });
+    const env = JSON.parse(out) as object;
+    expect(env).toMatchObject({
+      ...kept,
+      AWS_ACCESS_KEY_ID: 'test',
+      NO_PROXY: 'intranet,127.0.0.1,localhost',
+    });
+    expect(Object.keys(removed).filter((name) => name in env)).toEqual([]);
+  });
+
+  it('says that a command is missing, and leaves the flags after it alone', async () => {
+    expect(await launch(['exec', 'no-such-command', '-v']).ended).toEqual({
+      ending: 127,
+      out: '',
+      error: "polymq: cannot run 'no-such-command': command not found\n",
+    });
+  });
+});
+
+describe.skipIf(process.platform === 'win32')('the command of polymq exec', () => {
+  it('reads standard input, and leaves no process behind', async () => {
+    const { child, ended } = shell('trap "" TERM; sleep 600 & cat');
+    child.stdin.end('hello');
+    expect(await ended).toMatchObject({ ending: 0, out: 'hello' });
+  });
+
+  it('gets a signal while the broker still serves', async () => {
+    const { child, printed, ended } = launch(
+      node(`
+        process.on('SIGINT', async () => process.exit((await fetch(process.env.POLYMQ_API + '/ready')).status));
+        console.log('waiting');
+        process.stdin.resume();`),
+    );
+    await printed('out', 'waiting');
+    child.kill('SIGINT');
+    expect((await ended).ending).toBe(200);
+  });
+
+  it.each([
+    ['TERM', 'SIGTERM'],
+    ['ALRM', 142],
+  ])('passes on its death by SIG%s as %s', async (signal, ending) => {
+    expect(await shell(`kill -${signal} $$`).ended).toEqual({ ending, out: '', error: '' });
+  });
+
+  it('ends with its children when polymq is killed', async () => {
+    const { child, printed, ended } = shell(
+      'trap "echo signalled" USR2; (trap "" USR2; echo waiting; sleep 600) & wait; wait',
+    );
+    await printed('out', 'waiting');
+    // Once polymq passes a signal on, it has finished starting the command.
+    child.kill('SIGUSR2');
+    await printed('out', 'signalled');
+    child.kill('SIGKILL');
+    expect((await ended).ending).toBe('SIGKILL');
+  });
+});
