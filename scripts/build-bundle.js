@@ -21,6 +21,7 @@ const START = [
   { main: ['base/clock', 'app/cli/terminal/standard-output', 'app/process/v8-settings'] },
   { program: ['app/cli/program'], settings: ['app/read-config'] },
   { serve: ['app/cli/broker/serve', 'app/start', 'app/process/run'], broker: ['app/single-node-root'] },
+  { dev: ['ops/test-api/test-api', 'core/faults/faults'] },
   Object.fromEntries(CONNECTORS.map((name) => [name, [`connectors/${name}/protocol`]])),
 ];
 
@@ -53,10 +54,18 @@ function startChunks(graph) {
         for (const imported of graph.getModuleInfo(file)?.importedIds ?? []) files.add(imported);
       }
     }
-    for (const [file, parts] of importers) chunks.set(file, parts.join('-'));
+    for (const [file, parts] of importers) chunks.set(file, chunkName(file, parts));
   }
   for (const [name, chunk] of Object.entries(OWN_CHUNKS)) chunks.set(fileOf(name), chunk);
   return chunks;
+}
+
+/** A connector's chunk holds only its own folder. Otherwise a feature that shares one function with it would load all of it. */
+function chunkName(file, parts) {
+  const name = parts.join('-');
+  const isShared =
+    CONNECTORS.includes(name) && !normalize(file).startsWith(join(dist, 'connectors', name) + sep);
+  return isShared ? `${name}-shared` : name;
 }
 
 /** Modules find the console, package.json and other files relative to themselves, so each keeps the location of its own file. */

@@ -1,5 +1,5 @@
 import { SqsConnection } from '../client/sqs.js';
-import { fauxqs, fauxqsLaunch } from '../server/fauxqs.js';
+import { fauxqs, fauxqsLaunch, fauxqsNode } from '../server/fauxqs.js';
 import { polymqLaunch, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Launch } from '../server/server.js';
 import type { BenchOptions } from './options.js';
@@ -28,9 +28,12 @@ export async function measureStart({ id }: { readonly id: string }, options: Ben
     polymqStarter('`serve --all`', productMain(), SERVE_ALL),
     polymqStarter('`dev`', productMain(), ['dev']),
   ];
+  let node = process.execPath;
   const others: (Starter & { readonly ratioMax: number })[] = [];
   if (wanted(fauxqs, options)) {
     const absent = fauxqs.absent();
+    // Much of a start is Node's own, so all servers run on the version that fauxqs needs.
+    if (absent === undefined) node = fauxqsNode();
     const failure = absent === undefined ? undefined : `skipped: ${absent}`;
     const launchOn = (port: number): Launch => fauxqsLaunch(port, 'memory');
     others.push({ name: fauxqs.name, launchOn, timesMs: [], failure, ratioMax: 1 });
@@ -43,7 +46,7 @@ export async function measureStart({ id }: { readonly id: string }, options: Ben
   for (let round = 0; round <= options.runs * STARTS_PER_RUN; round++) {
     for (const starter of starters.filter(({ failure }) => failure === undefined)) {
       try {
-        const ms = await timeStart(starter);
+        const ms = await timeStart(starter, node);
         if (round > 0) starter.timesMs.push(ms);
       } catch (error) {
         starter.failure = error instanceof Error ? error.message : String(error);
@@ -70,12 +73,13 @@ function polymqStarter(name: string, main: string, command: readonly string[]): 
   return { name, launchOn, timesMs: [], failure: undefined };
 }
 
-async function timeStart({ launchOn }: Starter): Promise<number> {
+async function timeStart({ launchOn }: Starter, node: string): Promise<number> {
   const port = await freePort();
   const usual = launchOn(port);
   let ms = Number.NaN;
   const server = await launch({
     ...usual,
+    command: node,
     ready: async (child) => {
       const ports = await usual.ready(child);
       await pollStart(child, () => answers(port));

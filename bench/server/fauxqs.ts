@@ -48,12 +48,16 @@ function contender(name: string, store: 'memory' | 'sqlite'): Contender {
   };
 }
 
+export function fauxqsNode(): string {
+  return join(folderOf(PACKAGE), 'node_modules', NODE_PACKAGE, 'bin', 'node');
+}
+
 export function fauxqsLaunch(port: number, store: 'memory' | 'sqlite'): Launch {
   recordVersion('fauxqs', `${VERSION} on Node.js ${NODE_VERSION}`);
   const cwd = workFolder('fauxqs');
   return {
     name: 'fauxqs',
-    command: join(folderOf(PACKAGE), 'node_modules', NODE_PACKAGE, 'bin', 'node'),
+    command: fauxqsNode(),
     args: [join(folderOf(PACKAGE), 'start.mjs'), String(port), ...(store === 'sqlite' ? [cwd] : [])],
     core: SERVER_CORE,
     cwd,

@@ -88,8 +88,9 @@ export async function configOf(
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
   if (given['strict'] === true) flags.set('strict.enable', 'true');
+  const options = new Map(command.options.map((option) => [option.long, option]));
   for (const setting of SETTINGS) {
-    const value = given[optionOf(setting).attributeName()];
+    const value = given[options.get(setting.flag)?.attributeName() ?? ''];
     if (value !== undefined) flags.set(setting.key, value);
   }
   const variables = isPrivate ? {} : terminal.environment;

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { CONNECTORS } from '../../../src/app/connector-list.js';
 import { run } from '../../install/project.js';
 import { buildInto } from '../../support/broker/built-package.js';
 import { connectClient } from '../../support/clients/mcp.js';
@@ -55,13 +56,10 @@ describe('the bundled command', () => {
     expect(files.length).toBeLessThanOrEqual(START_FILES_MAX);
   });
 
-  it('does not load a connector that the configuration does not need', async () => {
-    const files = await filesOfStart(['--all', '--connectors-amqp-initial-vhost=shop']);
-    const code = files.map((file) => readFileSync(new URL(file), 'utf8')).join();
-    const found = ['Amqp', 'Aws', 'Gcp', 'Native'].filter((name) =>
-      new RegExp(`class ${name}Server\\b|\\b${name}Server = class`).test(code),
-    );
-    expect(found).toEqual(['Amqp']);
+  it.each(['--all', '--profile=dev'])('loads no connector that it does not need with %s', async (flag) => {
+    const files = await filesOfStart([flag, '--connectors-amqp-initial-vhost=shop']);
+    const found = CONNECTORS.filter(({ name }) => files.some((file) => file.endsWith(`/bundle/${name}.js`)));
+    expect(found.map(({ name }) => name)).toEqual(['amqp']);
   });
 
   it('finds the files and libraries that it loads on first use', async () => {
