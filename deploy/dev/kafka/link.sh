@@ -6,7 +6,8 @@ link() {
   mkdir -p "$(dirname "$2")"
   ln -sr "opt/polymq/deploy/dev/kafka/$1" "$2"
 }
-for path in etc/kafka/docker/run etc/confluent/docker/run opt/bitnami/scripts/kafka/run.sh usr/bin/start-kafka.sh; do
+for path in etc/kafka/docker/run etc/confluent/docker/run etc/confluent/docker/launch \
+  opt/bitnami/scripts/kafka/run.sh usr/bin/start-kafka.sh; do
   link run "$path"
 done
 for name in kafka-topics kafka-broker-api-versions kafka-cluster; do
@@ -14,3 +15,10 @@ for name in kafka-topics kafka-broker-api-versions kafka-cluster; do
   for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin; do link tool.js "$folder/$name.sh"; done
 done
 link tool.js usr/bin/cub
+# Testcontainers for Python and Go run these before `launch`. Polymq needs no properties file, formatted storage or ZooKeeper.
+# They are files of their own, because the modules edit some of them.
+for path in etc/confluent/docker/bash-config etc/confluent/docker/configure etc/confluent/docker/ensure usr/bin/zookeeper-server-start; do
+  echo '#!/bin/sh' >"$path"
+  chmod 755 "$path"
+done
+link kafka-storage usr/bin/kafka-storage
