@@ -8,6 +8,7 @@ import {
   readFileSync,
   realpathSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import {
@@ -97,6 +98,16 @@ describe.skipIf(wine === undefined || !existsSync(WINDOWS_NODE))("Node's Windows
     expect(spawnSync(wine!, ['winecfg', '-v', 'win10'], { env, stdio: 'ignore' }).status).toBe(0);
   }, START_MS_MAX);
   afterAll(crash);
+
+  it('runs a batch file beside a broker', { timeout: START_MS_MAX }, async () => {
+    const script =
+      'console.log(process.env.AWS_REGION, JSON.stringify(process.argv.slice(2))); process.exit(7)';
+    writeFileSync(join(clone, 'tests.cjs'), script);
+    writeFileSync(join(clone, 'tests.cmd'), '@node tests.cjs %*\r\n');
+    const words = ['-Dtest=Orders', 'a b', 'a&b', 'say "hi"', 'C:\\my folder\\', ''];
+    const run = polymq('exec', '--', 'tests', ...words);
+    expect([await run.code, run.output().trim()]).toEqual([7, `us-east-1 ${JSON.stringify(words)}`]);
+  });
 
   it(
     'runs npm start, serves all 20 pairs, locks its store and recovers it after a crash',

@@ -19,7 +19,7 @@ describe('polymq exec', () => {
         const sns = new SNS();
         const { TopicArn } = await sns.createTopic({ Name: 'orders' });
         await sns.publish({ TopicArn, Message: 'order 7' });
-        await fetch(process.env.POLYMQ_API + '/api/v1/test/wait-until-idle', {
+        await fetch(process.env.POLYMQ_API + '/api/v1/test/idle', {
           method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"channel":"sqs.misspelt"}',
         });
         process.exit(7);`),
