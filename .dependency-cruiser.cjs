@@ -208,7 +208,12 @@ module.exports = {
       name: 'no-dev-packages-in-the-product',
       severity: 'error',
       from: { path: '^src/', pathNot: '\\.test\\.ts$' },
-      to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
+      to: {
+        dependencyTypes: ['npm-dev'],
+        dependencyTypesNot: ['type-only'],
+        // The build copies these into dist/vendor; see scripts/vendored-libraries.js.
+        pathNot: 'node_modules/(@modelcontextprotocol/server|@opentelemetry|fastify|prom-client|protobufjs)/',
+      },
     },
     {
       name: 'no-tests-in-the-product',

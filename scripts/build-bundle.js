@@ -1,14 +1,15 @@
 // Replaces the two programs in dist/, the command and the test kit's thread, with a bundle of the compiled modules (ADR-0045).
 // Node takes longer to find, read and link hundreds of files than to run them. The other modules stay in place, for those who import them.
-import { chmodSync, existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join, normalize, relative, sep } from 'node:path';
 import { build } from 'rolldown';
+import { licenceNotices } from './licence-notices.js';
 
 const dist = realpathSync(process.argv[2] ?? 'dist');
 
 const PROGRAMS = ['app/main', 'app/testing/thread'];
 
-/** The libraries that a start loads. All others are loaded from node_modules when they are first used. */
+/** The libraries that a start loads. All others are loaded from node_modules or dist/vendor when they are first used. */
 const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|pino|valibot)(\/|$)/;
 
 /** Each connector is loaded when it is first used, or by a start whose store needs it. */
@@ -31,9 +32,6 @@ const OWN_CHUNKS = {
   'app/process/v8-settings': 'v8-settings',
   'app/cli/broker/serve': 'serve-command',
 };
-
-const LIBRARY_FOLDER = /^.*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+[\\/]/;
-const HEADER = /^(\/\/.*\n)+/;
 
 const fileOf = (name) => join(dist, `${name}.js`);
 const isLibrary = (file) => !normalize(file).startsWith(dist + sep);
@@ -98,24 +96,6 @@ const requireNodeModules = {
       const requireNode = NodeModule.createRequire(import.meta.url);\n${required}`;
   },
 };
-
-/** The licences of the bundled libraries require that their notices come with every copy. */
-function licenceNotices(files) {
-  const folders = new Set(files.flatMap((file) => LIBRARY_FOLDER.exec(file)?.[0] ?? []));
-  return [...folders].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-    const file = readdirSync(folder).find((one) => /^licen[cs]e/i.test(one));
-    // Without a licence file, the notices are at the head of the source files.
-    const texts = file
-      ? [readFileSync(join(folder, file), 'utf8')]
-      : files
-          .filter((one) => one.startsWith(folder))
-          .map((one) => HEADER.exec(readFileSync(one, 'utf8'))?.[0] ?? '');
-    const notices = new Set(texts.filter((text) => /copyright/i.test(text)));
-    if (notices.size === 0) throw new Error(`Cannot bundle ${name}: found no licence notice in ${folder}`);
-    return [`==== ${name} ${version} (${license}) ====\n`, ...notices].join('\n');
-  });
-}
 
 let chunks;
 const { output } = await build({

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
@@ -50,6 +50,9 @@ export function buildRelease(commit: string): string | undefined {
   );
   // The release's own build would take ten times as long, for a console and declarations that no test uses.
   run(unfinished, process.execPath, join(root, 'scripts/build-modules.js'), 'dist', 'src');
+  // From 0.4.0 on, a release does not install its largest libraries. It gets this checkout's versions of them.
+  if (readFileSync(join(unfinished, 'package.json'), 'utf8').includes('"#vendor/*"'))
+    run(unfinished, process.execPath, join(root, 'scripts/build-vendor.js'), 'dist');
   renameSync(unfinished, folder);
   return folder;
 }

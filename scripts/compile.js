@@ -36,6 +36,7 @@ export function compile() {
   rmSync(join(root, 'dist'), { recursive: true, force: true });
   if (!run([join(root, 'scripts/build-modules.js')])) return false;
   if (!run([join(root, 'scripts/build-bundle.js')])) return false;
+  if (!run([join(root, 'scripts/build-vendor.js')])) return false;
   if (!run([join(root, 'scripts/build-testing-entry.js')])) return false;
   return run([vite, 'build', 'web']);
 }
@@ -44,6 +45,7 @@ export function compile() {
 export function addDeclarations() {
   if (existsSync(commonJsDeclaration)) return true;
   if (!requireBuildTools() || !run([tsc, '-p', 'tsconfig.build.json'])) return false;
+  if (!run([join(root, 'scripts/build-vendor-types.js')])) return false;
   // A CommonJS declaration cannot import the types of an ES module in every version of TypeScript, so it has a copy of them.
   const types = ['gen/config-types', 'types']
     .map((name) => readFileSync(join(root, `dist/app/testing/${name}.d.ts`), 'utf8'))

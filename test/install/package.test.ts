@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { publint } from 'publint';
@@ -73,11 +73,25 @@ describe('the package installed from a tarball', () => {
         await startTestBroker({ config: { connectors: { aws: { queus: [] } } } });
         return mq.env.AMQP_URL;
       }`;
+    // These declarations refer to libraries that are not installed.
+    writeFileSync(
+      join(project, 'deep.ts'),
+      `import { READ_ONLY } from 'polymq/dist/app/cli/mcp/tool.js';
+      import { protobufjs } from 'polymq/dist/connectors/kit/on-demand.js';
+      import 'polymq/dist/ops/api/admin.js';
+      import 'polymq/dist/ops/trace/spans.js';
+      // @ts-expect-error there is no such hint
+      READ_ONLY.missingHint;
+      // @ts-expect-error there is no such function
+      protobufjs().missing();`,
+    );
     const kits = ['kit.mts', 'kit.cts'];
     for (const file of kits) writeFileSync(join(project, file), testing);
     symlinkSync(join(root, 'node_modules/@types'), join(project, 'node_modules/@types'));
     const tsc = [process.execPath, join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict'];
-    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', ...kits])).out).toBe('');
+    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', 'deep.ts', ...kits])).out).toBe(
+      '',
+    );
   });
 
   it('has the libraries that `polymq mcp` needs', async () => {
@@ -85,6 +99,30 @@ describe('the package installed from a tarball', () => {
       new StdioClientTransport({ command: process.execPath, args: [main, 'mcp'] }),
     );
     expect((await client.listTools()).tools.map(({ name }) => name)).toContain('trace');
+  });
+
+  it('loads every module that uses a vendored library, and names none that is not installed', async () => {
+    const dist = join(main, '../..');
+    const modules = readdirSync(dist, { recursive: true, encoding: 'utf8' })
+      .filter((path) => /\.(js|d\.ts)$/.test(path) && !path.startsWith('vendor'))
+      .map((path) => ({ path, code: readFileSync(join(dist, path), 'utf8') }));
+    const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    const absent = Object.keys(devDependencies).filter((name) => name !== 'koffi');
+    const loadsAbsent = new RegExp(
+      `(from |(import|require[$\\d]*|resolve|\\))\\()["'](${absent.join('|')})["'/]`,
+    );
+    // The connectors' client examples are text.
+    const broken = modules.filter(({ code }) => loadsAbsent.test(code.replace(/`[^`]*`/g, '')));
+    expect(broken.map(({ path }) => path)).toEqual([]);
+    const users = modules.filter(({ code }) => code.includes('"#vendor/'));
+    expect(users.length).toBeGreaterThan(5);
+    writeFileSync(
+      join(project, 'deep.js'),
+      users.map(({ path }) => `import 'polymq/dist/${path}';`).join(''),
+    );
+    await run(project, [process.execPath, 'deep.js']);
+    const notices = readFileSync(join(dist, 'vendor/LICENSES.txt'), 'utf8');
+    for (const name of ['fastify', 'zod', '@opentelemetry/core']) expect(notices).toContain(`==== ${name} `);
   });
 
   it('still runs as dist/app/main.js', async () => {

@@ -2,30 +2,19 @@ import { createRequire } from 'node:module';
 import type { FastifyServerOptions } from 'fastify';
 import { nextTurn } from '../../base/turn.js';
 
-/** Parts of Fastify and of its dependencies, in an order in which each takes only a few milliseconds to load. */
-const LOADING_STEPS = [
-  'semver/classes/range',
-  'semver/ranges/outside',
-  'semver/functions/coerce',
-  'semver/ranges/subset',
-  'semver',
-  'find-my-way',
-  'avvio',
-  'node:http2',
-  './lib/errors',
-  './lib/server',
-  './lib/reply',
-  './lib/route',
-  'fastify',
-];
+const require = createRequire(import.meta.url);
 
-/** Loading Fastify in one step would stop all messages for over 100 ms. */
+/** Node's modules that Fastify needs, and that a broker may not have loaded yet. */
+const NODE_MODULES = ['node:http', 'node:https', 'node:http2', 'node:assert'];
+
+/** Messages are served between the steps. */
 export async function loadFastifyInSteps(): Promise<void> {
-  const require = createRequire(createRequire(import.meta.url).resolve('fastify'));
-  for (const name of LOADING_STEPS) {
+  for (const name of NODE_MODULES) {
     require(name);
     await nextTurn();
   }
+  require('fastify');
+  await nextTurn();
 }
 
 function refuseSchemas(): never {

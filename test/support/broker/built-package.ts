@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { root, run } from '../../install/project.js';
 import { isBuildFresh } from './process.js';
 
-const BUILD_SCRIPTS = ['build-modules', 'build-bundle', 'build-testing-entry'];
+const BUILD_SCRIPTS = ['build-modules', 'build-bundle', 'build-vendor', 'build-testing-entry'];
 
 /** Puts the package's JavaScript into a project as it is published. Returns the package's folder. */
 export async function buildInto(project: string): Promise<string> {

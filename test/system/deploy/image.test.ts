@@ -188,7 +188,7 @@ describe.skipIf(!canBuild)("the result of the Dockerfile's steps", () => {
     const installed = Object.entries(lock.packages).filter(
       ([path]) => path !== '' && existsSync(join(home, path)),
     );
-    expect(installed.map(([path]) => path)).toContain('node_modules/fastify');
+    expect(installed.map(([path]) => path)).toContain('node_modules/yaml');
     const unwanted = ['dev', 'devOptional', 'hasInstallScript', 'cpu', 'os'];
     expect(installed.filter(([, entry]) => unwanted.some((key) => key in entry))).toEqual([]);
 
