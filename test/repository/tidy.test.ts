@@ -44,7 +44,7 @@ describe('the repository', () => {
   });
 
   it('holds no path of one machine and nothing left to do', () => {
-    const self = relative(root, import.meta.filename);
+    const self = relative(root, import.meta.filename).replaceAll('\\', '/');
     const texts = files.filter((file) => /\.(ts|js|cjs|md|json|ya?ml|py|sh)$/.test(file) && file !== self);
     const found = texts.flatMap((file) =>
       read(file)
