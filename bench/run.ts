@@ -1,4 +1,5 @@
 import { CORE_MEASURES, measureCore } from './harness/core.js';
+import { HEADLINE_ROWS, headlineTable } from './harness/headline.js';
 import { IDLE_MEASURES, measureIdle } from './harness/idle-connections.js';
 import { FLOOD_MEASURES, LATENCY_MEASURES, measureFlood, measureLatency } from './harness/latency.js';
 import { MEMORY_MEASURES, measureMemory } from './harness/memory.js';
@@ -10,7 +11,7 @@ import { publish } from './harness/publish.js';
 import { BASELINE, formatNumber, table, verdict, writeResults, type Row } from './harness/report.js';
 import { measureStart, START_MEASURES } from './harness/start.js';
 import { recordVersion } from './harness/versions.js';
-import { HEADLINE_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
+import { MAIN_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
 import { measureWire } from './harness/wires.js';
 import { KAFKA_MEASURES } from './kafka/measures.js';
 import { measureReal, REAL_MEASURES } from './real/measures.js';
@@ -39,10 +40,10 @@ function steps<M extends { readonly id: string; readonly slow?: boolean }>(
   }));
 }
 
-/** The rows of the headline table. */
-const HEADLINE = [
+/** The main comparisons, from which `--quick` chooses. */
+const MAIN = [
   ...steps(START_MEASURES, measureStart),
-  ...steps(HEADLINE_MEASURES, measureWire),
+  ...steps(MAIN_MEASURES, measureWire),
   ...steps(FLOOD_MEASURES, measureFlood),
   ...steps(REAL_MEASURES, measureReal),
   ...steps(KAFKA_MEASURES, measureReal),
@@ -64,16 +65,16 @@ async function main(): Promise<void> {
   const files = options.publishFrom.length > 0 ? options.publishFrom : [await measureAll(options)];
   if (!options.publish && options.publishFrom.length === 0) return;
   await publish(files);
-  console.log('Updated docs/performance.md, docs/performance.svg and bench/published.json');
+  console.log('Updated README.md, docs/performance* and bench/published.json');
 }
 
 /** Returns the path of the results file. */
 async function measureAll(options: BenchOptions): Promise<string> {
   const candidates =
-    options.quick && options.only.length === 0
-      ? HEADLINE.filter(({ slow }) => !slow)
-      : [...HEADLINE, ...OTHERS];
-  const chosen = candidates.filter(({ id }) => selected(options, id));
+    options.quick && options.only.length === 0 ? MAIN.filter(({ slow }) => !slow) : [...MAIN, ...OTHERS];
+  const chosen = candidates.filter(({ id }) =>
+    options.headline ? HEADLINE_ROWS.some((row) => row.id === id) : selected(options, id),
+  );
   if (chosen.length === 0)
     throw new Error(
       `--only matches no measurement. The ids are: ${candidates.map(({ id }) => id).join(', ')}`,
@@ -85,19 +86,20 @@ async function measureAll(options: BenchOptions): Promise<string> {
     console.log('taskset is missing, so no process is pinned to a core and figures will vary more.');
   killChildrenOnExit();
 
-  const rows: Row[] = [];
+  const measuredRows: Row[] = [];
   const details: unknown[] = [];
   const runSteps = async (): Promise<void> => {
     for (const step of chosen) {
       const start = performance.now();
       const measured = await step.run(options);
-      rows.push(...measured.rows);
+      measuredRows.push(...measured.rows);
       details.push(measured.details);
       console.log(`${step.id}: done in ${String(Math.round((performance.now() - start) / 1000))} s`);
       for (const row of measured.rows) console.log(`  ${progressLine(row)}`);
     }
   };
   await (options.quick ? sharingServers(runSteps) : runSteps());
+  const rows = options.headline ? headlineTable(measuredRows) : measuredRows;
   const file = writeResults(options, rows, details);
   console.log(`\n${table(rows)}\n\nWritten to ${file}`);
   if (rows.some((row) => verdict(row) === 'NOT MET' || row.note?.includes('FAILED'))) process.exitCode = 1;

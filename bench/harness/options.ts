@@ -16,6 +16,8 @@ export interface BenchOptions {
   /** A factor for the number of records in the Kafka rows. */
   readonly scale: number;
   readonly quick: boolean;
+  /** Measure only the rows that open the performance page. */
+  readonly headline: boolean;
   readonly publish: boolean;
   /** Results files to publish without measuring. */
   readonly publishFrom: readonly string[];
@@ -44,11 +46,12 @@ const OTHER_SETUPS = [
   'own-sns',
 ];
 const ALL_PEERS = [...PEERS, ...OTHER_SETUPS];
-const DEFAULT_SECONDS = { full: '5', quick: '0.7' };
+const DEFAULT_SECONDS = { full: '5', headline: '2', quick: '0.7' };
 
 export const HELP = `npm run bench -- [options]
 
-  --quick              only the headline table, with short runs (about five minutes)
+  --headline           the twelve rows that open docs/performance.md
+  --quick              the main comparisons, with short runs (about five minutes)
   --only LIST          measurements to run, by id or by its first words: start, amqp, sqs, sqs-single, sns,
                        eventbridge, pubsub, service-bus, stomp, mqtt, native, real, kafka, core, trace, cluster,
                        memory, latency (default: all)
@@ -56,10 +59,10 @@ export const HELP = `npm run bench -- [options]
                        ${OTHER_SETUPS.join(', ')}, or none (default: all)
   --build DIR          measure the build in DIR/dist instead of this checkout
   --baseline DIR       also measure the build in DIR/dist; targets: 90 % of its throughput, half its start time
-  --seconds N          length of a timed phase (default ${DEFAULT_SECONDS.full}; ${DEFAULT_SECONDS.quick} with --quick)
+  --seconds N          length of a timed phase (default ${DEFAULT_SECONDS.full}; ${DEFAULT_SECONDS.quick} with --quick, ${DEFAULT_SECONDS.headline} with --headline)
   --runs N             timed runs, of which the median counts (default 3)
   --scale N            multiplies the number of records in the Kafka rows (default 1)
-  --publish            merge the results into the table and chart of docs/performance.md
+  --publish            write the results into the manual; with --headline, also the chart and the README
   --publish-from LIST  do that with these files from bench/results, without measuring
 `;
 
@@ -75,20 +78,25 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       runs: { type: 'string', default: '3' },
       scale: { type: 'string', default: '1' },
       quick: { type: 'boolean', default: false },
+      headline: { type: 'boolean', default: false },
       publish: { type: 'boolean', default: false },
       'publish-from': { type: 'string', default: '' },
       help: { type: 'boolean', default: false },
     },
   });
+  if (values.headline && (values.quick || values.only !== '' || values.baseline !== undefined))
+    throw new Error('--headline has fixed rows, so it cannot be combined with --quick, --only or --baseline');
+  const length = values.headline ? 'headline' : values.quick ? 'quick' : 'full';
   return {
     only: list(values.only),
     peers: list(values.peers),
     build: builtCheckout('--build', values.build),
     baseline: builtCheckout('--baseline', values.baseline),
-    seconds: positive('--seconds', values.seconds ?? DEFAULT_SECONDS[values.quick ? 'quick' : 'full']),
+    seconds: positive('--seconds', values.seconds ?? DEFAULT_SECONDS[length]),
     runs: positive('--runs', values.runs),
     scale: positive('--scale', values.scale),
     quick: values.quick,
+    headline: values.headline,
     publish: values.publish,
     publishFrom: list(values['publish-from']),
     help: values.help,
@@ -101,10 +109,12 @@ export function selected(options: BenchOptions, id: string): boolean {
 }
 
 /** The command that repeats a run. Folders of this machine are replaced or left out. */
-export function commandOf({ quick, only, peers, seconds, runs, scale, baseline }: BenchOptions): string {
-  const usual = parseOptions(quick ? ['--quick'] : []);
+export function commandOf(options: BenchOptions): string {
+  const { quick, headline, only, peers, seconds, runs, scale, baseline } = options;
+  const mode = headline ? ['--headline'] : quick ? ['--quick'] : [];
+  const usual = parseOptions(mode);
   const flags = [
-    quick && '--quick',
+    ...mode,
     only.length > 0 && `--only ${only.join()}`,
     peers.join() !== usual.peers.join() && `--peers ${peers.join() || 'none'}`,
     seconds !== usual.seconds && `--seconds ${String(seconds)}`,

@@ -2,12 +2,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
 import { describeChart, drawChart, type Bar } from './chart.js';
+import { headlineRowOf, headlineTable } from './headline.js';
 import { REPOSITORY } from './paths.js';
 import { advantage, BASELINE, formatNumber, markdownTable, ratio, type Results, type Row } from './report.js';
 
 /** The runs that the page shows, kept so that a later run can replace some of their rows. */
 const PUBLISHED = join(REPOSITORY, 'bench', 'published.json');
-const PAGE = join(REPOSITORY, 'docs', 'performance.md');
 const CHART = 'performance.svg';
 const [BEGIN, END] = ['<!-- results:begin -->', '<!-- results:end -->'];
 
@@ -25,33 +25,83 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   'fauxqs-sqlite': 'fauxqs with SQLite',
 };
 
-/** Merges results files into the tables and the chart of the performance page. */
+const HEAD = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Ratio', 'Ahead', 'Id'];
+
+const isHeadlineRun = ({ command }: Results): boolean => command.includes('--headline');
+const isHeadlineRow = (row: Row): boolean => headlineRowOf(row) !== undefined;
+
+/** Merges results files into the README, the performance pages and the chart. */
 export async function publish(files: readonly string[]): Promise<void> {
   const earlier = existsSync(PUBLISHED) ? (JSON.parse(readFileSync(PUBLISHED, 'utf8')) as Results[]) : [];
   const runs = files.map(readResults).reduce(merge, earlier);
-  const page = readFileSync(PAGE, 'utf8');
-  const [begin, end] = [page.indexOf(BEGIN), page.indexOf(END)];
-  if (begin < 0 || end < begin)
-    throw new Error(`Cannot publish: ${PAGE} needs the lines ${BEGIN} and ${END}.`);
-  await writeFormatted(PAGE, `${page.slice(0, begin)}${BEGIN}\n\n${section(runs)}\n\n${page.slice(end)}`);
+  const rows = headlineTable(runs.flatMap(({ table }) => table));
+  await replaceResults('README.md', readmeTable(rows));
+  await replaceResults('docs/performance.md', headlineSection(rows, keepRows(runs, isHeadlineRow)));
+  await replaceResults('docs/performance-details.md', section(keepRows(runs, (row) => !isHeadlineRow(row))));
   await writeFormatted(PUBLISHED, JSON.stringify(runs));
-  writeFileSync(join(PAGE, '..', CHART), drawChart(barsOf(runs)));
+  writeFileSync(join(REPOSITORY, 'docs', CHART), drawChart(barsOf(rows)));
 }
 
-/** Adds a run. Its rows replace all earlier rows with the same ids. */
+/** Adds a run. Only a complete headline run replaces the headline rows. Any other run replaces the other rows of its ids. */
 export function merge(earlier: readonly Results[], run: Results): Results[] {
+  if (isHeadlineRun(run)) {
+    const failed = headlineTable(run.table).find(({ ours }) => ours === undefined);
+    if (failed !== undefined) throw new Error(`Cannot publish: the row "${failed.measure}" has no result.`);
+    return [run, ...keepRows(earlier, (row) => !isHeadlineRow(row))];
+  }
   const added = withoutBaseline(run);
   const ids = new Set(added.table.map(({ id }) => id));
-  const kept = earlier.map((one) => ({ ...one, table: one.table.filter(({ id }) => !ids.has(id)) }));
-  return [...kept, added].filter((one) => one.table.length > 0);
+  return [
+    ...keepRows(earlier, (row) => isHeadlineRow(row) || !ids.has(row.id)),
+    ...keepRows([added], (row) => !isHeadlineRow(row)),
+  ];
 }
 
-/** The Markdown between the markers. */
-export function section(runs: readonly Results[]): string {
-  const head = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Ratio', 'Ahead', 'Id'];
+function keepRows(runs: readonly Results[], isKept: (row: Row) => boolean): Results[] {
+  return runs
+    .map((run) => ({ ...run, table: run.table.filter(isKept) }))
+    .filter(({ table }) => table.length > 0);
+}
+
+async function replaceResults(path: string, text: string): Promise<void> {
+  const file = join(REPOSITORY, path);
+  const page = readFileSync(file, 'utf8');
+  const begin = page.indexOf(BEGIN);
+  const end = page.indexOf(END);
+  if (begin < 0 || end < begin)
+    throw new Error(`Cannot publish: ${path} needs the lines ${BEGIN} and ${END}.`);
+  await writeFormatted(file, `${page.slice(0, begin)}${BEGIN}\n\n${text}\n\n${page.slice(end)}`);
+}
+
+function readmeTable(rows: readonly Row[]): string {
+  const shown = (cells: readonly string[]): string[] =>
+    cells.filter((_, at) => HEAD[at] !== 'Ratio' && HEAD[at] !== 'Id');
+  const lines = rows.flatMap((row) => {
+    const measure = headlineRowOf(row)?.readme;
+    return measure === undefined ? [] : [shown(cellsOf({ ...row, measure }))];
+  });
+  return markdownTable(shown(HEAD), lines);
+}
+
+function headlineSection(rows: readonly Row[], runs: readonly Results[]): string {
+  const isUsualRun =
+    runs.length === 1 && runs.every((run) => isHeadlineRun(run) && !run.command.includes('--runs'));
   return [
-    `![${describeChart(barsOf(runs))} The tables below have the figures.](${CHART})`,
-    ...groupsOf(runs).flatMap(({ title, rows }) => [`### ${title}`, markdownTable(head, rows.map(cellsOf))]),
+    ...(isUsualRun
+      ? [
+          'All rows come from one run. Each figure is the median of three measurements, or of six for the start time.',
+        ]
+      : []),
+    markdownTable(HEAD, rows.map(cellsOf)),
+    `![${describeChart(barsOf(rows))} The table above has the figures.](${CHART})`,
+    runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
+  ].join('\n\n');
+}
+
+/** The tables of all other rows. */
+export function section(runs: readonly Results[]): string {
+  return [
+    ...groupsOf(runs).flatMap(({ title, rows }) => [`### ${title}`, markdownTable(HEAD, rows.map(cellsOf))]),
     '### Commands, hardware and versions',
     runs.map((run) => describeRun(run, runs.length > 1)).join('\n'),
   ].join('\n\n');
@@ -110,14 +160,12 @@ function peerOf({ against }: Row): string {
   return PEER_TITLES[against] ?? against;
 }
 
-function barsOf(runs: readonly Results[]): Bar[] {
-  return groupsOf(runs)
-    .flatMap(({ rows }) => rows)
-    .flatMap((row) => {
-      const lead = advantage(row);
-      const label = row.measure.replaceAll('`', '');
-      return lead === undefined ? [] : [{ label, peer: peerOf(row), advantage: lead }];
-    });
+function barsOf(rows: readonly Row[]): Bar[] {
+  return rows.flatMap((row) => {
+    const lead = advantage(row);
+    const label = row.measure.replaceAll('`', '');
+    return lead === undefined ? [] : [{ label, peer: peerOf(row), advantage: lead }];
+  });
 }
 
 function describeRun({ at, command, machine, versions, table }: Results, listsIds: boolean): string {

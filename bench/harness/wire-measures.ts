@@ -93,8 +93,8 @@ function sqsSend(id: string, title: string, durableAtLeast: number): WireMeasure
   };
 }
 
-/** The throughput rows of the headline table. */
-export const HEADLINE_MEASURES: readonly WireMeasure[] = [
+/** The throughput rows of the main comparisons. */
+export const MAIN_MEASURES: readonly WireMeasure[] = [
   {
     id: 'amqp-both',
     load: 'amqp-both',

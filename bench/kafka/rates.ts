@@ -61,7 +61,7 @@ export async function measureRates(id: string, workload: Workload, options: Benc
         await consume(server, 'warm-up', load);
       });
     }
-    if (sides[1] !== undefined && workload.synced !== undefined) {
+    if (sides[1] !== undefined && workload.synced !== undefined && !options.headline) {
       const synced = { ...scaled(workload.synced.records), topicSettings: { 'flush.messages': '1' } };
       sides.push({ name: 'kafka-sync', server: sides[1].server, load: synced, produced: [] });
     }

@@ -48,6 +48,7 @@ interface Scenario {
   /** The fixed publishing rate, if there is one. */
   readonly rate?: number;
   readonly slow?: true;
+  readonly headline?: true;
 }
 
 /** In the order of rising memory use, because with `--quick` one process of each server runs them all. */
@@ -58,7 +59,7 @@ const SCENARIOS: readonly Scenario[] = [
     rate: EQUAL_RATE,
     columns: [{ ...PEAK, target: { kind: 'at-most', value: 1 } }],
   },
-  { title: 'PerfTest durable', flags: [...DURABLE, ...NAMED_QUEUE], columns: FULL_SPEED },
+  { title: 'PerfTest durable', flags: [...DURABLE, ...NAMED_QUEUE], columns: FULL_SPEED, headline: true },
   // Transient messages, no confirms, an acknowledgement for each message, and no prefetch limit.
   { title: 'PerfTest defaults', flags: [], columns: FULL_SPEED },
   // PerfTest's own default size.
@@ -77,7 +78,9 @@ interface Outcome {
 /** Compares Polymq with RabbitMQ under PerfTest. The servers are new, because earlier loads would raise their memory. */
 export async function measurePerfTest(id: string, options: BenchOptions) {
   perfTestClassPath();
-  const scenarios = SCENARIOS.filter(({ slow }) => !options.quick || slow !== true);
+  const scenarios = SCENARIOS.filter(({ slow, headline }) =>
+    options.headline ? headline === true : !options.quick || slow !== true,
+  );
   const contenders = wanted(rabbitmq, options) ? [polymq, rabbitmq] : [polymq];
   const details: Outcome[] = [];
   for (const group of options.quick ? [scenarios] : scenarios.map((scenario) => [scenario]))

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { drawChart } from '../../bench/harness/chart.js';
+import { HEADLINE_ROWS, headlineTable } from '../../bench/harness/headline.js';
 import { listenersOf, parseListeners, requireLoopback } from '../../bench/harness/loopback.js';
 import { commandOf, parseOptions } from '../../bench/harness/options.js';
 import { merge, section } from '../../bench/harness/publish.js';
@@ -73,7 +74,17 @@ describe('the published results', () => {
     expect(text.replaceAll(/ +/g, ' ')).toContain(
       '| Send | 500 msg/s | fauxqs | 2,000 msg/s | 0.25 | **fauxqs** | `sqs` |',
     );
-    expect(text).toContain('ahead in 0 and behind in 1');
+  });
+
+  it('take the headline rows only from one complete headline run', () => {
+    const rows = HEADLINE_ROWS.map((row) => ({ ...rate, ...row }));
+    const headline = run('bench --headline', ...rows);
+    expect(merge([run('first', rows[0]!, rate)], headline)).toEqual([headline, run('first', rate)]);
+    expect(merge([headline], run('later', rows[0]!))).toEqual([headline]);
+    for (const flaw of [{ other: undefined }, { note: 'polymq: LOST 1 DUPLICATED 0' }, { id: 'other' }]) {
+      const table = headlineTable([{ ...rows[0]!, ...flaw }, ...rows.slice(1)]);
+      expect(() => merge([], { ...headline, table })).toThrow('"PerfTest durable, rate" has no result');
+    }
   });
 
   it('separate real clients from minimal ones', () => {
@@ -104,6 +115,7 @@ describe('the published results', () => {
 
   it('draw a loss as long as an equal win, on the other side', () => {
     const svg = drawChart([4, 0.25].map((value) => ({ label: 'Send', peer: 'fauxqs', advantage: value })));
+    expect(svg).toContain('ahead in 1 and behind in 1');
     const [win, loss] = ['ahead', 'behind'].map((style) => {
       const [, x, width] = new RegExp(`<rect class="${style}" x="(\\d+)" y="\\d+" width="(\\d+)"`).exec(svg)!;
       return { x: Number(x), width: Number(width) };
