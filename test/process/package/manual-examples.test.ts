@@ -7,7 +7,6 @@ import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 
 const root = join(import.meta.dirname, '../../..');
-const readme = readFileSync(join(root, 'README.md'), 'utf8');
 const PORTS = {
   4566: 'aws',
   8085: 'gcp',
@@ -18,17 +17,13 @@ const PORTS = {
   50000: 'native-grpc',
 };
 
-/** Every code block after the install commands, which test/install runs. A comment at the end of a line gives the expected output. */
-const examples = [
-  ...readme.slice(readme.indexOf('## Try it')).matchAll(/^### (.+)\n[^#]*?```(\w+)\n([^]*?)```/gm),
-].map(([, heading = '', language = '', code = '']) => ({
-  heading,
-  language,
-  code,
-  prints: / (?:\/\/|#) (.+)$/m.exec(code)?.[1],
-}));
+const PROTOCOL_PAGES = ['aws', 'pubsub', 'amqp', 'kafka', 'service-bus', 'mqtt', 'native'];
 
-describe("the README's examples", () => {
+function firstExample(page: string): string {
+  return /```js\n([^]*?)```/.exec(readFileSync(join(root, page), 'utf8'))![1]!;
+}
+
+describe("the manual's first examples", () => {
   const store = temporaryFolder();
   // Inside the repository, so that the examples find its packages and `polymq` itself.
   mkdirSync(join(root, '.cache'), { recursive: true });
@@ -53,30 +48,20 @@ describe("the README's examples", () => {
   }
 
   /** Rejects unless the program exits by itself with code 0. */
-  async function run(language: string, code: string): Promise<string> {
+  async function run(code: string): Promise<string> {
     const file = join(scripts, 'example.mjs');
     writeFileSync(file, withTestPorts(code));
-    const env = {
-      ...process.env,
-      POLYMQ_API: `http://127.0.0.1:${broker.port('api')}`,
-      npm_config_offline: 'true',
-    };
-    const options = { cwd: root, env, timeout: 60_000 };
-    const command = language === 'js' ? [process.execPath, file] : ['sh', '-ec', code];
-    return (await promisify(execFile)(command[0]!, command.slice(1), options)).stdout;
+    return (await promisify(execFile)(process.execPath, [file], { cwd: root, timeout: 60_000 })).stdout;
   }
 
-  it('are all found by this test', () => {
-    const installBlocks = 2;
-    expect(examples).toHaveLength(readme.match(/^```\w+$/gm)!.length - installBlocks);
+  it("the README's test passes", async () => {
+    expect(await run(firstExample('README.md'))).toContain('pass 1');
   });
 
-  it.for(examples)(
-    '$heading prints what it says and exits, also when run again',
-    async ({ language, code, prints }, { skip }) => {
-      if (language === 'sh' && process.platform === 'win32') skip();
-      expect(await run(language, code)).toContain(prints);
-      expect(await run(language, code)).toContain(prints);
-    },
-  );
+  it.each(PROTOCOL_PAGES)('%s prints what its comment says and exits, also when run again', async (name) => {
+    const code = firstExample(`docs/protocols/${name}.md`);
+    const prints = /console\.log.* \/\/ (.+)/.exec(code)![1]!;
+    expect(await run(code)).toContain(prints);
+    expect(await run(code)).toContain(prints);
+  });
 });
