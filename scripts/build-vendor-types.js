@@ -25,10 +25,19 @@ function copyOf(file) {
   return join(types, path.replace(/\.d\.ts$/, extension));
 }
 
+/** The module names in a declaration file. `ts.preProcessFile` would miss `export * as name from`. */
+function importsOf(node, found = []) {
+  const name = node.moduleSpecifier ?? node.argument?.literal ?? node.moduleReference?.expression;
+  if (name !== undefined) found.push({ fileName: name.text, pos: name.end - name.text.length - 1 });
+  ts.forEachChild(node, (child) => void importsOf(child, found));
+  return found;
+}
+
 /** Writes `source` to `target`, with the imports that `isCopied` selects pointing at their copies. */
 function redirect(source, target, isCopied) {
   let text = readFileSync(source, 'utf8');
-  const imports = ts.preProcessFile(text).importedFiles.filter(({ fileName }) => isCopied(fileName));
+  const syntax = ts.createSourceFile(source, text, ts.ScriptTarget.Latest);
+  const imports = importsOf(syntax).filter(({ fileName }) => isCopied(fileName));
   for (const { fileName, pos } of imports.sort((a, b) => b.pos - a.pos)) {
     const found = ts.resolveModuleName(
       fileName,

@@ -89,7 +89,7 @@ function headlineSection(rows: readonly Row[], runs: readonly Results[]): string
   return [
     ...(isUsualRun
       ? [
-          'All rows come from one run. Each figure is the median of three measurements, or of six for the start time.',
+          'All rows come from one run. Each figure is the median of three measurements, or of six for the start time, where Polymq runs on fauxqs’s Node.js.',
         ]
       : []),
     markdownTable(HEAD, rows.map(cellsOf)),
