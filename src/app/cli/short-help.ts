@@ -11,7 +11,7 @@ export function shortenHelp(command: Command, commonKeys: readonly string[]): Co
   return command
     .option(
       '--help-all [word]',
-      'show the flags of all settings, or those that mention a word, such as kafka',
+      'show the flags of all settings, or those that mention a word, such as a protocol',
     )
     .on('option:help-all', (word: string | null) => {
       const wanted = (word ?? '').toLowerCase();

@@ -61,9 +61,11 @@ export function startChild(
       if (target !== undefined && (hasGroup || !KEYBOARD_SIGNALS.includes(signal))) send(target, signal);
     },
     ended: run().catch((error: unknown) => {
-      const isMissing = words[0] === '' || (error as NodeJS.ErrnoException).code === 'ENOENT';
+      const { code } = error as NodeJS.ErrnoException;
+      const isMissing = words[0] === '' || code === 'ENOENT';
+      const reason = code === 'EACCES' ? 'it is not an executable file' : reasonOf(error);
       throw new CommandFailure(isMissing ? NOT_FOUND : NOT_EXECUTABLE, [
-        `cannot run '${words[0] ?? ''}': ${isMissing ? 'command not found' : reasonOf(error)}`,
+        `cannot run '${words[0] ?? ''}': ${isMissing ? 'command not found' : reason}`,
       ]);
     }),
   };
