@@ -40,7 +40,7 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '-w, --watch',
-        'watch new messages on a queue, topic, filter, exchange, bus, log or pattern (the default for a resource that is no log)',
+        'watch new messages on a queue, topic, filter, exchange, bus, log or pattern (implied by --follow for a resource that is no log)',
       ).conflicts(['events', 'group', 'lines', 'from', 'partition', 'offset', 'since', 'recordKey']),
     )
     .option('--max <count>', 'with --watch: exit after this many messages', whole)
@@ -78,9 +78,13 @@ export function tailCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-/** Whether the name is that of a resource which can only be watched, and no earlier messages were asked for. */
-async function hasNoLog(api: ApiClient, channel: string, { lines = 0, from }: TailOptions): Promise<boolean> {
-  if (lines > 0 || from !== undefined) return false;
+/** Whether the name is that of a resource which can only be watched, and only new messages were asked for. */
+async function hasNoLog(
+  api: ApiClient,
+  channel: string,
+  { follow, lines = 0, from }: TailOptions,
+): Promise<boolean> {
+  if (follow !== true || lines > 0 || from !== undefined) return false;
   const found = await describeChannel(api, channel);
   return found?.isLog === false && (found.resources ?? []).length > 0;
 }
