@@ -1,10 +1,11 @@
-// Prints the progress, the slowest files and the skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
+// Prints the progress, the slowest files and the failed and skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 import type { Counts } from './counts.js';
 
 const SLOWEST_FILES = Number(process.env['POLYMQ_TEST_SLOWEST'] ?? 5);
 const PROGRESS_EVERY_MS = 15_000;
+const REASON_LENGTH_MAX = 300;
 
 function printSlowest(modules: readonly TestModule[]): void {
   if (modules.length < 2) return;
@@ -17,6 +18,12 @@ function printSlowest(modules: readonly TestModule[]): void {
     .slice(0, SLOWEST_FILES);
   console.log(`The ${slowest.length} slowest files, with the time to load them:`);
   for (const { path, ms } of slowest) console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
+}
+
+/** .ci/run repeats these lines at its end. */
+function printFailure(module: TestModule, name: string, errors: readonly { message: string }[] = []): void {
+  const reason = errors[0]?.message.replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX) ?? '';
+  console.log(`Failed: ${module.relativeModuleId} > ${name}: ${reason}`);
 }
 
 export default class CountReporter implements Reporter {
@@ -41,16 +48,20 @@ export default class CountReporter implements Reporter {
     for (const module of modules) {
       const skippedBefore = counts.skipped;
       for (const test of module.children.allTests()) {
-        const { state } = test.result();
+        const { state, errors } = test.result();
         if (state === 'passed') counts.passed += 1;
         else if (state === 'skipped') counts.skipped += 1;
-        else counts.failed += 1;
+        else {
+          counts.failed += 1;
+          printFailure(module, test.fullName, errors);
+        }
       }
       const skipped = counts.skipped - skippedBefore;
       if (skipped > 0) console.log(`Skipped ${skipped} in ${module.relativeModuleId}`);
       // A file or a hook that throws fails without any test saying so.
-      counts.failed += module.errors().length;
-      for (const suite of module.children.allSuites()) counts.failed += suite.errors().length;
+      const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
+      counts.failed += errors.length;
+      if (errors.length > 0) printFailure(module, 'outside a test', errors);
     }
     const file = process.env['POLYMQ_TEST_COUNTS'];
     if (file !== undefined) writeFileSync(file, JSON.stringify(counts));
