@@ -39,11 +39,30 @@ describe('slices', () => {
 
   it('let a light user overtake those that have used much', async () => {
     const heavy = Array.from({ length: 10 }, () => runInSlices(work(10, 20)));
-    for (let turns = 0; turns < 30; turns++) await nextTurn();
+    const allHaveRunAt = now + 300;
+    while (now < allHaveRunAt) await nextTurn();
     const askedAt = now;
     await new Slice().next();
     expect(now - askedAt).toBeLessThanOrEqual(20);
     await Promise.all(heavy);
+  });
+
+  it('do not keep a user waiting for long behind a few that need less', async () => {
+    const user = new Slice();
+    const useOnce = async (slice: Slice, ms: number): Promise<void> => {
+      await slice.next();
+      now += ms;
+    };
+    for (let i = 0; i < 2; i++) await useOnce(user, 6);
+    let isOver = false;
+    const others = Array.from({ length: 4 }, async () => {
+      while (!isOver) await useOnce(new Slice(), 1.6);
+    });
+    const askedAt = now;
+    await user.next();
+    isOver = true;
+    expect(now - askedAt).toBeLessThan(100);
+    await Promise.all(others);
   });
 
   it('let a user who has needed little run in a turn that new jobs have filled', async () => {

@@ -18,8 +18,8 @@ const LIGHT_MS = 1.5;
 const LATEST_WEIGHT = 0.2;
 /** A slice is heavy once it has used a whole short slice in this many of its turns in a row. */
 const HEAVY_TURNS = 3;
-/** The others rank as if they had come later by this many times their usual time. */
-const HANDICAP = 500;
+/** The others rank as if they had come later by this many times their usual or latest time, for each slice that waits. */
+const HANDICAP = 3;
 /** Reading the time costs as much as a cheap item. */
 const ITEMS_PER_STEP = 16;
 
@@ -139,9 +139,9 @@ export function noteNewConnection(): void {
   acceptTurn = turn;
 }
 
-/** Whether any work is paused until a later turn. */
-export function hasWaitingSlices(): boolean {
-  return waitingCount > 0;
+/** Whether at least `count` slices are paused until a later turn. */
+export function hasWaitingSlices(count = 1): boolean {
+  return waitingCount >= count;
 }
 
 /** Work that may be paused at each `yield`. */
@@ -207,7 +207,7 @@ export class Slice {
       renew(use);
       running = use;
     };
-    const rank = checkedAt + Math.min(usualMs, SLICE_MS) * HANDICAP;
+    const rank = checkedAt + Math.min(Math.max(usualMs, use.turnMs), 2 * TURN_MS) * HANDICAP * waitingCount;
     waitingCount++;
     if (usualMs < LIGHT_MS && use.turnMs < SHORT_SLICE_MS) waiting.light.set(rank, resume);
     else if (use.fullTurns >= HEAVY_TURNS) waiting.heavy.set(checkedAt, resume);

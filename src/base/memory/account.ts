@@ -1,6 +1,7 @@
 import { BodyBudget } from '../body-budget.js';
 import { realTime, type Clock } from '../clock.js';
 import type { Log } from '../log.js';
+import { BulkInput } from './bulk-input.js';
 import { ConnectionPool } from './connection-pool.js';
 import type { Holder } from './holder.js';
 import { storedShareBytes } from './stored-share.js';
@@ -35,6 +36,8 @@ interface MemoryAction extends Holding {
 /** Something that keeps state in memory: a partition, or a connector. */
 export interface StoredState {
   readonly memoryBytes: number;
+  /** What waits for its journal. */
+  readonly unwrittenBytes?: number;
   holdings(): Iterable<Holding>;
 }
 
@@ -46,6 +49,11 @@ export class MemoryAccount {
   readonly requests: BodyBudget;
   readonly connections: ConnectionPool;
   readonly stored = new Set<StoredState>();
+  readonly bulkInput = new BulkInput(() => {
+    let bytes = 0;
+    for (const state of this.stored) bytes = Math.max(bytes, state.unwrittenBytes ?? 0);
+    return bytes;
+  });
   /** Oldest first. */
   readonly recentActions: MemoryAction[] = [];
   readonly actionCounts = { paused: 0, closed: 0, refused: 0 };

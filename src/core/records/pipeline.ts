@@ -108,6 +108,12 @@ export class Pipeline implements JournalListener {
     return operations * OPERATION_BYTES + this.#messages * MESSAGE_BYTES + entries + this.#setAside;
   }
 
+  /** The bytes that a new entry's commit would wait behind. */
+  get unwrittenBytes(): number {
+    const oldest = this.#pending[this.#head];
+    return oldest === undefined ? 0 : this.#journal.position - oldest.position;
+  }
+
   /** `backlogBytes` without the newest large entry. One message may exceed the whole limit, and must not stop everybody else. */
   get commonBacklogBytes(): number {
     const { position, bytes } = this.#large;

@@ -1,7 +1,9 @@
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { findHolder, Holder, linkHolder, type Pool } from '../../base/memory/holder.js';
+import type { MemoryAccount } from '../../base/memory/account.js';
+import { findHolder, Holder, linkHolder } from '../../base/memory/holder.js';
 import { peerAddress } from './client-connection.js';
+import { paceInput } from './paced-input.js';
 
 /** Node's handle of a TCP socket. That of a TLS socket has it as its parent. */
 interface Handle {
@@ -11,12 +13,12 @@ interface Handle {
 }
 
 /** Enters a socket in the memory account until it closes. One that another listener has handed over only gets its new id. */
-export function chargeSocket(socket: Socket, pool: Pool, id: string): void {
-  (findHolder(socket) ?? openHolder(socket, pool)).id = id;
+export function chargeSocket(socket: Socket, memory: MemoryAccount, id: string): void {
+  (findHolder(socket) ?? openHolder(socket, memory)).id = id;
 }
 
-function openHolder(socket: Socket, pool: Pool): Holder {
-  const holder = new Holder(pool, {
+function openHolder(socket: Socket, memory: MemoryAccount): Holder {
+  const holder = new Holder(memory.connections, {
     get peer() {
       return peerAddress(socket.remoteAddress, socket.remotePort);
     },
@@ -24,6 +26,8 @@ function openHolder(socket: Socket, pool: Pool): Holder {
     destroy: () => void socket.destroy(),
   });
   chargeOutput(socket, holder);
+  // A forwarded socket has a window of its own.
+  if (socket instanceof Socket) paceInput(socket, memory.bulkInput);
   socket.once('close', () => holder.close());
   return holder;
 }

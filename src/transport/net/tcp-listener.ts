@@ -221,7 +221,7 @@ export class TcpListener {
     const { name, memory } = this.#options;
     if (memory !== undefined) {
       const id = name && connectionId(name.listener, this.acceptedConnections, name.node);
-      chargeSocket(socket, memory.connections, id ?? `port ${socket.localPort ?? 0}`);
+      chargeSocket(socket, memory, id ?? `port ${socket.localPort ?? 0}`);
     }
     if (name !== undefined) noteAccepted(socket, name, this.acceptedConnections);
     this.#peers.set(socket, this.#options.accept(socket));

@@ -54,6 +54,10 @@ export class Admission implements StoredState {
     );
   }
 
+  get unwrittenBytes(): number {
+    return this.#core.pipeline.unwrittenBytes;
+  }
+
   *holdings(): Iterable<Holding> {
     yield { kind: 'resource', name: 'Definitions, sessions and log indexes', bytes: this.otherBytes() };
     for (const queue of this.#core.queues.byId.values())
