@@ -33,7 +33,7 @@ it.skipIf(process.platform === 'win32')('the tutorial works as written', async (
         args: ['--profile=dev', ...flags.map((flag) => (flag.endsWith('.yaml') ? at(flag) : flag))],
         environment: { CONNECTORS_AMQP_MANAGEMENT_PORT: '0' },
       });
-      onTestFinished(async () => void (await broker.kill()));
+      onTestFinished(() => broker.kill());
       environment = {
         AWS_ENDPOINT_URL: `http://127.0.0.1:${broker.port('aws')}`,
         POLYMQ_API: `http://127.0.0.1:${broker.port('api')}`,
