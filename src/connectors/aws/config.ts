@@ -57,6 +57,17 @@ export const awsConfigSchema = v.object({
     ),
     { name: 'LOCALSTACK_HOST', prefix: 'LOCALSTACK_' },
   ),
+  snsCertUrlHost: devVariable(
+    setting(
+      textLike(
+        /^([\w.-]+(:\d{1,5})?)?$/,
+        'a host name with an optional port, such as sns.us-east-1.amazonaws.com',
+      ),
+      '',
+      "Host name in the `SigningCertURL` of SNS messages, which then uses HTTPS. When empty, that URL is the broker's own.",
+    ),
+    { name: 'SNS_CERT_URL_HOST', prefix: 'LOCALSTACK_' },
+  ),
   queueUrlStyle: choiceSetting(
     ['off', 'standard', 'domain', 'path', 'dynamic'],
     'off',

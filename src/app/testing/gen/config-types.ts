@@ -306,6 +306,7 @@ export interface TestBrokerConfig {
               readonly accountId?: string | undefined;
               readonly advertisedUrl?: string | undefined;
               readonly advertisedHost?: string | undefined;
+              readonly snsCertUrlHost?: string | undefined;
               readonly queueUrlStyle?: 'off' | 'standard' | 'domain' | 'path' | 'dynamic' | undefined;
               readonly lenient?: boolean | undefined;
               readonly localstackEnable?: boolean | undefined;

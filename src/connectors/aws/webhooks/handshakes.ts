@@ -9,7 +9,7 @@ import { deliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import { confirmationText, confirmationToSign } from '../sns/publishing/notification.js';
 import type { Confirmation } from '../sns/publishing/notification.js';
-import { linkOrigin } from '../sns/publishing/queue-copy.js';
+import { certificateUrl, linkOrigin } from '../sns/publishing/queue-copy.js';
 import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
 import { postHeaders } from './headers.js';
 import { WebhookSender } from './webhook-sender.js';
@@ -97,12 +97,12 @@ export function handshakeOf(
 }
 
 /** The signed document of a confirmation. The signing key must exist. */
-export function handshakeText({ signing }: WebhookServices, handshake: Handshake): string {
+export function handshakeText(services: WebhookServices, handshake: Handshake): string {
   const { signatureVersion, origin } = handshake;
   return confirmationText(handshake, {
     version: signatureVersion,
-    signature: signing.sign(confirmationToSign(handshake), signatureVersion),
-    certificateUrl: origin + signing.certificatePath,
+    signature: services.signing.sign(confirmationToSign(handshake), signatureVersion),
+    certificateUrl: certificateUrl(services, origin),
   });
 }
 

@@ -64,6 +64,13 @@ export function linkOrigin(
   return config.advertisedUrl === '' && record.origin !== undefined ? record.origin : origin();
 }
 
+/** The `SigningCertURL` of a document whose other links begin with `origin`. */
+export function certificateUrl({ config, signing }: DeliveryServices, origin: string): string {
+  return (
+    (config.snsCertUrlHost === '' ? origin : `https://${config.snsCertUrlHost}`) + signing.certificatePath
+  );
+}
+
 /** Signs a subscription's `Notification`. Await `signing.ready` first, so that the key exists. */
 export function signatureFor(
   services: DeliveryServices,
@@ -78,7 +85,7 @@ export function signatureFor(
     version,
     // One signature serves all subscriptions of a message that get the same text.
     signature: signing.sign(toSign, version),
-    certificateUrl: linkOrigin(services, subscription.record) + signing.certificatePath,
+    certificateUrl: certificateUrl(services, linkOrigin(services, subscription.record)),
   };
 }
 
