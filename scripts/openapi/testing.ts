@@ -7,6 +7,7 @@ import {
   resetRequest,
   waitRequest,
 } from '../../src/ops/test-api/requests.js';
+import { traceRequest } from '../../src/ops/test-api/trace-query.js';
 import { fromShape, query, type Topic } from './schema.js';
 
 const CHANNEL = { channel: 'A channel name or an alias, in which `*` stands for any text.' };
@@ -85,6 +86,21 @@ export const TESTING: Topic = {
         408: ['It was still busy at the timeout.', 'IdleTimeout'],
       },
       errors: [412],
+    },
+    'POST /api/v1/test/trace': {
+      id: 'traceForTest',
+      summary: 'Find messages, and what happened to them',
+      description:
+        "A string is a message's id, or else text to search for. Strict mode refuses an unknown channel.",
+      access: 'administrator',
+      body: { anyOf: [{ type: 'string' }, fromShape(traceRequest, CHANNEL)] },
+      responses: { 200: ['What was found.', 'TestTrace'] },
+    },
+    'GET /api/v1/test/report': {
+      id: 'getTestReport',
+      summary: "Get the trace as text, for a failed test's output",
+      access: 'administrator',
+      responses: { 200: ['The messages with problems, and then the newest others.', 'TestReport'] },
     },
     'POST /api/v1/test/faults': {
       id: 'addFault',

@@ -104,9 +104,11 @@ export function configOfSources(given: readonly Source[]): Config {
   return checked(loadConfig(settingsSchema, sources)).config;
 }
 
-/** Variables of the command line that are not settings of the broker. */
+/** Variables of the command line and the test kits that are not settings of the broker. */
 const OTHER_VARIABLES = [
   'CONFIG',
+  'KIT_COMMAND',
+  'KIT_CACHE',
   'API',
   'TOKEN',
   'CLIENT_ID',

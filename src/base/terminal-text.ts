@@ -20,3 +20,9 @@ export function escapeLines(text: string): string {
 function escaped(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
+
+/** Text in one line: control characters shown as dots, cut at `max` characters. */
+export function oneLine(text: string, max = 80): string {
+  const line = replaceControls(text, '·');
+  return line.length <= max ? line : `${line.slice(0, max - 1)}…`;
+}

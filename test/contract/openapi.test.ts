@@ -279,6 +279,8 @@ async function testing(api: Api): Promise<void> {
   await api('POST /test/wait', 408, { body: { body: { kind: 'none' }, timeoutMs: 0 } });
   await api('POST /test/expect-no-message', 200, { body: { text: 'none', timeoutMs: 0 } });
   await api('POST /test/expect-no-message', 409, { body: { text: 'hello' } });
+  await api('POST /test/trace', 200, { body: { text: 'hello' } });
+  await api('GET /test/report', 200);
   await api('POST /test/idle', 408, { body: { timeoutMs: 0 } });
   const fault = { channel: 'sqs.*', kind: 'delay', delayMs: 5, probability: 0.5, count: 2 };
   const { id } = await api<{ id: string }>('POST /test/faults', 201, { body: fault });

@@ -3,6 +3,7 @@ import { SystemClock } from '../../base/clock.js';
 import { stringifyExactJson } from '../../base/exact-json.js';
 import { SystemIds } from '../../base/ids.js';
 import { silentLog, type Log } from '../../base/log.js';
+import { OpenGate } from '../../core/access/gatekeeper.js';
 import { readTextFile } from '../../input/files/read-file.js';
 import { isTable, readShape } from '../../input/schemas/read.js';
 import { structure } from '../../input/schemas/shapes.js';
@@ -39,6 +40,7 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
   await root.start().catch((error: unknown) => {
     throw explainListenFailure(error, config);
   });
+  const gate = new OpenGate(root.broker);
   const api = started(root.testApi);
   return {
     ...connectionDetails(root),
@@ -47,7 +49,8 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
       expectNoMessage: (input: unknown) => api.expectNoMessage(input).then(() => undefined),
       waitUntilIdle: (input: unknown) => api.waitUntilIdle(input).then(() => undefined),
       trace: async (query: unknown) =>
-        (await import('./trace-query.js')).traceOf(query, root.broker, {
+        (await import('../../ops/test-api/trace-query.js')).traceOf(query, gate.clientOf(''), {
+          gate,
           traces: root.traces,
           checkChannel: (channel) => api.checkTraced(channel),
           resources: { open: () => root.openResources() },

@@ -157,9 +157,10 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   channelRoutes(app, clients, options.ids, options.resources?.holdsState);
   captureRoutes(app, clients, options.connectors);
   await nextTurn();
-  if (options.traces !== undefined) traceRoutes(app, clients, { ...options, traces: options.traces });
+  const tracing = options.traces && { ...options, traces: options.traces };
+  if (tracing !== undefined) traceRoutes(app, clients, tracing);
   if (options.backups !== undefined) backupRoutes(app, clients, options.backups);
-  if (options.testApi !== undefined) addTestApi(app, clients, options.testApi);
+  if (options.testApi !== undefined) addTestApi(app, clients, options.testApi, tracing);
   addSecurity(app, clients, options);
   return { app, streams: addStreams(app, clients, options) };
 }

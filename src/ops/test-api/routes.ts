@@ -6,14 +6,22 @@ import { requireAdministrator } from '../api/administrator.js';
 import type { ApiClients } from '../api/clients.js';
 import { whileConnected } from '../api/connected.js';
 import type { Json } from '../api/responses/json.js';
+import type { TraceParts } from '../api/trace.js';
 import type { TestApi } from './test-api.js';
 import { ExpectationFailed } from './expectation-failed.js';
 import { faultRoutes } from './fault-routes.js';
+import { reportOf } from './report.js';
+import { traceOf } from './trace-query.js';
 
 const FAILURE_STATUS = { timeout: 408, 'unexpected-message': 409 } as const;
 
 /** Adds the test API under `/api/v1/test`, for administrators only. Its JSON keeps large integers exact. */
-export function addTestApi(app: FastifyInstance, clients: ApiClients, testApi: TestApi): void {
+export function addTestApi(
+  app: FastifyInstance,
+  clients: ApiClients,
+  testApi: TestApi,
+  tracing: TraceParts | undefined,
+): void {
   void app.register(
     async (scope) => {
       scope.addHook('onRequest', async (request) => requireAdministrator(clients.clientOf(request)));
@@ -25,6 +33,7 @@ export function addTestApi(app: FastifyInstance, clients: ApiClients, testApi: T
       scope.setReplySerializer(stringifyExactJson);
       testRoutes(scope, testApi);
       faultRoutes(scope, testApi.faults);
+      if (tracing !== undefined) traceRoutes(scope, clients, testApi, tracing);
     },
     { prefix: '/api/v1/test' },
   );
@@ -46,6 +55,17 @@ function testRoutes(scope: FastifyInstance, testApi: TestApi): void {
     '/idle',
     waiting((body, signal) => testApi.waitUntilIdle(body, signal)),
   );
+}
+
+function traceRoutes(
+  scope: FastifyInstance,
+  clients: ApiClients,
+  testApi: TestApi,
+  tracing: TraceParts,
+): void {
+  const parts = { ...tracing, checkChannel: (channel: string) => testApi.checkTraced(channel) };
+  scope.post('/trace', async (request) => traceOf(request.body, clients.clientOf(request), parts));
+  scope.get('/report', async (request) => reportOf(clients.clientOf(request), tracing));
 }
 
 /** The handler of a wait, which ends when its client goes away. */

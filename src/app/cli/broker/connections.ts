@@ -6,7 +6,7 @@ import { duration, printRows } from '../resources/resource-output.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { Warnings, warningsField } from './warnings.js';
 import { loadOf } from '../traces/receiver-text.js';
-import { oneLine } from '../terminal/table.js';
+import { oneLine } from '../../../base/terminal-text.js';
 
 const connection = v.looseObject(
   fieldsOf(

@@ -2,8 +2,8 @@ import { OpenGate } from '../../../core/access/gatekeeper.js';
 import { journeyJson, searchJson } from '../../../ops/api/trace.js';
 import { started } from '../../instance.js';
 import type { SingleNodeRoot } from '../../single-node-root.js';
-import { oneLine } from '../terminal/table.js';
-import { journeyTree } from '../traces/trace-tree.js';
+import { oneLine } from '../../../base/terminal-text.js';
+import { journeyTree } from '../../../ops/trace/journey-text.js';
 
 /** More would push the command's own output off the screen. */
 const MESSAGES_MAX = 10;

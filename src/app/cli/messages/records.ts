@@ -5,7 +5,8 @@ import { inPath, type ApiClient } from '../client/api-client.js';
 import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
 import { readableBody } from '../terminal/readable-body.js';
 import { responses } from '../client/response-fields.js';
-import { oneLine, table } from '../terminal/table.js';
+import { oneLine } from '../../../base/terminal-text.js';
+import { table } from '../terminal/table.js';
 import type { NamedTopic } from '../broker/warnings.js';
 
 const PAGE_RECORDS_MAX = 1000;

@@ -8,7 +8,8 @@ import { readableBody } from '../terminal/readable-body.js';
 import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { pairs, readBody } from './send-input.js';
-import { countOf, oneLine, table } from '../terminal/table.js';
+import { oneLine } from '../../../base/terminal-text.js';
+import { countOf, table } from '../terminal/table.js';
 import { Warnings, warnOfNamesakes } from '../broker/warnings.js';
 
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */

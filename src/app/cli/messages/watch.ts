@@ -5,7 +5,7 @@ import type { ApiClient } from '../client/api-client.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
 import { readableBody } from '../terminal/readable-body.js';
-import { oneLine } from '../terminal/table.js';
+import { oneLine } from '../../../base/terminal-text.js';
 
 /** Why the broker ended a stream. */
 const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { escapeLine } from '../../../base/terminal-text.js';
+import { escapeLine, oneLine } from '../../../base/terminal-text.js';
 import { isTable } from '../../../input/schemas/read.js';
 import type { Terminal } from '../terminal/output.js';
-import { oneLine, size, table, type Column } from '../terminal/table.js';
+import { size, table, type Column } from '../terminal/table.js';
 import { receiverLine } from '../traces/receiver-text.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 

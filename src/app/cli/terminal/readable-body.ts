@@ -1,6 +1,6 @@
 import { fieldsOf, responses } from '../client/response-fields.js';
 import type { Json } from '../../../ops/api/responses/json.js';
-import { oneLine } from './table.js';
+import { oneLine } from '../../../base/terminal-text.js';
 
 export const decodedField = fieldsOf(responses.Message, 'decoded');
 

@@ -1,4 +1,4 @@
-import { escapeLine, replaceControls } from '../../../base/terminal-text.js';
+import { escapeLine } from '../../../base/terminal-text.js';
 
 /** One column: its heading and what stands in it. Numbers stand to the right. */
 export interface Column<Row> {
@@ -48,10 +48,4 @@ export function size(bytes: number): string {
     unit++;
   }
   return `${unit === 0 ? value : value.toFixed(1)} ${units[unit] ?? ''}`;
-}
-
-/** A body in one line of a table: control characters shown as dots, cut at `max` characters. */
-export function oneLine(text: string, max = 80): string {
-  const line = replaceControls(text, '·');
-  return line.length <= max ? line : `${line.slice(0, max - 1)}…`;
 }

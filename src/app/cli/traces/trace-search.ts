@@ -2,10 +2,21 @@ import * as v from 'valibot';
 import { ApiRefusal, type ApiClient } from '../client/api-client.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
-import { countOf, oneLine, table } from '../terminal/table.js';
-import { journeyTree, traceEvent, waitingCopy, withWaiting } from './trace-tree.js';
+import { oneLine } from '../../../base/terminal-text.js';
+import { countOf, table } from '../terminal/table.js';
+import { journeyTree, withWaiting } from '../../../ops/trace/journey-text.js';
 
 const PREVIEW_LENGTH = 60;
+
+const traceEvent = v.looseObject({
+  ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
+  ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
+  ...fieldsOf(responses.MessageEvent, 'suggestion', 'connection', 'instance'),
+});
+
+const waitingCopy = v.looseObject(
+  fieldsOf(responses.Waiting, 'resource', 'messageId', 'instance', 'sentence', 'isStuck'),
+);
 
 export const warnings = v.optional(v.array(v.string()), []);
 const foundMessage = v.looseObject(
@@ -20,6 +31,7 @@ export const traceAnswer = v.object({
   warnings,
 });
 
+export type TraceEvent = v.InferOutput<typeof traceEvent>;
 type Answer = v.InferOutput<typeof traceAnswer>;
 type Found = v.InferOutput<typeof foundMessage>;
 type Pairs = Readonly<Record<string, string>>;

@@ -14,8 +14,9 @@ import {
   warn,
   warnings,
   type SearchOptions,
+  type TraceEvent,
 } from './trace-search.js';
-import { eventLine, type TraceEvent } from './trace-tree.js';
+import { eventLine } from '../../../ops/trace/journey-text.js';
 
 const ruleAnswer = v.object({
   ...fieldsOf(responses.TraceSettings, 'enable', 'channels', 'sampleRate', 'content'),

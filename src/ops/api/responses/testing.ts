@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.js';
 import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
-import { MessageEvent } from './traces.js';
+import { MessageEvent, Trace } from './traces.js';
 
 const warnings = v.optional(list(text(), 'What strict mode would have refused.'));
 
@@ -62,6 +62,15 @@ export const UnexpectedMessage = object({
   message: text(),
   found: FoundMessage,
 });
+
+export const TestTrace = object({
+  events: Trace.entries.events,
+  waiting: Trace.entries.waiting,
+  messages: Trace.entries.messages,
+  warnings: v.optional(list(text(), 'Why events or messages may be missing.')),
+});
+
+export const TestReport = object({ text: text('For people to read. Its layout may change.') });
 
 export const Fault = object({
   id: text(),

@@ -853,6 +853,15 @@ export type SignInStart = {
 export type SignInToken = {
   readonly token: string;
 };
+export type TestReport = {
+  /** For people to read. Its layout may change. */ readonly text: string;
+};
+export type TestTrace = {
+  /** Oldest first. A search has them only if it found exactly one message. */ readonly events: ReadonlyArray<MessageEvent>;
+  /** How a message's journey ends: its copies that are still in a queue, and why. Absent if there are none. */ readonly waiting?: ReadonlyArray<Waiting>;
+  /** The results of a search, newest first. */ readonly messages?: ReadonlyArray<TracedMessage>;
+  /** Why events or messages may be missing. */ readonly warnings?: ReadonlyArray<string>;
+};
 export type TopicRecord = {
   /** Its id in traces. */ readonly messageId: string;
   readonly partition: number;

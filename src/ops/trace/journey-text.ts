@@ -1,19 +1,11 @@
-import * as v from 'valibot';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { oneLine } from '../terminal/table.js';
+import { oneLine } from '../../base/terminal-text.js';
+import type { Json } from '../api/responses/json.js';
 
-export const traceEvent = v.looseObject({
-  ...fieldsOf(responses.MessageEvent, 'event', 'at', 'resource', 'messageId', 'parentId', 'source', 'target'),
-  ...fieldsOf(responses.MessageEvent, 'reason', 'client', 'consumer', 'attempt', 'delayMs', 'heldMs'),
-  ...fieldsOf(responses.MessageEvent, 'suggestion', 'connection', 'instance'),
-});
-
-export const waitingCopy = v.looseObject(
-  fieldsOf(responses.Waiting, 'resource', 'messageId', 'instance', 'sentence', 'isStuck'),
-);
-
-type Waiting = v.InferOutput<typeof waitingCopy>;
-export type TraceEvent = v.InferOutput<typeof traceEvent>;
+type TraceEvent = Omit<
+  Json<'MessageEvent'>,
+  'event' | 'resourceKind' | 'dropReason' | 'status' | 'traceContext'
+> & { readonly event: string };
+type Waiting = Pick<Json<'Waiting'>, 'resource' | 'messageId' | 'instance' | 'sentence' | 'isStuck'>;
 
 /** A message at one resource. */
 interface Copy {
@@ -71,7 +63,7 @@ function isSameCopy(wait: Waiting, { resource, messageId, instance }: Omit<Copy,
 }
 
 function isCopy(item: TraceEvent | Copy): item is Copy {
-  return Array.isArray(item.items);
+  return !('event' in item);
 }
 
 function rootsOf(events: readonly TraceEvent[]): Copy[] {

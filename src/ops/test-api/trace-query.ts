@@ -1,12 +1,11 @@
 import * as v from 'valibot';
 import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
-import { OpenGate } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
+import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
-import { readBody } from '../../ops/api/message-json.js';
-import type { Json } from '../../ops/api/responses/json.js';
-import { journeyJson, searchJson, type TraceParts } from '../../ops/api/trace.js';
-import { hasConditions } from '../../ops/trace/search/matches.js';
+import { readBody } from '../api/message-json.js';
+import type { Json } from '../api/responses/json.js';
+import { journeyJson, searchJson, type TraceParts } from '../api/trace.js';
+import { hasConditions } from '../trace/search/matches.js';
 
 /** Most messages that a search returns. */
 const FOUND_MAX = 100;
@@ -16,7 +15,7 @@ const pairs = v.optional(
   tableOf(v.pipe(v.union([v.string(), v.number(), v.bigint(), v.boolean()]), v.transform(String))),
   {},
 );
-const searchShape = structure({
+export const traceRequest = structure({
   text: v.optional(filledText),
   fields: pairs,
   attributes: pairs,
@@ -24,24 +23,23 @@ const searchShape = structure({
   channel: v.optional(filledText),
 });
 
-/** The test kit's `trace`. Like `polymq trace`, it takes a text for an id if a message has that id. */
+/** The test kits' `trace`. Like `polymq trace`, it takes a text for an id if a message has that id. */
 export async function traceOf(
   query: unknown,
-  broker: Broker,
-  parts: Omit<TraceParts, 'gate'> & {
+  client: Client,
+  parts: TraceParts & {
     readonly checkChannel: (channel: string) => Promise<readonly string[]>;
   },
-): Promise<object> {
+): Promise<Json<'TestTrace'>> {
   if (query === '' || (typeof query !== 'string' && (typeof query !== 'object' || query === null)))
-    throw new TypeError(
+    throw new BrokerError(
+      'invalid-argument',
       'trace needs the id of a message or a word from it, as a string, or the conditions of a search.',
     );
-  const gate = new OpenGate(broker);
-  const client = gate.clientOf('');
   const journey = typeof query === 'string' ? await journeyJson(query, client, parts.traces) : undefined;
   if (journey !== undefined && journey.events.length > 0) return resultOf(journey);
   const { problems, channel, ...filter } = readBody(
-    searchShape,
+    traceRequest,
     journey ? { text: query } : query,
     'the search',
   );
@@ -56,7 +54,7 @@ export async function traceOf(
     max: FOUND_MAX,
     channel,
   };
-  const found = await searchJson(wanted, client, { ...parts, gate });
+  const found = await searchJson(wanted, client, parts);
   if (found.messages?.length !== 0) return resultOf(found);
   const unknown = channel === undefined ? [] : await parts.checkChannel(channel);
   return resultOf({
@@ -65,7 +63,13 @@ export async function traceOf(
   });
 }
 
-function resultOf({ events, waiting, messages = [], truncated, warnings: own = [] }: Json<'Trace'>): object {
+function resultOf({
+  events,
+  waiting,
+  messages = [],
+  truncated,
+  warnings: own = [],
+}: Json<'Trace'>): Json<'TestTrace'> {
   const warnings = truncated ? [...own, TRUNCATED] : own;
   return {
     events: events.map(({ resourceKind: _kind, ...event }) => event),
