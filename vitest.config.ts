@@ -42,9 +42,13 @@ const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 const LARGE_YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 
 /** Small files that take long, the longest first. */
-const LONG = ['process/leftovers/leftovers', 'fault/kill', 'install/package', 'system/cluster/node-life'].map(
-  (name) => `test/${name}.test.ts`,
-);
+const LONG = [
+  'process/leftovers/leftovers',
+  'fault/kill',
+  'system/kits/kits',
+  'install/package',
+  'system/cluster/node-life',
+].map((name) => `test/${name}.test.ts`);
 
 /** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
 class LongFirst extends BaseSequencer {

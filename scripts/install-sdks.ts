@@ -5,6 +5,7 @@ import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { BUILD_ENVIRONMENT } from '../test/support/deploy/testing-examples.js';
 import {
+  javaWith,
   javaWithAmqp10,
   javaWithAwsSdk,
   javaWithKafka,
@@ -18,6 +19,7 @@ import {
   GO_PROGRAMS,
   JAVA_SDK,
   KAFKA_JARS,
+  KIT_JARS,
   PYTHON_SDKS,
   SERVICE_BUS_JARS,
   SPRING_JARS,
@@ -45,8 +47,10 @@ function installPythonSdk(sdk: PythonSdk): boolean {
 }
 
 function installPython(): boolean {
-  const { kafka, kubemq, mqtt } = PYTHON_SDKS;
-  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kubemq, mqtt]).map(installPythonSdk).every(Boolean);
+  const { kafka, kit, kubemq, mqtt } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kit, kubemq, mqtt])
+    .map(installPythonSdk)
+    .every(Boolean);
 }
 
 function installJars({ project, repository, jars, installed }: typeof JAVA_SDK): boolean {
@@ -64,9 +68,13 @@ function installJars({ project, repository, jars, installed }: typeof JAVA_SDK):
 
 function installJava(): boolean {
   const hasKafka = javaWithKafka() !== undefined || installJars(KAFKA_JARS);
-  if (!extended) return hasKafka;
+  const hasKit = (extended ? Object.values(KIT_JARS) : [KIT_JARS.build, KIT_JARS.scenarios])
+    .map((libraries) => javaWith(libraries) !== undefined || installJars(libraries))
+    .every(Boolean);
+  if (!extended) return hasKafka && hasKit;
   return [
     hasKafka,
+    hasKit,
     javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
     javaWithAmqp10() !== undefined || installJars(AMQP10_JARS),
     javaWithServiceBus() !== undefined || installJars(SERVICE_BUS_JARS),
@@ -75,7 +83,7 @@ function installJava(): boolean {
 }
 
 function installGo(): boolean {
-  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka])
+  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka, GO_PROGRAMS.kit])
     .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
     .every(Boolean);
 }

@@ -2,11 +2,15 @@
 import { join } from 'node:path';
 import { archive } from './release/archive.js';
 import { buildPackages } from './release/build-packages.js';
+import { dotnetKit } from './release/kits/dotnet.js';
+import { goKit } from './release/kits/go.js';
+import { javaKit } from './release/kits/java.js';
+import { pythonKit } from './release/kits/python.js';
 import { npmPackage } from './release/npm-package.js';
 import { ROOT, VERSION } from './release/stage.js';
 import { runTool, type PackageStep } from './release/step.js';
 
-const STEPS: readonly PackageStep[] = [npmPackage, archive];
+const STEPS: readonly PackageStep[] = [npmPackage, archive, pythonKit, javaKit, goKit, dotnetKit];
 
 const names = process.argv.slice(2);
 const known = STEPS.map(({ name }) => name);

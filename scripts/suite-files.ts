@@ -40,4 +40,5 @@ export const HEAVY = files([
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
   'system/examples/testing-examples',
+  'system/kits/{dotnet,spring-boot}',
 ]);

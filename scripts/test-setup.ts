@@ -8,6 +8,8 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import {
   CURRENT_NATS,
+  DOTNET_PREFIX,
+  dotnetSdk,
   foreignTools,
   lookAgain,
   missingDebianPackages,
@@ -51,6 +53,21 @@ function installCondaPackages(): void {
   console.log(`Installing from conda-forge into .cache/tools: ${wanted.join(' ')}`);
   const verb = existsSync(join(TOOLS, 'conda-meta')) ? 'install' : 'create';
   run('micromamba', [verb, '-y', '-p', TOOLS, '-c', 'conda-forge', ...wanted]);
+}
+
+function installDotnet(): void {
+  if (dotnetSdk() !== undefined || program('micromamba') === undefined) return;
+  console.log('Installing the .NET SDK from conda-forge into .cache/sdks');
+  run('micromamba', [
+    'create',
+    '-y',
+    '-p',
+    DOTNET_PREFIX,
+    '-c',
+    'conda-forge',
+    'dotnet-sdk=8',
+    'dotnet-aspnetcore=8',
+  ]);
 }
 
 function buildCurrentNats(): void {
@@ -145,6 +162,7 @@ installCondaPackages();
 buildCurrentNats();
 if (extended) {
   buildH2spec();
+  installDotnet();
   installWindowsNode();
 }
 const isCached = fillNpmCache();

@@ -202,7 +202,7 @@ export interface TestBroker {
     remove(id: string): Promise<void>;
     clear(): Promise<void>;
   };
-  /** Removes all messages, traces and faults and, unless `keepResources` is set, returns to the declared resources. The clock stays. */
+  /** Removes all messages, traces and faults and, unless `keepResources` is set, returns to the declared resources. Only strict mode returns the clock to real time. */
   reset(options?: { readonly keepResources?: boolean | undefined }): Promise<void>;
   /** Closes the broker's ports and connections. Calling it again does nothing. */
   stop(): Promise<void>;

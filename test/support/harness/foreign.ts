@@ -7,6 +7,7 @@ import {
   GO_PROGRAMS,
   JAVA_SDK,
   KAFKA_JARS,
+  KIT_JARS,
   SERVICE_BUS_JARS,
   SPRING_JARS,
   PYTHON_SDKS,
@@ -15,6 +16,9 @@ import {
 
 /** Where `npm run test:setup` puts the programs that do not come from Debian. */
 export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');
+
+/** The conda environment with the .NET SDK. */
+export const DOTNET_PREFIX = join(TOOLS, '../sdks/dotnet');
 
 /** The Windows build of Node.js, which the tests run under Wine. */
 export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
@@ -136,6 +140,18 @@ export function javaWithAmqp10(): string | undefined {
     : undefined;
 }
 
+/** Java, if the pinned jars of all these projects have been downloaded. */
+export function javaWith(...libraries: readonly (typeof JAVA_SDK)[]): string | undefined {
+  const hasAll = libraries.every(({ installed, project }) => isCopyOf(installed, join(project, 'pom.xml')));
+  return hasAll ? program('java', '') : undefined;
+}
+
+/** The .NET SDK of `npm run test:setup -- --extended`, otherwise the one on `PATH`. */
+export function dotnetSdk(): string | undefined {
+  const installed = join(DOTNET_PREFIX, 'lib/dotnet/dotnet');
+  return existsSync(installed) ? installed : program('dotnet');
+}
+
 /** Maven, if the libraries of examples/testing/junit have been downloaded. JUnit's launcher is the last of them. */
 export function mavenWithJunit(): string | undefined {
   const launcher = join(MAVEN_REPOSITORY, 'org/junit/platform/junit-platform-launcher');
@@ -200,6 +216,13 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
     { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
     { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
+    { name: "The Python kit's tools", found: pythonWithSdk(PYTHON_SDKS.kit), debianPackages: [] },
+    {
+      name: "The Java kit's libraries",
+      found: javaWith(KIT_JARS.build, KIT_JARS.scenarios),
+      debianPackages: [],
+    },
+    { name: "The Go kit's clients", found: goWithModulesOf(GO_PROGRAMS.kit), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
     { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
@@ -242,6 +265,8 @@ function extendedTools(): readonly ForeignTool[] {
       found: pythonWithSdk(PYTHON_SDKS.otherServices),
       debianPackages: [],
     },
+    { name: 'Spring Boot', found: javaWith(KIT_JARS.springBoot), debianPackages: [] },
+    { name: '.NET SDK', found: dotnetSdk(), debianPackages: [] },
     { name: 'h2spec', found: program('h2spec'), debianPackages: [] },
     // Not started to ask its version: that takes Erlang seconds.
     { name: 'RabbitMQ', found: program('rabbitmq-server', ''), debianPackages: ['rabbitmq-server'] },

@@ -28,6 +28,7 @@ export const PYTHON_SDKS = {
   ),
   amqp10: pythonSdk('python-amqp10', 'test/system/clients/amqp10/python/requirements.txt'),
   kafka: pythonSdk('python-kafka', 'test/system/clients/kafka/python/requirements.txt'),
+  kit: pythonSdk('python-kit', 'test/system/kits/python/requirements.txt'),
   mqtt: pythonSdk('python-mqtt', 'test/system/clients/mqtt/requirements.txt'),
   serviceBus: pythonSdk('python-service-bus', 'test/system/clients/service-bus/python/requirements.txt'),
 } as const;
@@ -71,7 +72,25 @@ export const AMQP10_JARS = {
   installed: join(INSTALLED, 'amqp10/pom.xml'),
 } as const;
 
+function javaLibraries(name: string, project: string): typeof JAVA_SDK {
+  const jars = join(INSTALLED, name);
+  return {
+    project: join(ROOT, project),
+    repository: JAVA_SDK.repository,
+    jars,
+    installed: join(jars, 'pom.xml'),
+  };
+}
+
+/** What the Java test kit is compiled against, and what its scenarios run with. */
+export const KIT_JARS = {
+  build: javaLibraries('kit-build', 'kits/java'),
+  scenarios: javaLibraries('kit-scenarios', 'test/system/kits/java'),
+  springBoot: javaLibraries('kit-spring-boot', 'test/system/kits/spring'),
+} as const;
+
 export const GO_PROGRAMS = {
+  kit: join(ROOT, 'test/system/kits/go'),
   amqp10: join(ROOT, 'test/system/clients/amqp10/go'),
   aws: join(ROOT, 'test/interop/aws/programs/go'),
   pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),

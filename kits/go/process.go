@@ -1,0 +1,110 @@
+package polymq
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	startTimeout = 2 * time.Minute
+	stopTimeout  = 10 * time.Second
+	logBytesMax  = 16 << 10
+)
+
+const installHint = "Unpack Polymq's self-contained archive, which `npm run release -- archive` builds in a clone. " +
+	"Then add its bin folder to PATH, or set POLYMQ_KIT_COMMAND to the path of bin/polymq"
+
+// process is a running `polymq dev --private`. It exits when its standard input closes, even after a SIGKILL here.
+type process struct {
+	command *exec.Cmd
+	input   io.Closer
+	log     logTail
+	once    sync.Once
+}
+
+// startProcess waits for the line that the broker prints when it is ready, and decodes it into ready.
+func startProcess(flags []string, ready any) (*process, error) {
+	name := os.Getenv("POLYMQ_KIT_COMMAND")
+	if name == "" {
+		name = "polymq"
+	}
+	p := &process{command: exec.Command(name, append([]string{"dev", "--private"}, flags...)...)}
+	p.command.Env = slices.DeleteFunc(os.Environ(), isIgnoredVariable)
+	p.command.Stderr = &p.log
+	p.command.WaitDelay = stopTimeout
+	output, err := p.command.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if p.input, err = p.command.StdinPipe(); err != nil {
+		return nil, err
+	}
+	if err := p.command.Start(); err != nil {
+		return nil, fmt.Errorf("%w. %s", err, installHint)
+	}
+	lines := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(output).ReadString('\n') // After an error, the line does not decode.
+		lines <- line
+	}()
+	var line string
+	select {
+	case line = <-lines:
+		if json.Unmarshal([]byte(line), ready) == nil {
+			return p, nil
+		}
+	case <-time.After(startTimeout):
+		line = fmt.Sprintf("It was not ready within %v.\n", startTimeout)
+	}
+	p.stop()
+	return nil, fmt.Errorf("%s: %v\n%s%s", p.command.Path, p.command.ProcessState, line, &p.log)
+}
+
+func isIgnoredVariable(entry string) bool {
+	name, _, _ := strings.Cut(strings.ToUpper(entry), "=")
+	return name == "NODE_OPTIONS" || strings.HasSuffix(name, "_PROXY")
+}
+
+// stop ignores errors, which say only that the process had already ended, or how.
+func (p *process) stop() {
+	p.once.Do(func() {
+		_ = p.input.Close()
+		kill := time.AfterFunc(stopTimeout, func() { _ = p.command.Process.Kill() })
+		defer kill.Stop()
+		_ = p.command.Wait()
+	})
+}
+
+// logTail keeps the end of the broker's log.
+type logTail struct {
+	mutex sync.Mutex
+	bytes []byte
+}
+
+func (l *logTail) Write(chunk []byte) (int, error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.bytes = append(l.bytes, chunk...)
+	l.bytes = l.bytes[max(0, len(l.bytes)-logBytesMax):]
+	return len(chunk), nil
+}
+
+func (l *logTail) String() string {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return string(l.bytes)
+}
+
+func (l *logTail) clear() {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.bytes = nil
+}

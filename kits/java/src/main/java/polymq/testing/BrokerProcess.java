@@ -1,0 +1,101 @@
+package polymq.testing;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.concurrent.TimeUnit.SECONDS;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeoutException;
+
+/** Runs {@code polymq dev --private}, which exits when its standard input closes, even after a SIGKILL here. */
+final class BrokerProcess {
+  private static final int START_SECONDS_MAX = 120;
+  private static final int STOP_SECONDS_MAX = 10;
+  private static final int LOG_LINES_MAX = 100;
+
+  final Map<String, Object> ready;
+  private final Queue<String> log = new ArrayBlockingQueue<>(LOG_LINES_MAX);
+  private final Process child;
+  private final Thread logReader;
+
+  BrokerProcess(List<String> flags) throws IOException {
+    var command = new ArrayList<>(Installation.command());
+    command.addAll(List.of("dev", "--private"));
+    command.addAll(flags);
+    var builder = new ProcessBuilder(command);
+    builder.environment().keySet().removeIf(name -> name.matches("(?i)NODE_OPTIONS|.*_PROXY"));
+    child = builder.start();
+    logReader = startDaemon(this::readLog);
+    ready = readReadyLine();
+  }
+
+  String log() {
+    return String.join("\n", log);
+  }
+
+  void clearLog() {
+    log.clear();
+  }
+
+  void stop() {
+    try {
+      child.getOutputStream().close();
+      if (child.waitFor(STOP_SECONDS_MAX, SECONDS)) {
+        logReader.join(SECONDS.toMillis(STOP_SECONDS_MAX));
+      }
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+    } catch (IOException error) {
+      // The process is killed instead.
+    } finally {
+      child.destroyForcibly();
+    }
+  }
+
+  private Map<String, Object> readReadyLine() {
+    var line = new FutureTask<>(child.inputReader(UTF_8)::readLine);
+    startDaemon(line);
+    String reason;
+    try {
+      String text = line.get(START_SECONDS_MAX, SECONDS);
+      if (text != null) {
+        return Json.read(text);
+      }
+      reason = child.waitFor(STOP_SECONDS_MAX, SECONDS) ? "exit code " + child.exitValue() : "it closed its output";
+    } catch (TimeoutException error) {
+      reason = "it was not ready within " + START_SECONDS_MAX + " seconds";
+    } catch (InterruptedException error) {
+      Thread.currentThread().interrupt();
+      reason = "the thread was interrupted";
+    } catch (ExecutionException | PolymqException error) {
+      reason = error.getMessage();
+    }
+    stop();
+    throw new PolymqException("Polymq did not start: " + reason + "\n" + log());
+  }
+
+  private void readLog() {
+    try (var lines = child.errorReader(UTF_8)) {
+      for (String line = lines.readLine(); line != null; line = lines.readLine()) {
+        while (!log.offer(line)) {
+          log.poll();
+        }
+      }
+    } catch (IOException error) {
+      // Killing the process closes the stream.
+    }
+  }
+
+  private static Thread startDaemon(Runnable work) {
+    var thread = new Thread(work, "polymq-output");
+    thread.setDaemon(true);
+    thread.start();
+    return thread;
+  }
+}

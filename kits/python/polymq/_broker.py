@@ -1,0 +1,163 @@
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timezone
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from ._api import Api, emit_warnings, to_request
+from ._process import Process
+from ._types import (
+    Conditions,
+    Duration,
+    Fault,
+    FaultOptions,
+    IdleConditions,
+    Json,
+    Message,
+    PolymqError,
+    Search,
+    Trace,
+)
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
+
+__tracebackhide__ = True
+
+
+class Broker:
+    """Starts a broker in memory, on free loopback ports. Use it in a `with` block, or call `stop`.
+
+    `config` is a dict in the shape of polymq.yaml, or the path of such a file. `imports` are files that
+    declare resources, such as Terraform's. `token` is an administrator's, if authentication is on.
+    """
+
+    def __init__(
+        self,
+        config: Mapping[str, object] | str | os.PathLike[str] | None = None,
+        *,
+        imports: Sequence[str | os.PathLike[str]] = (),
+        protocols: Sequence[str] = (),
+        strict: bool = True,
+        token: str | None = None,
+    ) -> None:
+        if isinstance(imports, str) or isinstance(protocols, str):
+            raise TypeError("imports and protocols must be lists, not strings")
+        flags = [f"--import={os.fspath(path)}" for path in imports]
+        if protocols:
+            flags.append(f"--only={','.join(protocols)}")
+        if strict:
+            flags.append("--strict")
+        with TemporaryDirectory(prefix="polymq-") as folder:
+            if isinstance(config, Mapping):
+                file = Path(folder, "config.json")
+                file.write_text(json.dumps(dict(config)), encoding="utf-8")
+                config = file
+            if config is not None:
+                flags.append(f"--config={os.fspath(config)}")
+            self._process = Process(flags)
+        self._api = Api(self._process, token)
+        self.env: dict[str, str] = self._process.ready["env"]
+        self.endpoints: dict[str, str] = self._process.ready["endpoints"]
+        self.ports: dict[str, int] = self._process.ready["ports"]
+        self.clock = Clock(self._api)
+        self.faults = Faults(self._api)
+
+    def wait_for_message(self, channel: str = "*", **conditions: Unpack[Conditions]) -> Message:
+        """Returns the first match since the last reset, or waits for one. It consumes nothing."""
+        found = self._api.call("POST", "wait", _query(channel, conditions))
+        return Message(
+            channel=found["channel"],
+            event=found["event"],
+            message_id=found["messageId"],
+            body=found.get("body"),
+            json=found.get("json"),
+            attributes=found.get("attributes", {}),
+            raw=found,
+        )
+
+    def expect_no_message(self, channel: str = "*", **conditions: Unpack[Conditions]) -> None:
+        """Fails if a message has matched since the last reset, or matches within the timeout."""
+        emit_warnings(self._api.call("POST", "expect-no-message", _query(channel, conditions)))
+
+    def wait_until_idle(self, channel: str = "*", **conditions: Unpack[IdleConditions]) -> None:
+        """Waits until no message is ready or in flight, and no consumer group lags."""
+        emit_warnings(self._api.call("POST", "idle", _query(channel, conditions)))
+
+    def trace(self, id_or_text: str | None = None, /, **search: Unpack[Search]) -> Trace:
+        """Finds messages by an id, a word or the conditions of a search, and says what happened to them."""
+        if id_or_text is not None and search:
+            raise TypeError("trace takes a string or conditions. To combine them, pass the string as text=")
+        found = self._api.call("POST", "trace", search if id_or_text is None else id_or_text)
+        return Trace(*(found.get(name, []) for name in ("events", "waiting", "messages", "warnings")))
+
+    def report(self) -> str:
+        """The trace and the broker's warnings since the last reset, or why they are not available."""
+        try:
+            return "".join([self._api.call("GET", "report")["text"], *self._process.log])
+        except PolymqError as error:
+            return str(error)
+
+    def reset(self, *, keep_resources: bool = False) -> None:
+        """Removes messages, traces, faults and, without `keep_resources`, all undeclared resources."""
+        self._api.call("POST", "reset", {"keepResources": keep_resources})
+        self._process.log.clear()
+
+    def stop(self) -> None:
+        """Stops the broker. Calling it again does nothing."""
+        self._api.stopped = True
+        self._process.stop()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+
+class Clock:
+    """The time that delays, visibility timeouts and TTLs follow."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def advance(self, seconds: Duration) -> None:
+        """Moves the clock forward, and returns when everything that fell due has happened."""
+        self._api.call("POST", "clock", to_request({"advance": seconds}))
+
+    def now(self) -> datetime:
+        return datetime.fromtimestamp(self._api.call("GET", "clock")["now"] / 1000, timezone.utc)
+
+
+class Faults:
+    """Injects duplicates, delays, errors and disconnects."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+
+    def add(self, channel: str, kind: str, **options: Unpack[FaultOptions]) -> Fault:
+        """Without `count` and `probability`, the fault applies every time."""
+        request = to_request({"channel": channel, "kind": kind, **options})
+        return _to_fault(emit_warnings(self._api.call("POST", "faults", request)))
+
+    def list(self) -> Sequence[Fault]:
+        return [_to_fault(fault) for fault in self._api.call("GET", "faults")["faults"]]
+
+    def remove(self, fault_id: str) -> None:
+        self._api.call("DELETE", f"faults/{quote(fault_id, safe='')}")
+
+    def clear(self) -> None:
+        self._api.call("DELETE", "faults")
+
+
+def _query(channel: str, conditions: Mapping[str, object]) -> Json:
+    return to_request(conditions if channel == "*" else {"channel": channel, **conditions})
+
+
+def _to_fault(fault: Json) -> Fault:
+    return Fault(fault["id"], fault["channel"], fault["kind"], fault["applied"], fault.get("seed"))

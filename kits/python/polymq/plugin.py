@@ -1,0 +1,129 @@
+"""The pytest plug-in. Each process has one broker, so every xdist worker has its own."""
+
+import os
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, contextmanager
+from typing import Any
+
+import pytest
+
+from ._broker import Broker
+from ._types import PolymqError
+
+# A failed start is kept too, so that it is not repeated for every test.
+_SHARED = pytest.StashKey[Broker | PolymqError]()
+_USED = pytest.StashKey[Broker]()
+# The AWS SDKs would prefer these to the broker's address and keys.
+_OVERRIDING_VARIABLES = (
+    "AWS_PROFILE",
+    "AWS_SESSION_TOKEN",
+    *(f"AWS_ENDPOINT_URL_{service}" for service in ("SQS", "SNS", "EVENTBRIDGE", "SCHEDULER", "STS")),
+)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addini("polymq_config", "Polymq's configuration file, relative to the root directory")
+    parser.addini("polymq_imports", "files that declare resources, such as Terraform's", type="args")
+    parser.addini("polymq_protocols", "the protocols to serve (default: all)", type="args")
+    parser.addini("polymq_token", "an administrator's token, if authentication is on")
+    parser.addini("polymq_strict", "fail on likely mistakes", type="bool", default=True)
+    parser.addini("polymq_keep_resources", "keep queues and topics between tests", type="bool", default=False)
+    parser.addini("polymq_autostart", "start before conftest.py is imported", type="bool", default=False)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "polymq(**options): give the polymq fixture a broker of its own")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
+    if early_config.getini("polymq_autostart"):
+        started = _start_shared(early_config)
+        if isinstance(started, PolymqError):
+            raise pytest.UsageError(str(started))
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Sets the variables before fixtures of any scope create their clients."""
+    names = getattr(item, "fixturenames", ())
+    if "polymq_session" in names or ("polymq" in names and item.get_closest_marker("polymq") is None):
+        started = _start_shared(item.config)
+        if isinstance(started, Broker):
+            item.stash[_USED] = started
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    report: pytest.TestReport = (yield).get_result()
+    if report.failed and _USED in item.stash:
+        report.sections.append(("Polymq", item.stash[_USED].report()))
+
+
+@pytest.fixture(scope="session")
+def polymq_session(pytestconfig: pytest.Config) -> Broker:
+    """The broker of this process, without a reset. It is for fixtures that outlive one test."""
+    started = _start_shared(pytestconfig)
+    if isinstance(started, PolymqError):
+        pytest.fail(str(started), pytrace=False)
+    return started
+
+
+@pytest.fixture
+def polymq(request: pytest.FixtureRequest) -> Iterator[Broker]:
+    """A broker without messages, whose variables are in os.environ."""
+    marker = request.node.get_closest_marker("polymq")
+    with ExitStack() as stack:
+        if marker is None:
+            broker: Broker = request.getfixturevalue("polymq_session")
+            broker.reset(keep_resources=request.config.getini("polymq_keep_resources"))
+        elif marker.args:
+            pytest.fail("The polymq marker takes only keyword arguments, such as config=", pytrace=False)
+        else:
+            broker = stack.enter_context(_run_broker(request.config, **marker.kwargs))
+        request.node.stash[_USED] = broker
+        yield broker
+
+
+@pytest.fixture(autouse=True)
+def _polymq_first(request: pytest.FixtureRequest) -> None:
+    """Resets before the test's other fixtures, which may create queues and send messages."""
+    if "polymq" in request.fixturenames:
+        request.getfixturevalue("polymq")
+
+
+def _start_shared(config: pytest.Config) -> Broker | PolymqError:
+    if _SHARED not in config.stash:
+        stack = ExitStack()
+        config.add_cleanup(stack.close)
+        try:
+            config.stash[_SHARED] = stack.enter_context(_run_broker(config))
+        except PolymqError as error:
+            config.stash[_SHARED] = error
+    return config.stash[_SHARED]
+
+
+@contextmanager
+def _run_broker(settings: pytest.Config, /, **overrides: Any) -> Iterator[Broker]:
+    file = settings.getini("polymq_config")
+    options = {
+        "config": settings.rootpath / file if file else None,
+        "imports": [settings.rootpath / path for path in settings.getini("polymq_imports")],
+        "protocols": settings.getini("polymq_protocols"),
+        "strict": settings.getini("polymq_strict"),
+        "token": settings.getini("polymq_token"),
+    }
+    with Broker(**(options | overrides)) as broker, pytest.MonkeyPatch.context() as patch:
+        if "AWS_ENDPOINT_URL" in broker.env:
+            for name in _OVERRIDING_VARIABLES:
+                patch.delenv(name, raising=False)
+        for name, value in (broker.env | _proxy_exception()).items():
+            patch.setenv(name, value)
+        yield broker
+
+
+def _proxy_exception() -> dict[str, str]:
+    """boto3 and gRPC would send even loopback traffic to a proxy."""
+    hosts = os.environ.get("no_proxy") or os.environ.get("NO_PROXY", "")
+    if hosts == "*" or not any(name.upper().endswith("_PROXY") for name in os.environ):
+        return {}
+    return dict.fromkeys(("no_proxy", "NO_PROXY"), f"{hosts},127.0.0.1".lstrip(","))

@@ -1,0 +1,64 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { missingPortableNode, PLATFORM, stageSelfContained } from '../archive.js';
+import { ROOT, VERSION } from '../stage.js';
+import { runTool, type PackageFolders, type PackageStep } from '../step.js';
+import {
+  embeddedBroker,
+  licenceEntry,
+  missingTool,
+  stagePayload,
+  textEntry,
+  type Payload,
+} from './payload.js';
+import { readEntries, zip } from './zip.js';
+
+const PROJECT = join(ROOT, 'kits/java');
+const SOURCES = join(PROJECT, 'src/main/java');
+const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const JAVAC = [
+  'javac',
+  '-J-XX:TieredStopAtLevel=1',
+  '--release=17',
+  '-g',
+  '-parameters',
+  '-Xlint:all',
+  '-Werror',
+];
+
+export const javaKit: PackageStep = {
+  name: 'java',
+  missing: () =>
+    missingTool('JDK 17 or later', 'javac', 17) ?? missingTool('Maven', 'mvn', 3) ?? missingPortableNode(),
+  build(folders) {
+    const libraries = join(folders.scratch, 'libraries');
+    runTool(PROJECT, ['mvn', '--batch-mode', `-DoutputDirectory=${libraries}`, COPY_DEPENDENCIES]);
+    buildJar(folders, stagePayload(folders.scratch, stageSelfContained), libraries);
+  },
+};
+
+/** Returns the path of the jar. `libraries` is a folder with the dependencies of kits/java/pom.xml. */
+export function buildJar({ output, scratch }: PackageFolders, payload: Payload, libraries: string): string {
+  const classes = join(scratch, 'classes');
+  const jars = readdirSync(libraries).flatMap((name) => (name.endsWith('.jar') ? join(libraries, name) : []));
+  const sources = readEntries(SOURCES).map(({ name }) => name);
+  runTool(SOURCES, [...JAVAC, '-cp', jars.join(delimiter), '-d', classes, ...sources]);
+  const pom = readFileSync(join(PROJECT, 'pom.xml'), 'utf8').replace('<version>0<', `<version>${VERSION}<`);
+  const entries = [
+    textEntry(
+      'META-INF/MANIFEST.MF',
+      'Manifest-Version: 1.0',
+      'Automatic-Module-Name: polymq.testing',
+      `Implementation-Version: ${VERSION}`,
+    ),
+    // Maven's install-file takes the coordinates from here.
+    textEntry('META-INF/maven/polymq/polymq-junit/pom.xml', pom),
+    licenceEntry('META-INF'),
+    ...readEntries(join(PROJECT, 'src/main/resources')),
+    ...readEntries(classes),
+    ...embeddedBroker(payload, 'polymq/testing/'),
+  ];
+  const file = join(output, `polymq-junit-${VERSION}-${PLATFORM}.jar`);
+  writeFileSync(file, zip(entries, payload.level));
+  return file;
+}

@@ -1,0 +1,41 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { buildNugetPackage, DOTNET_ENVIRONMENT, NUGET_ID } from '../../../scripts/release/kits/dotnet.js';
+import { VERSION } from '../../../scripts/release/stage.js';
+import { dotnetSdk } from '../../support/harness/foreign.js';
+import { parseResults, testKit } from './scenarios.js';
+import { CAN_RUN, useWorkspace } from './workspace.js';
+
+const createProject = useWorkspace();
+
+describe.runIf(CAN_RUN && dotnetSdk())('the .NET kit', () => {
+  const kit = testKit(
+    async () => {
+      const dotnet = dotnetSdk()!;
+      const project = createProject('dotnet');
+      const { output, scratch } = project.folders;
+      buildNugetPackage(project.folders, project.payload, dotnet);
+      const env = { ...DOTNET_ENVIRONMENT, NUGET_PACKAGES: join(scratch, 'packages') };
+      await project.build(
+        [dotnet, 'add', 'package', NUGET_ID, '--version', VERSION, '--source', output],
+        env,
+      );
+      await project.build([dotnet, 'build', '--source', output, '--output', 'out'], env);
+      return {
+        project,
+        runAll: async () => parseResults(await project.run([dotnet, 'out/Scenarios.dll'])),
+        runKilled: (more) => project.run([dotnet, 'out/Scenarios.dll', 'killed'], more),
+      };
+    },
+    { sns: { title: "gives SNS envelopes a certificate URL at AWS's host" } },
+  );
+
+  it('leaves one copy in the cache when two processes unpack', () => {
+    expect(readdirSync(kit().project.cache)).toEqual([expect.stringContaining(VERSION)]);
+  });
+
+  it('explains a cache that cannot be written', async () => {
+    expect(await kit().runKilled({ POLYMQ_KIT_CACHE: 'polymq.yaml' })).toContain('Set POLYMQ_KIT_CACHE');
+  });
+});

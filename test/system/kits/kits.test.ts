@@ -1,0 +1,135 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { buildGoModule } from '../../../scripts/release/kits/go.js';
+import { buildWheel } from '../../../scripts/release/kits/python.js';
+import { ROOT, VERSION } from '../../../scripts/release/stage.js';
+import { goWithModulesOf, javaWith, pythonWithSdk } from '../../support/harness/foreign.js';
+import { GO_PROGRAMS, KIT_JARS, PYTHON_SDKS } from '../../support/harness/sdks.js';
+import { installJar } from './java.js';
+import { parseResults, testKit } from './scenarios.js';
+import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
+
+const createProject = useWorkspace();
+
+describe.runIf(CAN_RUN && pythonWithSdk(PYTHON_SDKS.kit))('the Python kit', () => {
+  const tools = PYTHON_SDKS.kit.python;
+  const kit = testKit(
+    async () => {
+      const project = createProject('python');
+      const wheel = buildWheel(project.folders.output, project.payload);
+      const python = join(project.path, '.venv/bin/python');
+      const packagesOf = async (interpreter: string) =>
+        (await project.build([interpreter, '-c', 'import site; print(site.getsitepackages()[0])'])).trim();
+      await project.build([tools, '-m', 'venv', '--without-pip', '.venv']);
+      // The new environment borrows the wheel's dependencies and the clients, which have been downloaded.
+      writeFileSync(join(await packagesOf(python), 'tools.pth'), await packagesOf(tools));
+      await project.build([python, '-m', 'pip', 'install', '--no-index', wheel]);
+      const pytest = [python, '-m', 'pytest'];
+      return {
+        project,
+        runAll: async () => parseResults(await project.run([...pytest, '-n2', 'test_scenarios.py'])),
+        runKilled: (env) =>
+          project.run(
+            [
+              ...pytest,
+              '-s',
+              '-o',
+              'polymq_autostart=true',
+              '-o',
+              `polymq_config=${project.killedConfig}`,
+              'test_killed.py',
+            ],
+            env,
+          ),
+      };
+    },
+    {
+      fixtures: { title: 'is ready before the fixtures that a test lists first' },
+      marker: { title: 'gives a marked test a broker of its own' },
+    },
+  );
+
+  it('passes Ruff and mypy', { timeout: RUN_MS_MAX }, async () => {
+    const { project } = kit();
+    const source = join(ROOT, 'kits/python');
+    const files = ['--no-cache', '--config', join(source, 'ruff.toml'), source, '.'];
+    await project.build([tools, '-m', 'ruff', 'check', ...files]);
+    await project.build([tools, '-m', 'ruff', 'format', '--diff', ...files]);
+    await project.build([tools, '-m', 'mypy', '--strict', '--python-version=3.10', source]);
+  });
+});
+
+describe.runIf(CAN_RUN && javaWith(KIT_JARS.build, KIT_JARS.scenarios))('the Java kit', () => {
+  const kit = testKit(async () => {
+    const project = createProject('java');
+    const java = await installJar(project, KIT_JARS.scenarios.jars);
+    return {
+      project,
+      java,
+      runAll: async () => parseResults(await project.run([...java, 'RunTests', 'Scenarios'])),
+      runKilled: (env) => project.run([...java, 'Killed'], env),
+    };
+  });
+
+  it('leaves one copy in the cache when two processes unpack', () => {
+    expect(readdirSync(kit().project.cache)).toEqual([expect.stringContaining(VERSION)]);
+  });
+
+  it('explains a jar for another platform, and a cache that cannot be written', async () => {
+    const { project, java } = kit();
+    expect(await project.run([...java, '-Dos.arch=sparc', 'Killed'])).toMatch(/Use the one for \w+-sparc/);
+    expect(await kit().runKilled({ POLYMQ_KIT_CACHE: 'polymq.yaml' })).toContain('Set POLYMQ_KIT_CACHE');
+  });
+});
+
+describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => {
+  const module = 'polymq.invalid/polymq';
+  const offline = { GOPROXY: 'off' };
+  const kit = testKit(async () => {
+    const project = createProject('go');
+    await project.build(['tar', 'xzf', buildGoModule(project.folders)]);
+    await project.build([
+      'go',
+      'mod',
+      'edit',
+      `-require=${module}@v${VERSION}`,
+      `-replace=${module}=./polymq-go`,
+    ]);
+    await project.build(['go', 'test', '-c', '-vet=off', '-ldflags=-s -w', '-o', 'tests'], offline);
+    const run = (flag: string, env?: object) =>
+      project.run(['./tests', '-test.v', flag], { PATH: join(project.payload.folder, 'bin'), ...env });
+    return {
+      project,
+      runAll: async () => parseGoResults(await run('-test.skip=Killed')),
+      runKilled: (env) => run('-test.run=Killed', env),
+    };
+  });
+
+  it('says how to get the command', async () => {
+    expect(await kit().runKilled({ PATH: '' })).toMatch(/not found.*self-contained archive/);
+  });
+
+  it('passes go vet and gofmt', { timeout: RUN_MS_MAX }, async () => {
+    const { project } = kit();
+    await project.build(['go', 'vet', module], offline);
+    const goRoot = (await project.build(['go', 'env', 'GOROOT'])).trim();
+    expect(await project.build([join(goRoot, 'bin/gofmt'), '-l', '.'])).toBe('');
+  });
+});
+
+/** In verbose output, a line such as `=== CONT  TestClock` says whose output follows. */
+function parseGoResults(text: string) {
+  const blocks = text.split(/^=== \w+ +Test/m);
+  const outcomes = [...text.matchAll(/^--- (PASS|FAIL): Test(\w+)/gm)];
+  expect(outcomes.length, text).toBeGreaterThan(0);
+  return new Map(
+    outcomes.map(([, outcome, name]) => [
+      name!.toLowerCase(),
+      {
+        passed: outcome === 'PASS',
+        output: blocks.filter((block) => block.startsWith(`${name}\n`)).join(''),
+      },
+    ]),
+  );
+}

@@ -1,0 +1,4 @@
+Resources:
+  Imported:
+    Type: AWS::SQS::Queue
+    Properties: { QueueName: imported }

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { javaWith } from '../../support/harness/foreign.js';
+import { KIT_JARS } from '../../support/harness/sdks.js';
+import { installJar } from './java.js';
+import { parseResults } from './scenarios.js';
+import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
+
+const createProject = useWorkspace();
+
+it.runIf(CAN_RUN && javaWith(KIT_JARS.build, KIT_JARS.springBoot))(
+  "points Spring Boot's Kafka, RabbitMQ and SQS clients at a broker that two test classes share",
+  { timeout: RUN_MS_MAX },
+  async () => {
+    const project = createProject('spring');
+    const java = await installJar(project, KIT_JARS.springBoot.jars);
+    const command = [...java, 'RunTests', 'shop.ShopTest', 'shop.SharedContextTest'];
+    // The application's own AWS client would use the proxy.
+    const results = parseResults(await project.run(command, { NO_PROXY: '127.0.0.1' }));
+    const passed = { passed: true, output: '' };
+    expect(Object.fromEntries(results)).toEqual({
+      kafka: passed,
+      amqp: passed,
+      placeholders: passed,
+      assertion: { passed: false, output: expect.stringMatching(/Polymq's trace.*evidence/s) },
+    });
+  },
+);

@@ -1,0 +1,90 @@
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, mkdirSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect } from 'vitest';
+import { missingPortableNode, stageSelfContained } from '../../../scripts/release/archive.js';
+import { BUILD_ENVIRONMENT } from '../../support/deploy/testing-examples.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+
+export const RUN_MS_MAX = 600_000;
+/** The scenarios use SIGKILL, and the packages need a Node.js that can be copied. */
+export const CAN_RUN = process.platform !== 'win32' && missingPortableNode() === undefined;
+
+export type Project = ReturnType<ReturnType<typeof useWorkspace>>;
+
+/** Stages the broker once. The result copies one of this folder's projects out of the checkout. */
+export function useWorkspace() {
+  const proxy = createServer((socket) => socket.destroy());
+  let root: ReturnType<typeof temporaryFolder>;
+  beforeAll(async () => {
+    root = temporaryFolder();
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    stageSelfContained(join(root.path, 'staged'));
+  });
+  afterAll(() => {
+    proxy.close();
+    root.remove();
+  });
+
+  return (name: string) => {
+    const folder = (part: string): string => {
+      const path = join(root.path, `${name} ${part}`);
+      mkdirSync(path, { recursive: true });
+      return path;
+    };
+    const path = folder('project');
+    for (const source of ['shared', name])
+      cpSync(join(import.meta.dirname, source), path, { recursive: true });
+    // Its path identifies one broker in the list of processes.
+    const killedConfig = join(path, 'killed.yaml');
+    cpSync(join(path, 'polymq.yaml'), killedConfig);
+    const proxyUrl = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    // A user's machine without Node.js, and with variables that would each break the broker or the calls to it.
+    const userEnvironment = {
+      ...BUILD_ENVIRONMENT,
+      PATH: folder('path'),
+      HOME: folder('home'),
+      POLYMQ_KIT_CACHE: folder('cache'),
+      KILLED_CONFIG: killedConfig,
+      LANG: 'C.UTF-8',
+      AWS_EC2_METADATA_DISABLED: 'true',
+      NODE_OPTIONS: '--require=./missing.cjs',
+      LOG_LEVEL: 'WARNING',
+      AWS_ENDPOINT_URL_SQS: proxyUrl,
+      HTTP_PROXY: proxyUrl,
+      http_proxy: proxyUrl,
+      HTTPS_PROXY: proxyUrl,
+    };
+    return {
+      path,
+      killedConfig,
+      cache: folder('cache'),
+      folders: { output: folder('output'), scratch: folder('scratch') },
+      payload: { folder: join(root.path, 'staged'), level: 0 },
+      /** Runs a build tool, which must succeed. */
+      async build(command: readonly string[], env: object = {}): Promise<string> {
+        const { error, output } = await execute(path, command, {
+          ...process.env,
+          ...BUILD_ENVIRONMENT,
+          ...env,
+        });
+        expect(error, output).toBeNull();
+        return output;
+      },
+      /** Runs tests as a user would. Some of them are meant to fail. */
+      async run(command: readonly string[], env: object = {}): Promise<string> {
+        return (await execute(path, command, { ...userEnvironment, ...env })).output;
+      },
+    };
+  };
+}
+
+function execute(cwd: string, [file, ...args]: readonly string[], env: NodeJS.ProcessEnv) {
+  return new Promise<{ error: Error | null; output: string }>((resolve) => {
+    execFile(file!, args, { cwd, env, timeout: RUN_MS_MAX }, (error, stdout, stderr) =>
+      resolve({ error, output: stdout + stderr }),
+    );
+  });
+}
