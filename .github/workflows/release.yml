@@ -33,12 +33,8 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
-      - uses: actions/setup-python@v6
-        with: { python-version: '3.11' }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17 }
-      - uses: actions/setup-go@v6
-        with: { go-version: stable, cache: false }
       - uses: actions/setup-dotnet@v5
         with: { dotnet-version: 8.0.x }
       - name: Compare the tag with the version
