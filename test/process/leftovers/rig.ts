@@ -57,6 +57,8 @@ export class Rig {
     const response = await fetch(this.url(listener) + path, {
       method,
       headers: {
+        // Reading a snapshot blocks this process, which would then use a connection that the broker has closed.
+        connection: 'close',
         ...(listener === 'amqp-management' && { authorization: `Basic ${btoa('guest:guest')}` }),
         ...(body !== undefined && { 'content-type': 'application/json' }),
       },
