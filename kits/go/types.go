@@ -3,6 +3,7 @@ package polymq
 import (
 	"encoding/json"
 	"errors"
+	"reflect"
 	"time"
 	"unicode/utf8"
 )
@@ -27,6 +28,13 @@ type Query struct {
 
 // MarshalJSON encodes the query for the test API.
 func (q Query) MarshalJSON() ([]byte, error) {
+	// encoding/json would write these as null, which matches only a tombstone.
+	switch body := reflect.ValueOf(q.Body); body.Kind() {
+	case reflect.Map, reflect.Pointer, reflect.Slice:
+		if body.IsNil() {
+			return nil, errors.New("Body is a nil " + body.Type().String() + ". Leave it out to match any body")
+		}
+	}
 	// encoding/json would write bytes as Base64, which matches nothing.
 	if body, ok := q.Body.([]byte); ok {
 		q.Body = string(body)

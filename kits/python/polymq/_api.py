@@ -35,6 +35,10 @@ def emit_warnings(answer: Json) -> Json:
     return answer
 
 
+def _refuse(value: object) -> None:
+    raise TypeError(f"Cannot match {type(value).__name__}. Give JSON values, and binary keys in Base64")
+
+
 class Api:
     """Calls the test API. Unlike urllib, http.client uses no proxy."""
 
@@ -48,7 +52,7 @@ class Api:
         # By now, another test's broker may have the port.
         if self.stopped:
             raise PolymqError("The test broker has been stopped.")
-        body = None if request is None else json.dumps(request, allow_nan=False).encode()
+        body = None if request is None else json.dumps(request, allow_nan=False, default=_refuse).encode()
         try:
             with closing(HTTPConnection(self._address, timeout=CALL_SECONDS_MAX)) as connection:
                 connection.request(method, f"/api/v1/test/{route}", body, self._headers)

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from ._broker import Broker
-from ._types import PolymqError
+from ._types import PolymqError, PolymqWarning
 
 # A failed start is kept too, so that it is not repeated for every test.
 _SHARED = pytest.StashKey[Broker | PolymqError]()
@@ -79,6 +79,8 @@ def polymq(request: pytest.FixtureRequest) -> Iterator[Broker]:
         elif marker.args:
             pytest.fail("The polymq marker takes only keyword arguments, such as config=", pytrace=False)
         else:
+            if request.config.getini("polymq_autostart"):
+                request.node.warn(PolymqWarning("Clients created on import do not reach this test's broker"))
             broker = stack.enter_context(_run_broker(request.config, **marker.kwargs))
         request.node.stash[_USED] = broker
         yield broker

@@ -16,6 +16,7 @@ import {
 import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
 import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
 import { attributeValues, isUntracedProperty } from '../trace/attribute-values.js';
+import { matchesAttribute } from './attribute-match.js';
 import { opaqueTo } from './opaque-bodies.js';
 
 /** Longer values are cut in an error. */
@@ -40,8 +41,10 @@ const OPAQUE: Difference = () =>
   'its body is in a format that the broker cannot decode. Match on `attributes`, or on `text` if the format keeps strings as they are';
 const UNPLACED: Difference = () =>
   'the trace does not say which part of the channel it is in. Name the whole channel';
+const BINARY: Difference = () =>
+  'an attribute or the key is binary, and cannot be compared with text. Give its bytes in Base64';
 /** The differences that leave open whether a message matches. */
-const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED];
+const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, BINARY];
 /** Only an exact reading can tell whether this is a difference. */
 const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
 
@@ -118,7 +121,8 @@ export class ContentConditions {
     const further = part?.attribute === undefined ? [] : attributeValues(part.attribute, content, messageId);
     if (part !== undefined && place !== undefined && ![place, ...further].some(part.matches))
       yield () => `its ${part.property} is ${shown(place)}`;
-    yield* this.#attributeDifferences(reading, content, messageId);
+    const ofAttributes = [...this.#attributeDifferences(reading, content, messageId)];
+    yield* ofAttributes.filter((difference) => difference !== BINARY);
     if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1)
       yield isCut ? UNDECODED : opaque.text ? OPAQUE : () => `the body does not contain ${shown(text)}`;
     if (body !== undefined && isCut) yield UNDECODED;
@@ -128,6 +132,7 @@ export class ContentConditions {
         if (opaque.body) break;
       }
     if (part !== undefined && place === undefined) yield UNPLACED;
+    if (ofAttributes.includes(BINARY)) yield BINARY;
   }
 
   *#attributeDifferences(
@@ -144,8 +149,11 @@ export class ContentConditions {
     };
     for (const [name, wanted] of Object.entries(this.#query.attributes)) {
       const values = attributeValues(name, message, messageId);
-      if (values.includes(wanted)) continue;
-      if (values.length > 0) yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(wanted)}`;
+      const matches = matchesAttribute(wanted, values);
+      if (matches === true) continue;
+      if (matches === undefined) yield BINARY;
+      else if (values.length > 0)
+        yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(String(wanted))}`;
       else if (isUntracedProperty(name, content)) {
         this.untracedProperty = name;
         yield () => `attributes.${name} is missing, and the trace does not have the property of that name`;

@@ -26,9 +26,9 @@ const DEFAULT_NO_MESSAGE_MS = 200;
 
 const timeout = (fallback: number) => v.optional(whole(0, TEST_API_LIMITS.timeoutMsMax), fallback);
 
-const attributeValue = v.pipe(
-  v.union([v.string(), v.number(), v.bigint(), v.boolean()], 'must be text, a number, true or false'),
-  v.transform(String),
+const attributeValue = v.union(
+  [v.string(), v.number(), v.bigint(), v.boolean()],
+  'must be text, a number, true or false',
 );
 
 const conditions = {

@@ -279,6 +279,27 @@ describe('conditions on content', () => {
 });
 
 describe('a check does not pass', () => {
+  it('for a binary key, or a number or a truth value in another spelling', async () => {
+    const mq = await start({ kafka: { topics: ['t'] } });
+    const producer = new Kafka({ brokers: [mq.env['KAFKA_BROKERS']!], logLevel: logLevel.NOTHING }).producer({
+      createPartitioner: Partitioners.DefaultPartitioner,
+    });
+    await producer.connect();
+    const keys = ['00ff', '00fe', '0000000000000007', 'fffffffe', '00000000010a412d313031'];
+    const messages = keys.map((value) => ({ key: Buffer.from(value, 'hex'), value }));
+    const headers = { v: '1.0', on: 'True', attempt: Buffer.from('00000003', 'hex') };
+    await producer.send({ topic: 't', messages: [...messages, { value: 'headers', headers }] });
+    await producer.disconnect();
+    for (const attributes of [{ key: 'AP8=' }, { key: 7 }, { key: '-2' }, { v: 1, on: true, attempt: 3 }])
+      await mq.once('kafka.t', { attributes });
+    for (const attributes of [{ key: 8 }, { v: '1' }, { on: 'true' }])
+      await mq.none('kafka.t', { attributes });
+    const key = (await mq.once('kafka.t', { body: '00ff' })).attributes!['kafka_key']!;
+    await expect(mq.waitForMessage({ body: '00fe', attributes: { key }, ...NOW })).rejects.toThrow('Base64');
+    await expect(mq.none('kafka.t', { attributes: { key: 'A-101' } })).rejects.toThrow('Cannot know');
+    await mq.none('kafka.t', { attributes: { key: 'A-101' }, text: 'other' });
+  });
+
   it('for a body or an attribute in another form', async () => {
     const mq = await start({
       aws: { queues: ['q'] },

@@ -54,7 +54,7 @@ export function contentOfRecord(
   };
 }
 
-/** Adds what `attributes` lacks: the earlier values of a repeated header, and bytes that are not UTF-8, in Base64. */
+/** Adds what `attributes` lacks: the earlier values of a repeated header, and binary values in Base64 and as integers. */
 function detailsOf(
   { key, headers }: Pick<RecordContent, 'key' | 'headers'>,
   attributes: Tags,
@@ -63,10 +63,22 @@ function detailsOf(
   for (const { name, value } of headers) {
     const text = formatBytes(value ?? NO_BYTES);
     if (text !== attributes.get(name)) otherValues.push([name, text]);
+    for (const form of formsOfBinary(value)) otherValues.push([name, form]);
   }
+  for (const form of formsOfBinary(key)) otherValues.push(['key', form]);
   if (key !== null && !isUtf8(key))
     otherValues.push(['key', formatBytes(key)], [BINARY_KEY_TAG, formatBytes(key)]);
   return otherValues.length === 0 ? DETAILS : { ...DETAILS, otherValues };
+}
+
+/** Kafka's serializers write an integer as 4 or 8 bytes. No text begins as a small one does, although that may be valid UTF-8. */
+function formsOfBinary(value: Uint8Array | null): readonly string[] {
+  if (value === null || (value[0] !== 0 && isUtf8(value))) return [];
+  const bytes = Buffer.from(value);
+  const forms = isUtf8(bytes) ? [bytes.toString('base64')] : [];
+  if (bytes.length === 4) forms.push(String(bytes.readInt32BE()));
+  if (bytes.length === 8) forms.push(String(bytes.readBigInt64BE()));
+  return forms;
 }
 
 /** For the events that the core reports, which do not know a message's partition and offset. */

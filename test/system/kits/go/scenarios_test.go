@@ -127,6 +127,8 @@ func TestReset(t *testing.T) {
 func TestTrace(t *testing.T) {
 	mq := useShared(t)
 	id := send(t, mq, `{"id": "A-101"}`)
+	_, err := json.Marshal(polymq.Query{Body: map[string]any(nil)})
+	equal(t, err != nil, true)
 	equal(t, mq.Trace(t, "A-101").Waiting[0].Resource, "sqs.orders")
 	equal(t, mq.SearchTrace(t, polymq.Search{Fields: map[string]any{"id": "A-101"}}).Events[0].MessageID, id)
 }

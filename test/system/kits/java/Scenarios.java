@@ -128,6 +128,7 @@ class Scenarios {
   @Test
   void trace(TestBroker mq) {
     String id = send("{\"id\": \"A-101\"}");
+    assertThrows(IllegalStateException.class, () -> anyChannel().text("other").text("A-101"));
     assertEquals("sqs.orders", mq.trace("A-101").waiting().get(0).get("resource"));
     assertEquals(id, mq.trace(Search.anyChannel().fields(Map.of("id", "A-101"))).events().get(0).get("messageId"));
   }

@@ -66,6 +66,9 @@ final class Json {
 
   /** A copy of the fields with one more. Its value may be null, which the broker then judges. */
   static Map<String, Object> with(Map<String, Object> fields, String name, Object value) {
+    if (fields.containsKey(name) && !name.equals("timeoutMs")) {
+      throw new IllegalStateException(name + " has been given already. Put all its parts into one call.");
+    }
     var copy = new LinkedHashMap<>(fields);
     copy.put(name, value);
     return copy;
