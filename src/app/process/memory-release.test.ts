@@ -6,13 +6,12 @@ import { releaseMemoryAfterBursts } from './memory-release.js';
 const MIB = 1 << 20;
 
 /** `pass` runs for some seconds at a utilization and a size, and returns what was done to the memory meanwhile. */
-function watched(bufferBytes = 0) {
+function watched() {
   const clock = new ManualClock();
   const state = { utilization: 0, mebibytes: 80 };
   const actions: string[] = [];
   releaseMemoryAfterBursts(clock, {
     residentBytes: () => state.mebibytes * MIB,
-    bufferBytes: () => bufferBytes,
     utilization: () => state.utilization,
     collectGarbage: () => actions.push('collect'),
     trim: () => actions.push('trim'),
@@ -38,12 +37,6 @@ describe('releasing memory', () => {
     pass(110, 0.4, 300);
     expect(pass(40, 0, 300)).toEqual(['collect', 'collect', 'trim']);
     expect(pass(600, 0, 300)).toEqual([]);
-  });
-
-  it("is repeated a few times while the store's cache may still hold buffers", () => {
-    const pass = watched(100 * MIB);
-    pass(10, 0.9, 300);
-    expect(pass(600, 0, 300).filter((action) => action === 'collect')).toHaveLength(8);
   });
 
   it('does nothing while the process is small', () => {

@@ -16,14 +16,9 @@ const IDLE_UTILIZATION = 0.05;
 const IDLE_BYTES = 96 << 20;
 /** The growth that is worth the pause of a full collection. */
 const GROWTH_BYTES = 24 << 20;
-/** The cleaner may run when a load ends, and fill the store's cache again. With this much in buffers, a release is repeated a few times. */
-const CACHED_BYTES = 48 << 20;
-const RELEASES_MAX = 4;
-const CHECKS_PER_RELEASE = 3;
 
 export interface ProcessMemory {
   residentBytes(): number;
-  bufferBytes(): number;
   /** The event loop's utilization since the last call, from 0 to 1. */
   utilization(): number;
   collectGarbage(): void;
@@ -51,13 +46,11 @@ export function releaseMemoryAfterBursts(clock: Clock, memory: ProcessMemory = t
     calmChecks = isDue && utilization < peak * DROPPED_SHARE ? calmChecks + 1 : 0;
     if (calmChecks < CALM_CHECKS) return;
     // V8 shrinks the young generation at the second collection, and frees buffers in the background after each.
-    const step = calmChecks - CALM_CHECKS + 1;
-    if (step % CHECKS_PER_RELEASE !== 0) {
+    if (calmChecks < CALM_CHECKS + 2) {
       memory.collectGarbage();
       return;
     }
     memory.trim();
-    if (memory.bufferBytes() >= CACHED_BYTES && step < RELEASES_MAX * CHECKS_PER_RELEASE) return;
     // The load that remains holds memory too, which is returned when that load ends.
     if (utilization < IDLE_UTILIZATION) settledBytes = memory.residentBytes();
     peak = calmChecks = 0;
@@ -71,7 +64,6 @@ export function thisProcess(): ProcessMemory {
   let trim: (() => void) | undefined;
   return {
     residentBytes: () => process.memoryUsage.rss(),
-    bufferBytes: () => process.memoryUsage().arrayBuffers,
     utilization: () => {
       const { utilization } = performance.eventLoopUtilization(before);
       before = performance.eventLoopUtilization();
