@@ -80,8 +80,12 @@ it('serves another connection in the middle of a burst of requests', async () =>
   const { server, wire } = await start();
   const other = await wireOf(server);
   await other.call('Metadata', 12, {});
+  // A fast machine would finish the burst within one slice, so time passes by the step here.
+  let now = performance.now();
+  const time = vi.spyOn(performance, 'now').mockImplementation(() => (now += 0.25));
+  onTestFinished(() => time.mockRestore());
   wire.socket.cork();
-  const burst = Array.from({ length: 100 }, () => wire.call('Metadata', 12, {}));
+  const burst = Array.from({ length: 300 }, () => wire.call('Metadata', 12, {}));
   const asked = wire.call('Metadata', 12, { topics: [{ name: 'late' }], allowAutoTopicCreation: false });
   wire.socket.uncork();
   const order: string[] = [];
