@@ -139,6 +139,9 @@ export class Queue {
   }
 }
 
+/** The ring is swept when it has this many more entries than twice the members. */
+const RING_SLACK = 64;
+
 /** A queue and its message groups, which are consumed together. Without groups, its only member is `base`. */
 export class GroupedQueue {
   readonly base: Queue;
@@ -221,6 +224,25 @@ export class GroupedQueue {
   enroll(member: Queue): void {
     member.lock?.wake();
     if (member.inRing || !member.eligible) return;
+    if (this.ringSize > 2 * this.members.size + RING_SLACK) this.#dropDeleted();
+    this.#append(member);
+  }
+
+  /** Nothing else would remove them where all groups are locked by name, because no receiver goes round the ring there. */
+  #dropDeleted(): void {
+    let member = this.#ringHead;
+    this.#ringHead = this.#ringTail = undefined;
+    this.ringSize = 0;
+    while (member !== undefined) {
+      const next: Queue | undefined = member.ringNext;
+      member.ringNext = undefined;
+      member.inRing = false;
+      if (!member.deleted) this.#append(member);
+      member = next;
+    }
+  }
+
+  #append(member: Queue): void {
     member.inRing = true;
     member.ringNext = undefined;
     if (this.#ringTail === undefined) this.#ringHead = member;
