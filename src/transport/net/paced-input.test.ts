@@ -49,6 +49,7 @@ describe('while the journal is behind', () => {
     const { client, socket } = await open();
     const head = Buffer.from(`PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: ${2 * LARGE.length}\r\n\r\n`);
     expect(socket.push(Buffer.concat([head, LARGE]))).toBe(false);
+    expect(socket.readableLength).toBe(0);
     client.write(LARGE);
     const body = await new Promise<Buffer>((resolve) =>
       createHttpServer((request) => resolve(buffer(request))).emit('connection', socket),
