@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../errors.js';
-import type { StrictPointName } from './points.js';
+import type { StrictPoint } from './points.js';
 
 export const STRICT_LIMITS = {
   /** Resources that are remembered and warned about for each point, so that a frequent point cannot hide the others. */
@@ -13,19 +13,21 @@ const OTHER_RESOURCES = '(other resources)';
 
 /** Something that strict mode would have refused. */
 export interface StrictHit {
-  readonly point: StrictPointName;
+  /** The point's name. */
+  readonly point: string;
+  readonly rule: string;
   readonly resource: string;
   /** That of the first time. */
   readonly problem: string;
   readonly count: number;
 }
 
-/** Decides what happens at the points of `STRICT_POINTS`. Each node has one. See docs/adr/0066-strict-mode.md. */
+/** Decides what happens at each `StrictPoint`. Each node has one. See docs/adr/0066-strict-mode.md. */
 export class StrictMode {
   /** Read it only where strict mode changes a behaviour without refusing anything. */
   readonly isOn: boolean;
   readonly #log: Pick<Log, 'warn'>;
-  readonly #hits = new Map<StrictPointName, Map<string, StrictHit>>();
+  readonly #hits = new Map<string, Map<string, StrictHit>>();
 
   constructor(isOn: boolean, log: Pick<Log, 'warn'>) {
     this.isOn = isOn;
@@ -42,7 +44,7 @@ export class StrictMode {
    * logs once for each point and resource. `problem` is one or more whole sentences that name the resource.
    */
   hit(
-    point: StrictPointName,
+    { name: point, rule }: StrictPoint,
     resource: string,
     problem: string,
     refusal?: (problem: string) => Error,
@@ -52,7 +54,7 @@ export class StrictMode {
     this.#hits.set(point, byResource);
     const name = cut(resource);
     const key = byResource.has(name) || byResource.size < STRICT_LIMITS.resourcesMax ? name : OTHER_RESOURCES;
-    const earlier = byResource.get(key) ?? { point, resource: key, problem: cut(problem), count: 0 };
+    const earlier = byResource.get(key) ?? { point, rule, resource: key, problem: cut(problem), count: 0 };
     byResource.set(key, { ...earlier, count: earlier.count + 1 });
     const warning = `${cut(problem)} This fails in strict mode (${point}).`;
     if (earlier.count === 0) this.#log.warn(warning, { strictPoint: point });

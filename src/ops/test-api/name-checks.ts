@@ -6,6 +6,7 @@ import type { TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
 import type { FaultTarget } from './possible-faults.js';
+import { TEST_KIT_POINTS } from './strict-points.js';
 
 /** Channels that a warning lists. */
 const LISTED_MAX = 5;
@@ -36,7 +37,7 @@ export function checkKnown(
     implicit === undefined
       ? unknown(pattern, channels, 'this check finds nothing')
       : `Nothing subscribes to ${text}, so no message can arrive there. To check that none is sent, give the event published.`;
-  return [strict.hit('unknown-channel', text, problem)];
+  return [strict.hit(TEST_KIT_POINTS['unknown-channel'], text, problem)];
 }
 
 export function checkApplicable(
@@ -45,7 +46,9 @@ export function checkApplicable(
   { strict, channels }: NameParts,
 ): readonly string[] {
   const problem = whyInapplicable(fault, pattern, channels);
-  return problem === undefined ? [] : [strict.hit('inapplicable-fault', pattern.text, problem)];
+  return problem === undefined
+    ? []
+    : [strict.hit(TEST_KIT_POINTS['inapplicable-fault'], pattern.text, problem)];
 }
 
 function whyInapplicable(

@@ -22,6 +22,7 @@ import { checkApplicable, checkKnown, type NameParts } from './name-checks.js';
 import { resolveAddress } from '../resources/resolve-address.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { FaultInput } from '../../core/ports/faults.js';
+import { TEST_KIT_POINTS } from './strict-points.js';
 
 /** How long the broker must stay idle. Clients may have messages on the way that it cannot see yet. */
 const QUIET_MS = 50;
@@ -115,7 +116,7 @@ export class Waits {
     } = search;
     if (untracedProperty !== undefined) {
       const problem = `Cannot know whether a message matched ${describe(query)}: the trace does not have the property ${untracedProperty}.`;
-      return [this.#parts.strict.hit('untraced-property', pattern.text, problem)];
+      return [this.#parts.strict.hit(TEST_KIT_POINTS['untraced-property'], pattern.text, problem)];
     }
     // A send can be refused at a name that does not exist.
     return query.event === 'refused'

@@ -1,11 +1,10 @@
-import { STRICT_POINTS } from '../../../core/strict/points.js';
 import type { StrictHit } from '../../../core/strict/strict-mode.js';
 
 /** Each rule of strict mode that was broken, with the resources that broke it. */
 export function strictReport(hits: readonly StrictHit[]): string {
-  const lines = [...new Set(hits.map(({ point }) => point))].flatMap((point) => [
+  const lines = [...new Map(hits.map(({ point, rule }) => [point, rule]))].flatMap(([point, rule]) => [
     '',
-    `${point}: ${STRICT_POINTS[point].rule}`,
+    `${point}: ${rule}`,
     ...hits
       .filter((hit) => hit.point === point)
       .map(

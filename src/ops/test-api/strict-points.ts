@@ -1,0 +1,24 @@
+import { strictPoints } from '../../core/strict/points.js';
+
+export const TEST_KIT_POINTS = strictPoints('Test kit', {
+  'unknown-channel': {
+    rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has had a message since the last reset.',
+    otherwise: 'The check passes, and the trace is empty.',
+    source: '[Channel names](testing.md#channel-names)',
+  },
+  'untraced-property': {
+    rule: '`expectNoMessage` must not depend on a property that the trace lacks, such as `deliveryCount`.',
+    otherwise: 'The property matches no value, so the check passes.',
+    source: '[Properties](testing.md#properties)',
+  },
+  'inapplicable-fault': {
+    rule: 'A fault must name a channel that exists, and a kind and an operation that the channel has.',
+    otherwise: 'The fault is added, and applies only if such a channel is created.',
+    source: '[Faults](faults.md#fields)',
+  },
+  'clock-after-reset': {
+    rule: 'A reset returns the clock to real time.',
+    otherwise: 'The clock stays ahead by all earlier jumps.',
+    source: '[Reset](testing.md#reset)',
+  },
+});
