@@ -1,22 +1,17 @@
-import type { Schema } from 'avsc';
-import { isObject } from '../../../base/json.js';
 import { StepBudget } from '../../../base/step-budget.js';
 import type { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { avro } from '../../kit/on-demand.js';
-import { checkAvroBinary } from './avro-binary.js';
-import { avroDefaultProblem, avroJsonProblem } from './avro-json.js';
-import { avroNodes, type AvroNode } from './avro-node.js';
+import { checkAvroBinary } from '../../kit/schemas/avro-binary.js';
+import { avroDefaultProblem, avroJsonProblem } from '../../kit/schemas/avro-json.js';
+import { compileAvroNodes } from '../../kit/schemas/avro-compile.js';
+import type { AvroNode } from '../../kit/schemas/avro-node.js';
 import { resolutionProblem } from './avro-resolution.js';
-import { writeAvroJson } from './avro-to-json.js';
+import { writeAvroJson } from '../../kit/schemas/avro-to-json.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import { type MessageData } from './message-data.js';
-import { problemOf, SchemaError } from './schema-error.js';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
+import { type MessageData } from '../../kit/schemas/message-data.js';
+import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
 
-/**
- * Compiles an Avro definition (Avro 1.11); throws `SchemaError`. The library only checks the definition and resolves its
- * names. It would expand shared records for defaults and data, at a cost that grows exponentially.
- */
+/** Compiles an Avro definition (Avro 1.11); throws `SchemaError`. */
 export function compileAvro(definition: string, origin: SchemaOrigin): CompiledSchema {
   let json: unknown;
   try {
@@ -25,19 +20,8 @@ export function compileAvro(definition: string, origin: SchemaOrigin): CompiledS
     throw new SchemaError(`the definition is not valid JSON: ${problemOf(error)}`);
   }
   checkDepth(json, 0);
-  const size = { total: 0, nameChars: 0 };
-  const bare = withoutDefaults(json, size);
-  if (origin === 'request' && size.total > SCHEMA_LIMITS.avroSizeMax) {
-    throw new SchemaError(
-      `the definition has too many types, fields and symbols: its size is ${size.total}, and the limit is ${SCHEMA_LIMITS.avroSizeMax}`,
-    );
-  }
-  if (origin === 'request' && size.nameChars > SCHEMA_LIMITS.nameCharsMax) {
-    throw new SchemaError(`the definition has a name of more than ${SCHEMA_LIMITS.nameCharsMax} characters`);
-  }
+  const nodes = compileAvroNodes(json, origin === 'request' ? SCHEMA_LIMITS.avroSizeMax : undefined);
   try {
-    const options = { noAnonymousTypes: true, omitRecordMethods: true, wrapUnions: true };
-    const nodes = avroNodes(avro().Type.forSchema(bare as Schema, options), json);
     if (origin === 'request') checkNodes(nodes);
     return new AvroSchema(nodes[0]);
   } catch (error) {
@@ -88,29 +72,6 @@ function checkDepth(value: unknown, depth: number): void {
     throw new SchemaError(`the definition is nested deeper than ${SCHEMA_LIMITS.depthMax} levels`);
   }
   for (const part of Object.values(value)) checkDepth(part, depth + 1);
-}
-
-/** A copy of a type's JSON without the defaults of fields. Adds the cost of compiling it to `size`. */
-function withoutDefaults(json: unknown, size: { total: number; nameChars: number }): unknown {
-  size.total++;
-  if (Array.isArray(json)) {
-    size.total += json.length;
-    return json.map((branch) => withoutDefaults(branch, size));
-  }
-  if (!isObject(json)) return json;
-  const copy = { ...json };
-  const { name, namespace, symbols, aliases, fields } = json;
-  for (const text of [name, namespace])
-    if (typeof text === 'string') size.nameChars = Math.max(size.nameChars, text.length);
-  if (name !== undefined) size.total += SCHEMA_LIMITS.avroRecordWeight;
-  for (const list of [symbols, aliases]) if (Array.isArray(list)) size.total += list.length;
-  for (const key of ['items', 'values']) if (key in json) copy[key] = withoutDefaults(json[key], size);
-  if (Array.isArray(fields)) {
-    copy['fields'] = fields.map((field: unknown) =>
-      isObject(field) ? { ...field, default: undefined, type: withoutDefaults(field['type'], size) } : field,
-    );
-  }
-  return copy;
 }
 
 function checkNodes(nodes: readonly AvroNode[]): void {

@@ -12,7 +12,7 @@ import {
   type DefinitionRecord,
   type SchemaRecord,
 } from './records.js';
-import { SchemaError } from './schema-error.js';
+import { SchemaError } from '../../kit/schemas/schema-error.js';
 
 /** A compiled definition lives as long as its entry in the registry. */
 const compiled = new WeakMap<DefinitionRecord, CompiledSchema>();

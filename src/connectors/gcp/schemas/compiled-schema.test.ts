@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileSchema, type DataEncoding } from './compiled-schema.js';
-import { MessageData } from './message-data.js';
-import { SchemaError } from './schema-error.js';
+import { MessageData } from '../../kit/schemas/message-data.js';
+import { SchemaError } from '../../kit/schemas/schema-error.js';
 
 const avro = (schema: unknown) =>
   compileSchema(Schema_Type.AVRO, typeof schema === 'string' ? schema : JSON.stringify(schema));

@@ -1,9 +1,9 @@
 import type { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { SCHEMA_LIMITS } from './limits.js';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileAvro } from './avro-schema.js';
-import type { MessageData } from './message-data.js';
-import { SchemaError } from './schema-error.js';
+import type { MessageData } from '../../kit/schemas/message-data.js';
+import { SchemaError } from '../../kit/schemas/schema-error.js';
 import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.js';
 import type { DefinitionRecord } from './records.js';
 

@@ -5,9 +5,9 @@ import {
   FileDescriptorSetSchema,
   type DescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import { SCHEMA_LIMITS } from './limits.js';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import type { CompiledRecord } from './records.js';
-import { SchemaError } from './schema-error.js';
+import { SchemaError } from '../../kit/schemas/schema-error.js';
 
 /** The root message of a `compiled_proto_schema`. The set may leave out the `wellKnown` files, and may list its files in any order. */
 export function rootMessageOf(

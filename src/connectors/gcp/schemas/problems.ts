@@ -4,9 +4,9 @@ import { status } from '../../../transport/grpc/status-codes.js';
 import { statusWithInfo } from '../requests/status-details.js';
 import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
-import type { MessageData } from './message-data.js';
+import type { MessageData } from '../../kit/schemas/message-data.js';
 import type { DefinitionRecord } from './records.js';
-import { SchemaError } from './schema-error.js';
+import { SchemaError } from '../../kit/schemas/schema-error.js';
 
 /** What is stored of a schema in a request. */
 export function definitionOf({ definition, configuration }: Schema): DefinitionRecord {

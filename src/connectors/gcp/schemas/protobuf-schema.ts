@@ -20,14 +20,14 @@ import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { protobufjs } from '../../kit/on-demand.js';
 import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
 import { rootMessageOf } from './descriptor-set.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import type { MessageData } from './message-data.js';
-import { checkProtobufBinary, isRequired } from './protobuf-binary.js';
-import { chargeProtobufJson } from './protobuf-json-cost.js';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
+import type { MessageData } from '../../kit/schemas/message-data.js';
+import { checkProtobufBinary, isRequired } from '../../kit/schemas/protobuf-binary.js';
+import { chargeProtobufJson } from '../../kit/schemas/protobuf-json-cost.js';
 import { fileDescriptor } from './protobuf-descriptor.js';
-import { writeProtobufJson } from './protobuf-to-json.js';
+import { writeProtobufJson } from '../../kit/schemas/protobuf-to-json.js';
 import type { CompiledRecord } from './records.js';
-import { problemOf, SchemaError } from './schema-error.js';
+import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
 
 /** Definitions that every definition may import. */
 const WELL_KNOWN: ReadonlyMap<string, DescFile> = new Map(

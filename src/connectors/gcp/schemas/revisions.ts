@@ -3,7 +3,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Change } from '../../../core/registry/types.js';
 import type { GcpServices } from '../services.js';
 import { SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { SCHEMA_LIMITS } from './limits.js';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import {
   DEFINITION_KIND,
   definitionKey,

@@ -9,7 +9,7 @@ import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import type { CompiledSchema, DataEncoding } from './compiled-schema.js';
 import { dataEncoding } from './compiled-schema.js';
 import { dataProblem, invalidData } from './problems.js';
-import { MessageData, validationBudget } from './message-data.js';
+import { MessageData, validationBudget } from '../../kit/schemas/message-data.js';
 import type { Projects } from '../names/projects.js';
 import { DELETED_SCHEMA, parseSchemaName, SCHEMA_ATTRIBUTES } from './names.js';
 import type { RevisionRecord, SchemaInfo } from './records.js';

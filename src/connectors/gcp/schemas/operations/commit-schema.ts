@@ -6,7 +6,7 @@ import { compileRequested, definitionOf } from '../problems.js';
 import { parseSchemaName } from '../names.js';
 import type { SchemaInfo } from '../records.js';
 import { addRevision, requestSchema, type SchemaServices } from '../revisions.js';
-import { SchemaError } from '../schema-error.js';
+import { SchemaError } from '../../../kit/schemas/schema-error.js';
 import { schemaView } from '../views.js';
 
 /**

@@ -9,7 +9,7 @@ import {
 import type { CompiledSchema } from '../compiled-schema.js';
 import { dataEncoding } from '../compiled-schema.js';
 import { compileRequested, dataProblem, invalidData } from '../problems.js';
-import { MessageData } from '../message-data.js';
+import { MessageData } from '../../../kit/schemas/message-data.js';
 import { parseSchemaName } from '../names.js';
 import { definitionKey } from '../records.js';
 import type { SchemaServices } from '../revisions.js';

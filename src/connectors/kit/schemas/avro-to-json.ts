@@ -1,5 +1,5 @@
-import { shortestFloat, type JsonWriter } from '../../kit/decoding/json-writer.js';
-import { unsignedOf, valueEnd, WIRE } from '../../kit/decoding/protobuf-fields.js';
+import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
+import { unsignedOf, valueEnd, WIRE } from '../decoding/protobuf-fields.js';
 import type { AvroNode } from './avro-node.js';
 import { SchemaError } from './schema-error.js';
 

@@ -7,7 +7,7 @@ import {
   type DescMessage,
 } from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
-import { shortestFloat, type JsonWriter } from '../../kit/decoding/json-writer.js';
+import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
 import {
   unsignedOf,
   valueEnd,
@@ -15,7 +15,7 @@ import {
   wireFieldsOf,
   type WireField,
   type WireFields,
-} from '../../kit/decoding/protobuf-fields.js';
+} from '../decoding/protobuf-fields.js';
 import { SchemaError } from './schema-error.js';
 
 /** A larger value of a well-known type, such as a Struct, is shown by its fields instead of in its own JSON form. */
