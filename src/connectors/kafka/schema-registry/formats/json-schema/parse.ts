@@ -1,0 +1,127 @@
+import { SchemaError } from '../../../../kit/schemas/schema-error.js';
+import { parseSchemaJson, reprintJson, withSortedKeys } from '../json-text.js';
+import { FORMAT_LIMITS } from '../limits.js';
+import type { Dependencies } from '../references.js';
+import {
+  isJsonSchema,
+  keywordProblem,
+  subschemasOf,
+  type JsonSchema,
+  type JsonSchemaObject,
+} from './keywords.js';
+
+export interface ParsedJsonSchema {
+  readonly type: 'JSON';
+  readonly root: JsonSchema;
+  /** What each subschema with a `$ref` points to, in the schema itself or in a reference. */
+  readonly targets: ReadonlyMap<JsonSchemaObject, JsonSchema>;
+  /** The text to store. */
+  print(normalize: boolean): string;
+}
+
+/** The base of a schema without an `$id`. It only lets `URL` resolve relative names. */
+const BASE = 'polymq://schema/';
+const META_SCHEMA = /^https?:\/\/json-schema\.org\//;
+
+export function parseJsonSchema(text: string, dependencies: Dependencies): ParsedJsonSchema {
+  const linker = new Linker();
+  for (const [name, referenced] of dependencies) linker.addDocument(name, parseSchemaJson(referenced));
+  const root = linker.addDocument('', parseSchemaJson(text));
+  return {
+    type: 'JSON',
+    root,
+    targets: linker.link(),
+    print: (normalize) => reprintJson(text, normalize ? withSortedKeys : (json) => json),
+  };
+}
+
+interface Place {
+  readonly base: string;
+  readonly path: string;
+}
+
+/** Checks the subschemas of some documents, and finds the target of each `$ref` among them. */
+class Linker {
+  /** Documents and subschemas by URI, which for an anchor has a fragment. */
+  readonly #resources = new Map<string, JsonSchema>();
+  readonly #places = new Map<JsonSchemaObject, Place>();
+
+  addDocument(name: string, json: unknown): JsonSchema {
+    const base = resolveUri(name, BASE);
+    const schema = this.#add(json, { base, path: `${name}#` });
+    this.#resources.set(base, schema);
+    return schema;
+  }
+
+  #add(json: unknown, { base: outerBase, path }: Place): JsonSchema {
+    if (!isJsonSchema(json)) throw new SchemaError(`${path} must be an object or a boolean`);
+    if (typeof json === 'boolean' || this.#places.has(json)) return json;
+    if (this.#places.size >= FORMAT_LIMITS.jsonSubschemasMax)
+      throw new SchemaError(`it has more than ${FORMAT_LIMITS.jsonSubschemasMax} subschemas`);
+    const problem = keywordProblem(json);
+    if (problem !== undefined) throw new SchemaError(`${path}: ${problem}`);
+    const id = json['$id'] ?? json['id'];
+    const uri = typeof id === 'string' ? resolveUri(id, outerBase) : undefined;
+    const [base = ''] = (uri ?? outerBase).split('#');
+    if (uri !== undefined && !this.#resources.has(uri)) this.#resources.set(uri, json);
+    for (const anchor of [json['$anchor'], json['$dynamicAnchor']])
+      if (typeof anchor === 'string') this.#resources.set(`${base}#${anchor}`, json);
+    this.#places.set(json, { base, path });
+    for (const [key, inner] of subschemasOf(json)) this.#add(inner, { base, path: `${path}/${key}` });
+    return json;
+  }
+
+  link(): ReadonlyMap<JsonSchemaObject, JsonSchema> {
+    const targets = new Map<JsonSchemaObject, JsonSchema>();
+    // A target outside the known keywords is added to the map during this loop, which then visits it too.
+    for (const [schema, place] of this.#places) {
+      const ref = schema['$ref'];
+      if (typeof ref === 'string') targets.set(schema, this.#target(ref, place));
+    }
+    for (const start of targets.keys()) {
+      let current: JsonSchema | undefined = start;
+      for (let length = 0; typeof current === 'object'; length++) {
+        if (length > FORMAT_LIMITS.referenceDepthMax)
+          throw new SchemaError(
+            `the $ref at ${this.#places.get(start)?.path ?? '#'} is circular, or leads through more than ${FORMAT_LIMITS.referenceDepthMax} others`,
+          );
+        current = targets.get(current);
+      }
+    }
+    return targets;
+  }
+
+  #target(ref: string, { base, path }: Place): JsonSchema {
+    const [address = '', fragment = ''] = ref.split('#');
+    // A reference's name may be the `$ref` as it is written, whatever `$id` the schema has.
+    const candidates = address === '' ? [base] : [resolveUri(address, base), resolveUri(address, BASE)];
+    const uri = candidates.find((one) => this.#resources.has(one));
+    if (uri === undefined && META_SCHEMA.test(address)) return true;
+    if (uri === undefined)
+      throw new SchemaError(
+        `the $ref '${ref}' at ${path} is not among the references. Nothing is fetched: register that schema, and name it in "references"`,
+      );
+    const document = this.#resources.get(uri);
+    const documentBase = typeof document === 'object' ? (this.#places.get(document)?.base ?? uri) : uri;
+    const isPointer = fragment === '' || fragment.startsWith('/');
+    const found = isPointer
+      ? followPointer(document, fragment)
+      : this.#resources.get(`${documentBase}#${fragment}`);
+    if (found === undefined) throw new SchemaError(`the $ref '${ref}' at ${path} points to nothing`);
+    return this.#add(found, { base: documentBase, path: ref });
+  }
+}
+
+function resolveUri(uri: string, base: string): string {
+  return (URL.canParse(uri, base) ? new URL(uri, base).href : uri).replace(/#$/, '');
+}
+
+function followPointer(document: unknown, pointer: string): unknown {
+  let value = document;
+  for (const part of decodeURIComponent(pointer).split('/').slice(1)) {
+    const key = part.replaceAll('~1', '/').replaceAll('~0', '~');
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) return undefined;
+    value = (value as Record<string, unknown>)[key];
+  }
+  return value;
+}
