@@ -4,20 +4,46 @@ import { pathToFileURL } from 'node:url';
 import { format, resolveConfig } from 'prettier';
 import type { StrictPoint } from '../src/core/strict/points.js';
 import { STRICT_LIMITS } from '../src/core/strict/strict-mode.js';
+import { SETTINGS } from '../src/app/settings.js';
+import { textOfDefault } from '../src/ops/config/setting.js';
 
 export const STRICT_PAGE_FILE = join(import.meta.dirname, '../docs/strict-mode.md');
+
+const SETTING_ROWS = SETTINGS.filter(({ strictDefault }) => strictDefault !== undefined).map(
+  (setting) => `| \`${setting.environment}\` | \`${textOfDefault(setting, setting.strictDefault)}\` |`,
+);
 
 const HEAD = `# Strict mode
 
 <!-- Written by \`npm run generate -- settings\` from the files named strict-points.ts; do not edit. -->
 
-By default, Polymq accepts some things that are probably mistakes, such as a check on a misspelt channel, which can only pass.
-In strict mode they fail. Turn it on for new tests, with \`startTestBroker({ strict: true })\`, \`polymq dev --strict\` or
-\`STRICT_ENABLE=true\`. A new release may add points to this page.
+By default, Polymq accepts some requests that AWS, Azure, Google, RabbitMQ or Kafka would refuse, so a test can pass and the deployment fail.
+It also accepts some test checks that can never fail, such as one on a misspelt channel. In strict mode such a request gets the real service's error,
+and such a check fails. Turn it on for new tests. A new release may add points to this page.
 
-Without strict mode, the broker warns once for each point and resource, for up to ${STRICT_LIMITS.resourcesMax} resources of a point. The warning is
-in the broker's log. With \`startTestBroker\`, it is a process warning of the type \`PolymqWarning\`, which Node.js prints.
-The HTTP test API also has it in the field \`warnings\` of each response that it applies to.
+| Where | How to turn it on |
+| - | - |
+| The command line | \`polymq dev --strict\`, \`polymq exec --strict -- COMMAND\` |
+| A container or a configuration file | \`STRICT_ENABLE=true\`, \`strict: { enable: true }\` |
+| Node.js | \`startTestBroker({ strict: true })\` |
+| [The kits for other languages](testing.md#kits-for-other-languages) | It is on by default |
+
+## See what would fail
+
+Without strict mode, the broker remembers what it would have refused, with the rule and the resource, for up to ${STRICT_LIMITS.resourcesMax} resources of a point.
+
+- \`polymq exec\` prints the list when its command ends. This does not change the exit code.
+- The [console](console.md) has it under Strict mode, and the [admin API](admin-api.md) at \`GET /api/v1/strict\`. Each node of a cluster has its own list, which lasts until it stops.
+- The log has one warning for each point and resource. With \`startTestBroker\`, that is a process warning of the type \`PolymqWarning\`, which Node.js prints.
+- The HTTP test API has it in the field \`warnings\` of each response that it applies to.
+
+## Settings that it changes
+
+Strict mode changes the defaults of these [settings](settings.md). A value that you set yourself wins.
+
+| Setting | In strict mode |
+| - | - |
+${SETTING_ROWS.join('\n')}
 `;
 
 const SOURCE = join(import.meta.dirname, '../src');

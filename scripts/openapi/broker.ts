@@ -50,6 +50,11 @@ export const BROKER: Topic = {
       summary: "Get this node's memory account, with its largest holders and recent actions",
       responses: { 200: ['The account. Only administrators may read it.', 'Memory'] },
     },
+    'GET /api/v1/strict': {
+      id: 'getStrictReport',
+      summary: 'List what strict mode would have refused on this node',
+      responses: { 200: ['The rules and resources. Only administrators may read them.', 'StrictReport'] },
+    },
     'GET /api/v1/protocols': {
       id: 'listProtocols',
       summary: 'Describe the protocols, their kinds of resources and their listeners',

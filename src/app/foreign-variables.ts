@@ -35,7 +35,8 @@ export async function readForeignVariables(
       const setting = SETTINGS.find((one) => one.key === key);
       if (setting === undefined) throw new Error(`${variable} is mapped to the unknown setting ${key}`);
       const own = sources.some(
-        (one) => one.name !== 'dev profile' && one.name !== 'default' && one.valueOf(setting) !== undefined,
+        (one) =>
+          !['strict mode', 'dev profile', 'default'].includes(one.name) && one.valueOf(setting) !== undefined,
       );
       const [problem] = readValue(setting, value).problems;
       let reason: string | undefined;

@@ -11,8 +11,18 @@ export function givenValue(sources: readonly Source[], key: string): unknown {
     .find((value) => value !== undefined);
 }
 
-/** What the profile that `given` selects adds: other products' variables, then its defaults. Both rank below `given`. */
+/** What strict mode and the profile add, if `given` selects them. All of it ranks below `given`. */
 export function profileSources(given: readonly Source[], environment: Environment): readonly Source[] {
+  const isStrict = asBoolean(givenValue(given, 'strict.enable')) === true;
+  const strictDefaults = new Map(SETTINGS.map(({ key, strictDefault }) => [key, strictDefault]));
+  return [
+    ...(isStrict ? [valuesSource('strict mode', strictDefaults)] : []),
+    ...devSources(given, environment),
+  ];
+}
+
+/** Other products' variables, then the defaults of the `dev` profile. */
+function devSources(given: readonly Source[], environment: Environment): readonly Source[] {
   if (asText(givenValue(given, 'profile'))?.trim().toLowerCase() !== 'dev') return [];
 
   const defaults = new Map(SETTINGS.map(({ key, devDefault }) => [key, devDefault]));
@@ -21,6 +31,17 @@ export function profileSources(given: readonly Source[], environment: Environmen
   if (givenValue(given, 'store.path') !== undefined || asBoolean(environment[persistence]) === true)
     defaults.set('store.engine', 'disk');
   return [devVariableSource(environment), valuesSource('dev profile', defaults)];
+}
+
+/** Adds the default of `LOG_RELAXED_SETTINGS`, which depends on all other sources: a value that the user has set applies in `serve` too. */
+export function withRelaxedSettings(sources: readonly Source[]): readonly Source[] {
+  const names = SETTINGS.filter(
+    (setting) =>
+      setting.isRelaxedInDev &&
+      sources.find((one) => one.valueOf(setting) !== undefined)?.name === 'dev profile',
+  ).map(({ environment }) => environment);
+  if (names.length === 0) return sources;
+  return [...sources, valuesSource('dev profile', new Map([['log.relaxedSettings', names.join(',')]]))];
 }
 
 /** Warnings about variables that are set, but that only the dev profile reads. */

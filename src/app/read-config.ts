@@ -8,7 +8,7 @@ import { readForeignVariables } from './foreign-variables.js';
 import type { ImportRequest } from './import/imports.js';
 import { valueAt } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
-import { givenValue, profileSources } from './profile.js';
+import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
 import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.js';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.js';
 
@@ -62,13 +62,16 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ];
   const foreign = await readForeignVariables([...sources, ...defaults], environment);
-  const loaded = loadConfig(settingsSchema, [
-    // First, because its lists include the entries of the other sources.
-    valuesSource('import', imported),
-    ...sources,
-    foreign.source,
-    ...defaults,
-  ]);
+  const loaded = loadConfig(
+    settingsSchema,
+    withRelaxedSettings([
+      // First, because its lists include the entries of the other sources.
+      valuesSource('import', imported),
+      ...sources,
+      foreign.source,
+      ...defaults,
+    ]),
+  );
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,
@@ -101,7 +104,7 @@ export function configFrom(overrides: ConfigOverrides): Config {
 /** The defaults of the chosen profile with `given` on top, of which the first wins. Throws ConfigError. */
 export function configOfSources(given: readonly Source[]): Config {
   const sources = [...given, ...profileSources(given, {}), valuesSource('default', memoryDefaults())];
-  return checked(loadConfig(settingsSchema, sources)).config;
+  return checked(loadConfig(settingsSchema, withRelaxedSettings(sources))).config;
 }
 
 /** Variables of the command line and the test kits that are not settings of the broker. */

@@ -235,6 +235,7 @@ async function operations(api: Api, { running, url }: DevBroker): Promise<void> 
     'GET /openapi.json',
     'GET /overview',
     'GET /memory',
+    'GET /strict',
     'GET /protocols',
     'GET /trace/settings',
   ])

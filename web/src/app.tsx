@@ -14,6 +14,7 @@ import { LivePage } from './pages/live.js';
 import { MemoryPage } from './pages/memory.js';
 import { OverviewPage } from './pages/overview.js';
 import { SignIn } from './pages/sign-in.js';
+import { StrictAlert, StrictPage } from './pages/strict.js';
 import { OpenPorts, UsersPage } from './pages/users.js';
 import { ListPage } from './resources/list-page.js';
 import { listOf, LISTS } from './resources/lists.js';
@@ -61,6 +62,7 @@ function Console({ onRefused }: { readonly onRefused: () => void }) {
           <Alert tone="error">The broker is rejecting new messages: {data.refuses}</Alert>
         )}
         {data !== undefined && ['', 'users'].includes(route.page) && <OpenPorts />}
+        {route.page === '' && <StrictAlert points={data?.strictPoints} />}
         <Page key={place} route={route} overview={overview} kinds={kinds} protocols={protocols} />
         <Notices />
       </main>
@@ -115,6 +117,8 @@ function Page(props: {
       return <UsersPage params={params} />;
     case 'audit':
       return <AuditPage params={params} />;
+    case 'strict':
+      return <StrictPage />;
     case 'memory':
       return <MemoryPage />;
     case 'connections':

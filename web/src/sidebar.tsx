@@ -26,6 +26,7 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
     Broker: [
       ['connections', 'Connections', 'plug'],
       ['memory', 'Memory', 'memory'],
+      ['strict', 'Strict mode', 'warning'],
       ['cluster', 'Cluster', 'cluster'],
       ['users', 'Users', 'key'],
       ['audit', 'Audit log', 'shield'],

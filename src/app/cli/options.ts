@@ -18,7 +18,7 @@ export function addSettings(command: Command): Command {
       .argParser(protocolWords)
       .conflicts('all'),
   );
-  command.option('--strict', 'refuse likely mistakes instead of warning (environment: STRICT_ENABLE)');
+  command.option('--strict', 'refuse what the real service would refuse (environment: STRICT_ENABLE)');
   command.option(
     '--import <file>',
     'create the resources in a file that `polymq import` can read; repeatable (environment: POLYMQ_IMPORT)',

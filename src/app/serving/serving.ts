@@ -38,6 +38,7 @@ import { ConnectorCredentials } from './credentials.js';
 import type { SecuritySource } from '../../ops/api/security.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import { StrictMode } from '../../core/strict/strict-mode.js';
+import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -229,6 +230,7 @@ export class Serving {
       events: this.events,
       faults: this.#faults,
       strict: this.strict,
+      relaxed: new RelaxedSettings(config.log.relaxedSettings, log),
       lifetime: this.#lifetime,
       nodes: this.nodes,
       bridge: this.#bridge,
@@ -379,6 +381,7 @@ export class Serving {
           identity: security.identity,
           access: this.#securitySource(),
           tls: security.tls,
+          strict: this.strict,
           memory: this.memory,
           browserOrigins: config.security.browserAllowedOrigins,
           clock,

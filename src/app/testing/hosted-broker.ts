@@ -27,12 +27,12 @@ const optionsShape = structure({
 
 export type HostedBroker = Awaited<ReturnType<typeof startHostedBroker>>;
 
-/** Starts a test broker in this thread. Its methods take and return plain data. `warn` gets the warnings of strict mode. */
+/** Starts a test broker in this thread. Its methods take and return plain data. `warn` gets the warnings of strict mode, and those about what `serve` would refuse. */
 export async function startHostedBroker(options: unknown, warn?: (warning: string) => void) {
   const log: Log = {
     ...silentLog,
     warn(message, fields) {
-      if (fields?.['strictPoint'] !== undefined) warn?.(message);
+      if ((fields?.['strictPoint'] ?? fields?.['relaxedSetting']) !== undefined) warn?.(message);
     },
   };
   const config = configOf(options);

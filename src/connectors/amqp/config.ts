@@ -6,8 +6,10 @@ import {
   commaListSetting,
   devVariable,
   inDev,
+  inStrictMode,
   listSetting,
   portSetting,
+  relaxedInDev,
   setting,
   switchSetting,
   textSetting,
@@ -26,6 +28,9 @@ const CAPABILITIES: readonly string[] = [
   'per_consumer_qos',
   'direct_reply_to',
 ];
+
+/** RabbitMQ 4's defaults. Polymq's own are those of RabbitMQ 3, except in strict mode. */
+export const RABBITMQ_4_DEFAULTS = { maxMessageSize: 16_777_216, quorumDeliveryLimit: 20 } as const;
 
 /** Settings of the AMQP 0-9-1 connector: `CONNECTORS_AMQP_…`. */
 export const amqpConfigSchema = v.object({
@@ -49,7 +54,10 @@ export const amqpConfigSchema = v.object({
     60,
     "Heartbeat interval in seconds that is proposed to clients. The client's choice takes effect.",
   ),
-  maxMessageSize: wholeSetting([1, 536_870_912], 104_857_600, 'Maximum size of a message body in bytes.'),
+  maxMessageSize: inStrictMode(
+    wholeSetting([1, 536_870_912], 104_857_600, 'Maximum size of a message body in bytes.'),
+    RABBITMQ_4_DEFAULTS.maxMessageSize,
+  ),
   defaultVhost: setting(
     textLike(/^[A-Za-z0-9_-]{1,64}$/, '1 to 64 letters, digits, hyphens or underscores'),
     'default',
@@ -60,7 +68,7 @@ export const amqpConfigSchema = v.object({
     100_000,
     'Maximum number of unacknowledged messages for a consumer that sets no prefetch count.',
   ),
-  strictNames: inDev(
+  strictNames: relaxedInDev(
     switchSetting(
       'Refuse queue names that contain `;`, `:`, `*`, `>` or white space. When false, these characters are ' +
         'percent-encoded in the channel name.',
@@ -112,7 +120,7 @@ export const amqpConfigSchema = v.object({
     'Milliseconds that a consumer has to acknowledge a delivery before the message is requeued. 0 means no limit. The ' +
       '`x-consumer-timeout` argument of a queue or a consumer overrides it.',
   ),
-  managementEnable: inDev(
+  managementEnable: relaxedInDev(
     switchSetting(
       "Serve RabbitMQ's management HTTP API, which rabbitmqadmin, autoscalers and definitions imports use.",
     ),
@@ -143,22 +151,29 @@ export const amqpConfigSchema = v.object({
   serverVersion: setting(
     textLike(/^\d+\.\d+\.\d+$/, 'three numbers with dots, such as 3.13.7'),
     '3.13.7',
-    'RabbitMQ version reported to clients when they connect. Some clients choose features by it.',
+    'RabbitMQ version reported to clients when they connect. Some clients choose features by it. From 4.3.0, strict mode ' +
+      'also refuses the deprecated features that RabbitMQ 4.3 turned off.',
   ),
   defaultQueueType: choiceSetting(
     ['classic', 'quorum', 'stream'],
     'classic',
     'Type of durable queues that are declared without `x-queue-type`, unless their virtual host has its own default.',
   ),
-  quorumDeliveryLimit: wholeSetting(
-    [-1, 1_000_000],
-    -1,
-    'Number of redeliveries after which a quorum queue drops or dead-letters a message, unless an argument or a policy ' +
-      'sets its delivery limit. -1 means no limit. RabbitMQ 4 uses 20.',
+  quorumDeliveryLimit: inStrictMode(
+    wholeSetting(
+      [-1, 1_000_000],
+      -1,
+      'Number of redeliveries after which a quorum queue drops or dead-letters a message, unless an argument or a policy ' +
+        'sets its delivery limit. -1 means no limit. RabbitMQ 4 uses 20.',
+    ),
+    RABBITMQ_4_DEFAULTS.quorumDeliveryLimit,
   ),
-  rabbitmq4Strict: switchSetting(
-    'Follow RabbitMQ 4 where that can break programs written for RabbitMQ 3: refuse a `frame_max` below 8192, omit ' +
-      '`x-delivery-count` from a first `basic.get`, and do not return a mandatory direct reply whose requester has left.',
+  rabbitmq4Strict: inStrictMode(
+    switchSetting(
+      'Follow RabbitMQ 4 where that can break programs written for RabbitMQ 3: refuse a `frame_max` below 8192, omit ' +
+        '`x-delivery-count` from a first `basic.get`, and do not return a mandatory direct reply whose requester has left.',
+    ),
+    true,
   ),
   inlineDefinitions,
   exchanges: declaredExchanges,

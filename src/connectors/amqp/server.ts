@@ -55,6 +55,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const mapping = new QueueChannelMapping({
       defaultVhost: config.defaultVhost,
       strict: config.strictNames,
+      onRelaxed: (problem) => context.relaxed.warn('CONNECTORS_AMQP_STRICT_NAMES', false, problem),
     });
     const { ownBroker: broker, clock, ids, version, tls, identity, clients } = context;
     const supervise = (work: Promise<void>): void => this.#supervise(work);
@@ -66,6 +67,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       clients,
       events: context.events,
       faults: context.faults,
+      strict: context.strict,
       placement: context.placement,
       clock,
       ids,
@@ -92,7 +94,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async #loadManagement(): Promise<ApiConnections> {
-    const { host, ports, consolePort } = this.#context;
+    const { host, ports, consolePort, relaxed } = this.#context;
+    relaxed.warn('CONNECTORS_AMQP_MANAGEMENT_ENABLE', true, "A client uses RabbitMQ's management API.");
     const { Api } = await import('./management/api.js');
     const { managementConnections } = await import('./management/server.js');
     const api = new Api(this.#shared, this.#local, () => ports.addresses);

@@ -7,6 +7,7 @@ import {
   commaListSetting,
   devVariable,
   inDev,
+  inStrictMode,
   listSetting,
   portSetting,
   setting,
@@ -73,12 +74,15 @@ export const awsConfigSchema = v.object({
     'off',
     "Form of the queue URLs that are returned to clients, as in LocalStack's `SQS_ENDPOINT_STRATEGY`, which `dev` also reads.",
   ),
-  lenient: inDev(
-    switchSetting(
-      'Accept with a warning what emulators accept and AWS refuses: a dead-letter queue that is of the other type or does not ' +
-        'exist yet, a subscription to a topic that does not exist yet, and a bucket notification whose destination does not.',
+  lenient: inStrictMode(
+    inDev(
+      switchSetting(
+        'Accept with a warning what emulators accept and AWS refuses: a dead-letter queue that is of the other type or does not ' +
+          'exist yet, a subscription to a topic that does not exist yet, and a bucket notification whose destination does not.',
+      ),
+      true,
     ),
-    true,
+    false,
   ),
   localstackEnable: inDev(
     switchSetting(

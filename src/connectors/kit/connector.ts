@@ -22,6 +22,7 @@ import type { TopicBridge } from './topic-bridge.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { RelaxedSettings } from './relaxed-settings.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -114,6 +115,8 @@ export interface ConnectorContext {
   readonly faults?: Faults | undefined;
   /** Where the connector says that it accepts something which the real service refuses. */
   readonly strict: StrictMode;
+  /** Where the connector says that it accepts something only because of a default of the `dev` profile. */
+  readonly relaxed: RelaxedSettings;
   readonly identity: Identity;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;

@@ -60,6 +60,14 @@ export class StrictMode {
     if (earlier.count === 0) this.#log.warn(warning, { strictPoint: point });
     return warning;
   }
+
+  /**
+   * For a point that a setting decides, when that setting has let a request pass. Strict mode changes only the setting's default, so in
+   * strict mode this is the user's choice, and nothing is refused or remembered.
+   */
+  allowed(point: StrictPoint, resource: string, problem: string): void {
+    if (!this.isOn) this.hit(point, resource, problem);
+  }
 }
 
 /** Copies the text, because a slice would keep the whole request alive. */

@@ -18,6 +18,10 @@ export type SettingNotes = {
   readonly products?: readonly string[];
   /** Its default in the `dev` profile, where that differs. */
   readonly devDefault?: unknown;
+  /** Whether `devDefault` accepts requests that the other default refuses. */
+  readonly isRelaxedInDev?: boolean;
+  /** Its default in strict mode, where that differs. It ranks above the profile's. */
+  readonly strictDefault?: unknown;
   readonly devVariable?: DevVariable;
 };
 
@@ -45,6 +49,16 @@ export function setting<S extends v.GenericSchema, const Fallback extends v.Infe
 /** A setting whose default differs in the `dev` profile. */
 export function inDev<S extends v.GenericSchema>(field: S, devDefault: NoInfer<v.InferOutput<S>>) {
   return v.pipe(field, v.metadata({ devDefault } satisfies SettingNotes));
+}
+
+/** Like `inDev`, for a default that accepts more. The code that accepts such a request must call `RelaxedSettings.warn`. */
+export function relaxedInDev<S extends v.GenericSchema>(field: S, devDefault: NoInfer<v.InferOutput<S>>) {
+  return v.pipe(field, v.metadata({ devDefault, isRelaxedInDev: true } satisfies SettingNotes));
+}
+
+/** A setting whose default differs in strict mode. */
+export function inStrictMode<S extends v.GenericSchema>(field: S, strictDefault: NoInfer<v.InferOutput<S>>) {
+  return v.pipe(field, v.metadata({ strictDefault } satisfies SettingNotes));
 }
 
 /** A setting that the `dev` profile also reads from another variable. */

@@ -48,6 +48,8 @@ import { securityRoutes, type SecuritySource } from './security.js';
 import { userRoutes } from './users.js';
 import { watchRoute } from './watch.js';
 import type { Watches } from '../watch/watches.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
+import { strictRoute } from './strict.js';
 
 /** Largest request body the API reads. */
 const BODY_BYTES_MAX = 64 * 1024;
@@ -59,6 +61,7 @@ export const clusterQuery = v.object({ channel: v.optional(v.string('may be give
 export interface AdminOptions extends ApiAccess {
   readonly clock: Clock;
   readonly ids: IdSource;
+  readonly strict?: StrictMode | undefined;
   /** Absent: memory is neither counted nor limited. */
   readonly memory?: MemoryAccount | undefined;
   /** Absent on a single node. */
@@ -137,8 +140,13 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
     const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? CONTROLLER;
     return { ...options.cluster(), channel: { name: broker.baseOf(name), partition } };
   });
-  app.get('/api/v1/overview', (request) => overviewOf(options.overview, clients.brokerOf(request)));
+  app.get('/api/v1/overview', async (request) => ({
+    ...(await overviewOf(options.overview, clients.brokerOf(request))),
+    // In production, Polymq is the real service, and the console need not warn.
+    ...(options.testApi && { strictPoints: new Set(options.strict?.hits.map(({ point }) => point)).size }),
+  }));
   if (options.memory !== undefined) memoryRoute(app, clients, options.memory);
+  if (options.strict !== undefined) strictRoute(app, clients, options.strict);
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
   queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);

@@ -11,6 +11,7 @@ Each entry gives a setting's environment variable, its command-line flag and its
 - Byte counts accept a unit, in powers of 1024: \`64KiB\`, \`2M\`, \`1GB\`.
 - A connector is off unless it is enabled. \`polymq serve --all\` enables all that are not explicitly disabled.
 - "In \`dev\`" gives the default of the [dev profile](dev.md) where it differs.
+- "In strict mode" gives the default in [strict mode](strict-mode.md), which wins over that of the profile.
 `;
 
 /** The reference page of all settings, as Markdown. */
@@ -28,10 +29,13 @@ export function configurationPage(settings: readonly Setting[]): string {
 
 function entry(setting: Setting): string {
   const shown = (text: string): string => (text === '' ? 'empty' : `\`${text}\``);
-  const { devDefault, devVariable } = setting;
+  const { devDefault, strictDefault, devVariable } = setting;
   const facts = [
     `Default: ${shown(textOfDefault(setting))}.`,
     ...(devDefault === undefined ? [] : [`In \`dev\`: ${shown(textOfDefault(setting, devDefault))}.`]),
+    ...(strictDefault === undefined
+      ? []
+      : [`In strict mode: ${shown(textOfDefault(setting, strictDefault))}.`]),
     ...(devVariable === undefined
       ? []
       : [`\`dev\` also reads \`${devVariable.name}${devVariable.isNumbered === true ? '1`, `2`, …' : '`.'}`]),

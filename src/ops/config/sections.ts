@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import {
   choiceSetting,
+  commaListSetting,
   devVariable,
   inDev,
   listSetting,
@@ -118,6 +119,12 @@ export const logSettings = v.object({
       'When the broker is ready, print its endpoints, the variables for clients and the lines that Testcontainers waits for, as plain text.',
     ),
     true,
+  ),
+  relaxedSettings: commaListSetting(
+    v.string(),
+    '',
+    'Comma-separated variable names. The broker warns once when it accepts a request only because of one of these settings. In `dev`, ' +
+      'they are the settings that are [more lenient than in `serve`](dev.md#what-serve-would-refuse) and that you have not set.',
   ),
 });
 

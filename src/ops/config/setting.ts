@@ -36,6 +36,9 @@ export interface Setting {
   readonly defaultValue: unknown;
   /** The default in the `dev` profile, or undefined if it equals `defaultValue`. */
   readonly devDefault: unknown;
+  readonly isRelaxedInDev: boolean;
+  /** The default in strict mode, or undefined if strict mode leaves the setting alone. */
+  readonly strictDefault: unknown;
   readonly devVariable: DevVariable | undefined;
   /** Its value is never shown. */
   readonly secret: boolean;
@@ -124,6 +127,8 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     bounds: choices.length > 0 ? choices.join(' | ') : boundsOf(parts),
     defaultValue: 'value' in fallback ? fallback.value : undefined,
     devDefault: notes.devDefault,
+    isRelaxedInDev: notes.isRelaxedInDev === true,
+    strictDefault: notes.strictDefault,
     devVariable: notes.devVariable,
     secret: notes.secret === true,
     field,

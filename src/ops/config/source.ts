@@ -14,7 +14,8 @@ export interface Source {
   readonly problems: readonly string[];
 }
 
-export type SourceName = 'flag' | 'environment' | 'file' | 'import' | 'dev profile' | 'default';
+export type SourceName =
+  'flag' | 'environment' | 'file' | 'import' | 'strict mode' | 'dev profile' | 'default';
 
 /** Values given on the command line, by setting key. */
 export function flagSource(values: ReadonlyMap<string, unknown>): Source {

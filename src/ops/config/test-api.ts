@@ -13,6 +13,6 @@ export const testApiSettings = v.object({
 
 export const strictSettings = v.object({
   enable: switchSetting(
-    'Strict mode: refuses likely mistakes that otherwise get a warning, such as a check on an unknown channel. `--strict` is short for it.',
+    'Strict mode: refuses requests that the real service refuses, and test checks that can never fail. Otherwise they get a warning. `--strict` is short for it.',
   ),
 });

@@ -13,6 +13,7 @@ import { configFrom } from '../../../src/app/read-config.js';
 import type { Config } from '../../../src/app/settings.js';
 import type { OwnBroker } from '../../../src/core/own-broker.js';
 import { StrictMode } from '../../../src/core/strict/strict-mode.js';
+import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: OwnBroker) {
@@ -44,6 +45,7 @@ export async function startConnector(
       ids: new SystemIds(),
       host: '127.0.0.1',
       strict: new StrictMode(false, host.log),
+      relaxed: new RelaxedSettings('', host.log),
       ...host,
     },
   );

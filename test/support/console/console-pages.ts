@@ -37,6 +37,7 @@ export function consoleViews(failedOrderId: string): readonly ConsoleView[] {
     { name: 'live', hash: '#/live', ready: '.empty' },
     { name: 'connections', hash: '#/connections', ready: 'td' },
     { name: 'memory', hash: '#/memory', ready: 'td' },
+    { name: 'strict', hash: '#/strict', ready: '.card' },
     { name: 'cluster', hash: '#/cluster', ready: '.empty' },
   ];
 }

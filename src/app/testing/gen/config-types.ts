@@ -62,6 +62,7 @@ export interface TestBrokerConfig {
         readonly level?: 'debug' | 'info' | 'warn' | 'error' | 'silent' | undefined;
         readonly format?: 'auto' | 'json' | 'pretty' | undefined;
         readonly banner?: boolean | undefined;
+        readonly relaxedSettings?: string | readonly string[] | undefined;
       }
     | undefined;
   readonly trace?:

@@ -9,6 +9,8 @@ import type { ChannelHost, SettleHow } from './host.js';
 import type { HeldSettlement, Transaction } from './transaction.js';
 import type { Unacked } from './unacked.js';
 import { isStreamDelivery, UnackedDeliveries } from './unacked.js';
+import { RABBITMQ_4_DEFAULTS } from '../config.js';
+import { AMQP_POINTS } from '../strict-points.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {
@@ -59,7 +61,11 @@ export class Acknowledgements {
   }
 
   /** Registers a delivery that needs an acknowledgement, and returns its tag. */
-  add({ channel, sequence, attempt }: Delivery, { queue, consumer, ackTimeoutMs }: Holder): number {
+  add(
+    { channel, sequence, attempt, receiveCount }: Delivery,
+    { queue, consumer, ackTimeoutMs }: Holder,
+  ): number {
+    if (receiveCount === RABBITMQ_4_DEFAULTS.quorumDeliveryLimit + 2) this.#onDefaultLimitPassed(queue);
     const tag = ++this.#lastTag;
     this.#unacked.add(tag, { channel, sequence, attempt, queue, consumer });
     if (consumer !== undefined) {
@@ -68,6 +74,15 @@ export class Acknowledgements {
     }
     if (ackTimeoutMs > 0) this.#clock().add(tag, ackTimeoutMs);
     return tag;
+  }
+
+  #onDefaultLimitPassed({ name, type, channel, effective }: Queue): void {
+    if (type !== 'quorum' || effective.has('x-delivery-limit')) return;
+    this.#channel.host.strict?.allowed(
+      AMQP_POINTS['rabbitmq-delivery-limit'],
+      channel,
+      `Quorum queue '${name}' has redelivered a message more than ${RABBITMQ_4_DEFAULTS.quorumDeliveryLimit} times, and has no delivery limit of its own.`,
+    );
   }
 
   /**

@@ -18,6 +18,7 @@ import type { DirectReplies } from './direct-replies.js';
 import type { HeldBytes } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -35,6 +36,8 @@ export interface ChannelHost {
   readonly grants: Grants;
   /** Absent without the test API, and for clients inside the broker. */
   readonly faults?: Faults | undefined;
+  /** Absent for the management API and the configuration, whose stored declarations must never be refused. */
+  readonly strict?: StrictMode | undefined;
   /** Undefined when all channels are on this node. */
   readonly placement: Placement | undefined;
   readonly ids: IdSource;

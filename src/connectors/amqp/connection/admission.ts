@@ -4,21 +4,27 @@ import type { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import type { ConnectionContext } from './context.js';
 import { QuotaExceeded } from '../../kit/quotas/quota.js';
+import { AMQP_POINTS } from '../strict-points.js';
 
 /** Lets a user who has logged in open a virtual host. Throws 530 without the permission, and at a limit on connections. */
 export function admitToVhost(
-  {
-    access,
-    clients,
-    limits,
-    topology,
-  }: Pick<ConnectionContext, 'access' | 'clients' | 'limits' | 'topology'>,
+  { access, clients, limits, strict, topology }: ConnectionContext,
   identity: Identity,
   name: string,
   socket: Socket,
 ): Vhost {
   if (!access.mayOpen(identity, name))
     throw new ReplyError(530, `access to vhost '${name}' refused for user '${identity.user}'`);
+  if (name !== '/' && topology.knownVhost(name) === undefined) {
+    // A name that is refused anyway is no point of strict mode.
+    topology.mapping.vhostSegment(name);
+    strict.hit(
+      AMQP_POINTS['rabbitmq-unknown-vhost'],
+      name,
+      `A client connects to the virtual host '${name}', which has not been created.`,
+      () => new ReplyError(530, `vhost ${name} not found`, { setting: 'STRICT_ENABLE' }),
+    );
+  }
   limits.requireConnection(name, identity.user);
   try {
     clients.quotas?.of(identity.user)?.connect(socket);

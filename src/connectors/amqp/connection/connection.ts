@@ -102,6 +102,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#parser = new FrameParser(this.#reader);
     this.#handshake = new Handshake({
       config: context.config,
+      strict: context.strict,
       version: context.version,
       access: context.access,
       admit: (identity, vhost) => admitToVhost(context, identity, vhost, transport),

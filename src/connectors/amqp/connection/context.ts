@@ -18,6 +18,7 @@ import type { Topology } from '../topology/topology.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { SessionBroker } from '../channel/host.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 
 /** A connection that has logged in, of AMQP 0-9-1 or of a protocol that is translated to it. */
 export interface OpenConnection {
@@ -31,6 +32,7 @@ export interface ConnectionContext {
   readonly grants: Grants;
   readonly clients: Clients;
   readonly events: MessageEvents;
+  readonly strict: StrictMode;
   /** Absent when the test API is off. */
   readonly faults?: Faults | undefined;
   /** Undefined when all channels are on this node. */

@@ -10,9 +10,12 @@ import type { Method, MethodArgs } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { mechanismsFor, readCredentials, refusedLogin } from './sasl.js';
 import type { Origin } from '../../../core/access/resource.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import { AMQP_POINTS } from '../strict-points.js';
 
 export interface HandshakeContext {
   readonly config: AmqpConfig;
+  readonly strict: StrictMode;
   /** Version of this product. */
   readonly version: string;
   readonly access: AccessPolicy;
@@ -139,6 +142,11 @@ export class Handshake {
       [frameMin, rabbitmq4Strict ? 'CONNECTORS_AMQP_RABBITMQ4_STRICT' : undefined],
       [maxFrameSize, 'CONNECTORS_AMQP_MAX_FRAME_SIZE'],
     );
+    if (args.frameMax < RABBITMQ_4_FRAME_MIN_SIZE) {
+      const client = `the connections of user '${this.#identity.user}'`;
+      const problem = `A client asks for a frame_max of ${args.frameMax}, and RabbitMQ 4.1 requires ${RABBITMQ_4_FRAME_MIN_SIZE}.`;
+      this.#context.strict.allowed(AMQP_POINTS['rabbitmq-frame-max'], client, problem);
+    }
     this.#channelMax = args.channelMax;
     this.#expected = 'connection.open';
     this.#context.onTuned(args.frameMax, args.heartbeat);

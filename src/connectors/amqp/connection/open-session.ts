@@ -41,6 +41,7 @@ import { clientTextsOf } from './client-texts.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { Quota } from '../../kit/quotas/quota.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -78,6 +79,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly events: MessageEvents;
   readonly clients: Clients;
   readonly faults: Faults | undefined;
+  readonly strict: StrictMode;
   readonly placement: Placement | undefined;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -114,6 +116,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.events = context.events;
     this.clients = context.clients;
     this.faults = context.faults;
+    this.strict = context.strict;
     this.placement = context.placement;
     this.clock = context.clock;
     this.ids = context.ids;

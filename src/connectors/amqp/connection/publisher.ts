@@ -27,6 +27,7 @@ import { keysOf, PublishRouter } from './publish-router.js';
 import { reportRefusedCopies, type RefusalHost } from './refused-publishes.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { SessionBroker } from '../channel/host.js';
+import { checkUserId, noteBodySize } from './publish-checks.js';
 
 export interface PublisherHost extends RefusalHost {
   /** Set for a client without a connection, whose caller reports what is refused. */
@@ -91,7 +92,6 @@ export class Publisher {
   readonly #host: PublisherHost;
   readonly #router: PublishRouter;
   readonly #events: PublishEvents;
-  readonly #checksUser: boolean;
   #batch = new Batch();
   /** Batches the broker had no room for, in order. */
   readonly #held: Batch[] = [];
@@ -106,7 +106,6 @@ export class Publisher {
     this.#host = host;
     this.#router = new PublishRouter(host);
     this.#events = new PublishEvents(host);
-    this.#checksUser = host.access.enforced && !host.identity.tags.includes('impersonator');
   }
 
   /** Body bytes whose outcome is not known. */
@@ -121,7 +120,8 @@ export class Publisher {
   /** Takes one publish. Throws ReplyError when RabbitMQ would close the channel or connection for it. */
   publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     const read = this.#forReply(channel, this.#router.read(properties));
-    if (read.userId !== undefined) this.#checkUser(read.userId);
+    if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
+    noteBodySize(channel.host, publish, body.length);
     const routed = this.#router.route(publish, read);
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.#router.delayQueue(publish, read, routed) ?? routed);
@@ -177,13 +177,6 @@ export class Publisher {
     this.#events.report(content, reached);
     if (publish.args.mandatory && (reached === 'unrouted' || reached === 'slow-subscriber'))
       this.#return(channel, publish, read, body);
-  }
-
-  /** Throws 406 if the `user_id` property names another user. */
-  #checkUser(userId: string): void {
-    const { user } = this.#host.identity;
-    if (!this.#checksUser || userId === user) return;
-    throw new ReplyError(406, `user_id property set to '${userId}' but authenticated user was '${user}'`);
   }
 
   /**

@@ -17,6 +17,8 @@ export interface NameRules {
   readonly defaultVhost: string;
   /** When false, illegal characters are percent-encoded instead of refused. */
   readonly strict: boolean;
+  /** Gets a sentence about each new name that only `strict: false` allows. */
+  readonly onRelaxed?: (problem: string) => void;
 }
 
 /** Maps virtual hosts and queues to channels: queue `q` of virtual host `v` is channel `amqp.{v}.{q}`. */
@@ -70,6 +72,20 @@ export class QueueChannelMapping {
     const problem = channelNameProblem(channel);
     if (problem !== undefined) throw new ReplyError(406, problem);
     return channel as ChannelName;
+  }
+
+  /** Tells `onRelaxed` if strict names would refuse this new virtual host or queue. */
+  noteNew(vhost: string, queue?: string): void {
+    const { strict, defaultVhost, onRelaxed } = this.#rules;
+    if (strict || onRelaxed === undefined) return;
+    const mapping = new QueueChannelMapping({ defaultVhost, strict: true });
+    try {
+      const segment = mapping.vhostSegment(vhost);
+      if (queue !== undefined) mapping.channelOf(segment, queue);
+    } catch {
+      const subject = queue === undefined ? `virtual host '${vhost}'` : `queue '${queue}'`;
+      onRelaxed(`The name of the AMQP ${subject} has special characters, or is too long for strict names.`);
+    }
   }
 }
 

@@ -19,6 +19,8 @@ import {
   type ShovelMessage,
   type Subscription,
 } from './session.js';
+import { silentLog } from '../../../base/log.js';
+import { StrictMode } from '../../../core/strict/strict-mode.js';
 
 export interface LocalLogin {
   readonly vhost: string;
@@ -60,6 +62,8 @@ export class LocalSession implements Session {
         // The owner is an administrator, who could change RabbitMQ's permissions, so only the broker's access rules apply.
         access: owner === undefined ? FREE_ACCESS : rulesOnly(context.access),
         connections: new Map(),
+        // A stored shovel must keep running when strict mode is turned on.
+        strict: new StrictMode(false, silentLog),
       },
       {
         protocol: 'Direct 0-9-1',

@@ -11,6 +11,7 @@ import { shortText } from './header-values.js';
 import type { StompContext } from './sessions.js';
 import { VERSIONS, type Headers, type Version } from './wire/frame.js';
 import type { Origin } from '../../../core/access/resource.js';
+import { AMQP_POINTS } from '../strict-points.js';
 
 /** The intervals in whole seconds at which each side sends heartbeats. 0 means none. */
 export interface Heartbeats {
@@ -72,5 +73,12 @@ export async function logIn(
 function vhostOf({ amqp, config }: StompContext, host: string): string {
   if (host === '') return config.defaultVhost;
   const isAddress = isIP(host) !== 0 || isLoopbackHost(host) || host === hostname();
-  return isAddress && !amqp.topology.vhosts.some(({ name }) => name === host) ? config.defaultVhost : host;
+  if (!isAddress || amqp.topology.knownVhost(host) !== undefined) return host;
+  amqp.strict.hit(
+    AMQP_POINTS['rabbitmq-unknown-vhost'],
+    host,
+    `A STOMP client's host header is '${host}', which is not a virtual host. Send '/', or no such header.`,
+    () => new StompError('Bad CONNECT', `Virtual host '${host}' access denied`, true),
+  );
+  return config.defaultVhost;
 }

@@ -152,6 +152,7 @@ export class Topology {
         `vhost ${name} not found: limit of ${AMQP_LIMITS.vhosts} virtual hosts is reached`,
       );
     }
+    if (!this.#vhosts.has(name)) this.mapping.noteNew(name);
     return this.#vhost(name);
   }
 
@@ -229,6 +230,7 @@ export class Topology {
         const known = vhost.queues.get(name);
         if (known !== undefined) return known;
         const definition = define(vhost.queueCount);
+        this.mapping.noteNew(vhost.name, name);
         const release = vhost.expectQueue(name);
         return this.#makeQueue(vhost, definition).finally(release);
       });

@@ -42,6 +42,7 @@ export const Overview = object({
   memoryBytes: integer("This node's resident memory."),
   store: object({ usedBytes: integer(), freeBytes: integer() }),
   refuses: v.optional(text('During a resource alarm: why sends are rejected.')),
+  strictPoints: v.optional(integer('With the test API: how many rules of strict mode clients have broken.')),
 });
 
 const HOLDING = {

@@ -7,6 +7,20 @@ const warnings = v.optional(list(text(), 'What strict mode would have refused.')
 
 export const Done = object({ warnings });
 
+export const StrictReport = object({
+  enabled: v.pipe(v.boolean(), v.description('In strict mode, requests fail and there are no hits.')),
+  hits: list(
+    object({
+      point: text("The name of a row on strict mode's page of the manual."),
+      rule: text('What strict mode requires, as Markdown.'),
+      resource: text('After 100 resources of one point, the others are counted together.'),
+      problem: text('That of the first time.'),
+      count: integer(),
+    }),
+    'What strict mode would have refused since this node started.',
+  ),
+});
+
 export const Clock = object({ now: time('Message time.') });
 
 export const FoundMessage = object(

@@ -416,6 +416,7 @@ export type Overview = {
     readonly freeBytes: number;
   };
   /** During a resource alarm: why sends are rejected. */ readonly refuses?: string;
+  /** With the test API: how many rules of strict mode clients have broken. */ readonly strictPoints?: number;
 };
 export type Problem = {
   /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
@@ -852,6 +853,16 @@ export type SignInStart = {
 };
 export type SignInToken = {
   readonly token: string;
+};
+export type StrictReport = {
+  /** In strict mode, requests fail and there are no hits. */ readonly enabled: boolean;
+  /** What strict mode would have refused since this node started. */ readonly hits: ReadonlyArray<{
+    /** The name of a row on strict mode's page of the manual. */ readonly point: string;
+    /** What strict mode requires, as Markdown. */ readonly rule: string;
+    /** After 100 resources of one point, the others are counted together. */ readonly resource: string;
+    /** That of the first time. */ readonly problem: string;
+    readonly count: number;
+  }>;
 };
 export type TestReport = {
   /** For people to read. Its layout may change. */ readonly text: string;

@@ -31,6 +31,7 @@ import { settleAnnotated } from './annotated-outcomes.js';
 import { readFilters, type Filters } from './filters.js';
 import { dynamicTerminus } from './nodes.js';
 import { resolveSource } from './source.js';
+import { AMQP_POINTS } from '../../strict-points.js';
 
 /** While a client drains, the pause between two looks at whether the queue has more for it. */
 const DRAIN_POLL_MS = 2;
@@ -81,6 +82,13 @@ class ConsumerLink {
     const { queue, source, isPrivate } = await resolveSource(this.#connection, this.#channel, this.#link);
     const isStream = queue.type === 'stream';
     const { applied, offset, matches } = readFilters(this.#link.request, isStream);
+    if (!isStream && matches !== undefined)
+      this.#connection.context.strict.hit(
+        AMQP_POINTS['rabbitmq-queue-filter'],
+        isPrivate ? (source.address ?? '') : queue.channel,
+        `A receiver of '${source.address ?? ''}' has a selector or a filter, which RabbitMQ applies only to streams.`,
+        (problem) => new AmqpError(CONDITIONS.notImplemented, problem),
+      );
     this.#warnOfIgnored(queue, applied);
     const priority = as.integer(this.#link.request.properties.get('rabbitmq:priority'));
     const table = new Map<string, FieldValue>();

@@ -5,7 +5,9 @@ import { of } from '../../../../transport/amqp10/types/value.js';
 import { requirePermission, REDECLARE } from '../../channel/checks.js';
 import type { TranslatedChannel } from '../../translated/channel.js';
 import { EMPTY_TABLE, stringField } from '../../wire/field-table.js';
-import { parseAddress, queueAddress, type Address } from '../addresses.js';
+import { parseAddress, parseVersion2, queueAddress, type Address } from '../addresses.js';
+import { AMQP_POINTS, deniesDeprecatedFeatures } from '../../strict-points.js';
+import type { ConnectionContext } from '../../connection/context.js';
 
 export const TEMPORARY_QUEUE = 'temporary-queue';
 
@@ -21,9 +23,16 @@ const DECLARE = {
   arguments: new Map([['x-queue-type', stringField('classic')]]),
 };
 
-export function addressOf(terminus: Terminus | undefined): Address {
+export function addressOf({ config, strict }: ConnectionContext, terminus: Terminus | undefined): Address {
   const text = terminus?.address ?? '';
   const address = parseAddress(text);
+  if (address !== undefined && deniesDeprecatedFeatures(config) && parseVersion2(text) === undefined)
+    strict.hit(
+      AMQP_POINTS['rabbitmq-address-v1'],
+      text,
+      `'${text}' is an address of version 1. Use /queues/{queue} or /exchanges/{exchange}/{key}.`,
+      (problem) => new AmqpError(CONDITIONS.invalidField, `Attach refused: ${problem}`),
+    );
   if (address !== undefined) return address;
   throw new AmqpError(
     CONDITIONS.invalidField,

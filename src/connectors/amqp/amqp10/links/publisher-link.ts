@@ -49,7 +49,7 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
     requireTemporary(target);
     target = dynamicTerminus(await declareForLink(channel, link, supervise), TEMPORARY_QUEUE);
   }
-  const address = (target?.address ?? '') === '' ? undefined : addressOf(target);
+  const address = (target?.address ?? '') === '' ? undefined : addressOf(connection.context, target);
   if (address !== undefined) {
     await declareNamed(channel, address, target);
     checkTarget(connection, address);

@@ -32,7 +32,7 @@ export async function resolveSource(
     name = await declareForLink(channel, link, context.supervise);
     source = { ...dynamicTerminus(name, TEMPORARY_QUEUE), distributionMode: 'move' };
   } else {
-    const address = addressOf(source);
+    const address = addressOf(context, source);
     if (
       address.queue === undefined &&
       (address.exchange === '' || source.address?.startsWith('/exchanges/') === true)

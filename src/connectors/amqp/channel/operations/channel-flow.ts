@@ -1,8 +1,18 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
+import { ReplyError } from '../../wire/reply.js';
+import { AMQP_POINTS } from '../../strict-points.js';
 
 /** channel.flow: pauses or resumes deliveries to this channel's consumers. */
 export function channelFlow(channel: AmqpChannel, args: MethodArgs<'channel.flow'>): void {
+  const { strict, identity } = channel.host;
+  if (!args.active)
+    strict?.hit(
+      AMQP_POINTS['rabbitmq-channel-flow'],
+      `the connections of user '${identity.user}'`,
+      'A client pauses deliveries with channel.flow, which RabbitMQ does not implement.',
+      () => new ReplyError(540, 'active=false', { setting: 'STRICT_ENABLE' }),
+    );
   channel.setFlow(args.active);
   channel.answer('channel.flow-ok', { active: args.active });
 }

@@ -27,6 +27,8 @@ import {
 import { recount } from '../remote-queue.js';
 import { checkReplyName } from '../consuming/reply-consumer.js';
 import { isTapName } from '../../../../core/channel-name.js';
+import { AMQP_POINTS, deniesDeprecatedFeatures } from '../../strict-points.js';
+import type { ChannelHost } from '../host.js';
 
 type Args = MethodArgs<'queue.declare'>;
 
@@ -111,6 +113,7 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
   checkQueueArguments(args.arguments, context);
   if (args.queue === '') checkServerNamed(args.arguments);
   checkQueueType(args.arguments, context, args);
+  checkDeprecated(host, channel, args);
   return {
     name,
     channel,
@@ -119,6 +122,30 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
     autoDelete: args.autoDelete,
     arguments: args.arguments,
   };
+}
+
+/** RabbitMQ 4.3 closes the connection with 541 for a deprecated feature. */
+function checkDeprecated({ config, strict }: ChannelHost, channel: string, args: Args): void {
+  if (strict === undefined || !deniesDeprecatedFeatures(config)) return;
+  const refusal = (feature: string) => (): ReplyError =>
+    new ReplyError(
+      541,
+      `Feature \`${feature}\` is deprecated.\nBy default, this feature is not permitted anymore.`,
+      { setting: 'STRICT_ENABLE' },
+    );
+  if (!args.durable && !args.exclusive) {
+    const problem = `Queue '${args.queue}' is neither durable nor exclusive.`;
+    strict.hit(
+      AMQP_POINTS['rabbitmq-transient-queue'],
+      channel,
+      problem,
+      refusal('transient_nonexcl_queues'),
+    );
+  }
+  if (args.arguments.has('x-queue-master-locator')) {
+    const problem = `Queue '${args.queue}' has x-queue-master-locator. Use x-queue-leader-locator.`;
+    strict.hit(AMQP_POINTS['rabbitmq-master-locator'], channel, problem, refusal('queue_master_locator'));
+  }
 }
 
 /** With the default setting, `classic`, no `x-queue-type` is added to the arguments. */

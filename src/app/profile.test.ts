@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest';
+import { configFrom, readConfig } from './read-config.js';
+
+const read = (environment: Record<string, string>, flags: Record<string, string> = {}) =>
+  readConfig({ flags: new Map(Object.entries(flags)), environment, all: false });
+
+describe('strict mode', () => {
+  const STRICT = {
+    aws: { lenient: false },
+    amqp: { rabbitmq4Strict: true, maxMessageSize: 16_777_216, quorumDeliveryLimit: 20 },
+  };
+
+  it('changes defaults in both profiles, however it is turned on', async () => {
+    const byFlag = await read({}, { profile: 'dev', 'strict.enable': 'true' });
+    expect(byFlag.config.connectors).toMatchObject(STRICT);
+    expect(byFlag.origins.get('connectors.aws.lenient')).toBe('strict mode');
+    expect((await read({ STRICT_ENABLE: 'true' })).config.connectors).toMatchObject(STRICT);
+    expect(configFrom({ profile: 'dev', strict: { enable: true } }).connectors).toMatchObject(STRICT);
+  });
+
+  it("keeps the user's values", async () => {
+    const own = { CONNECTORS_AWS_LENIENT: 'true', CONNECTORS_AMQP_RABBITMQ4_STRICT: 'false' };
+    const { config } = await read({ STRICT_ENABLE: 'true', ...own });
+    expect(config.connectors).toMatchObject({ aws: { lenient: true }, amqp: { rabbitmq4Strict: false } });
+  });
+
+  it('changes nothing while it is off', () => {
+    const { connectors } = configFrom({ profile: 'dev' });
+    expect(connectors).toMatchObject({ aws: { lenient: true }, amqp: { rabbitmq4Strict: false } });
+  });
+});
+
+it('counts a setting as relaxed only while its value comes from the dev profile', async () => {
+  const name = 'CONNECTORS_AMQP_STRICT_NAMES';
+  expect((await read({}, { profile: 'dev' })).config.log.relaxedSettings).toContain(name);
+  expect((await read({ [name]: 'false' }, { profile: 'dev' })).config.log.relaxedSettings).not.toContain(
+    name,
+  );
+  expect((await read({})).config.log.relaxedSettings).toBe('');
+});

@@ -1,0 +1,66 @@
+import { strictPoints } from '../../core/strict/points.js';
+import type { AmqpConfig } from './config.js';
+
+const DOCS = 'https://www.rabbitmq.com/docs';
+const RELEASE_4_3 =
+  '[RabbitMQ 4.3.0](https://github.com/rabbitmq/rabbitmq-server/blob/main/release-notes/4.3.0.md)';
+const FROM_4_3 = 'If `CONNECTORS_AMQP_SERVER_VERSION` is 4.3.0 or later,';
+
+export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOMP', {
+  'rabbitmq-frame-max': {
+    rule: '`frame_max` must be at least 8192, unless you set `CONNECTORS_AMQP_RABBITMQ4_STRICT=false`.',
+    otherwise: 'It can be 4096, which amqplib asks for before version 0.10.7.',
+    source: '[RabbitMQ 4.1.0](https://www.rabbitmq.com/blog/2025/04/15/rabbitmq-4.1.0-is-released)',
+  },
+  'rabbitmq-message-size': {
+    rule: 'A message can have 16 MiB, unless you set `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`.',
+    otherwise: 'It can have 100 MiB.',
+    source: `[\`max_message_size\`](${DOCS}/configure)`,
+  },
+  'rabbitmq-delivery-limit': {
+    rule: 'A quorum queue drops or dead-letters a message after 20 redeliveries, unless it has its own limit or you set `CONNECTORS_AMQP_QUORUM_DELIVERY_LIMIT`.',
+    otherwise: 'There is no limit.',
+    source: `[Quorum queues](${DOCS}/quorum-queues)`,
+  },
+  'rabbitmq-unknown-vhost': {
+    rule: "A virtual host must exist before a client connects to it. So must the one in STOMP's `host` header.",
+    otherwise: "It is created. In STOMP, the server's address means the default virtual host.",
+    source: `[STOMP](${DOCS}/stomp)`,
+  },
+  'rabbitmq-user-id': {
+    rule: 'The property `user-id` must name the user who logged in.',
+    otherwise: 'It is validated only when logins are checked.',
+    source: `[Validated user id](${DOCS}/validated-user-id)`,
+  },
+  'rabbitmq-channel-flow': {
+    rule: 'A client cannot pause deliveries with `channel.flow`.',
+    otherwise: 'They pause.',
+    source:
+      '[`rabbit_channel.erl`](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_channel.erl)',
+  },
+  'rabbitmq-queue-filter': {
+    rule: 'Only a receiver of a stream can have a selector or a filter. On a queue, RabbitMQ would ignore it and deliver every message.',
+    otherwise: 'It applies to queues too.',
+    source: `[AMQP 1.0 features](${DOCS}/amqp)`,
+  },
+  'rabbitmq-transient-queue': {
+    rule: `${FROM_4_3} a queue must be durable or exclusive.`,
+    otherwise: 'It can be neither.',
+    source: RELEASE_4_3,
+  },
+  'rabbitmq-master-locator': {
+    rule: `${FROM_4_3} a queue cannot have \`x-queue-master-locator\`.`,
+    otherwise: 'The argument has no effect.',
+    source: RELEASE_4_3,
+  },
+  'rabbitmq-address-v1': {
+    rule: `${FROM_4_3} an AMQP 1.0 address must begin with \`/queues/\` or \`/exchanges/\`.`,
+    otherwise: 'Addresses of version 1 work too.',
+    source: RELEASE_4_3,
+  },
+});
+
+/** Whether the broker announces RabbitMQ 4.3 or later, which turned several deprecated features off. */
+export function deniesDeprecatedFeatures({ serverVersion }: AmqpConfig): boolean {
+  return serverVersion.localeCompare('4.3.0', 'en', { numeric: true }) >= 0;
+}

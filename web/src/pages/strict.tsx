@@ -1,0 +1,74 @@
+import type { StrictReport } from '../api/gen/responses.js';
+import { count, plural } from '../lib/format.js';
+import { groupBy } from '../lib/group-by.js';
+import { linkTo } from '../lib/route.js';
+import { useApi } from '../lib/use-api.js';
+import { Card, PageHeader } from '../ui/layout.js';
+import { Alert, Await, Empty } from '../ui/states.js';
+import { Table, type Column } from '../ui/table.js';
+
+type Hit = StrictReport['hits'][number];
+
+const EVERY_MS = 5_000;
+
+const COLUMNS: readonly Column<Hit>[] = [
+  { title: 'Resource', look: 'main', show: ({ resource }) => resource },
+  { title: 'First problem', look: 'text', show: ({ problem }) => problem },
+  { title: 'Times', look: 'number', show: (hit) => count(hit.count) },
+];
+
+/** A rule is Markdown. Its code spans are shown as code, and its links as their text. */
+function Rule({ text }: { readonly text: string }) {
+  const parts = text.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1').split('`');
+  return (
+    <p class="card-text">{parts.map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</p>
+  );
+}
+
+function Report({ of: { enabled, hits } }: { readonly of: StrictReport }) {
+  if (hits.length === 0)
+    return (
+      <Card>
+        <Empty icon="check" title={enabled ? 'Strict mode is on' : 'Nothing would have been refused'}>
+          {enabled ? (
+            <p>A request that breaks one of its rules fails, and its client gets the error.</p>
+          ) : (
+            <p>No request has broken a rule of strict mode since this node started.</p>
+          )}
+        </Empty>
+      </Card>
+    );
+  return (
+    <div class="stack">
+      {[...groupBy(hits, ({ point }) => point)].map(([point, rows]) => (
+        <Card key={point} title={point}>
+          <Rule text={rows[0]?.rule ?? ''} />
+          <Table label={point} columns={COLUMNS} rows={rows} keyOf={({ resource }) => resource} />
+        </Card>
+      ))}
+    </div>
+  );
+}
+
+export function StrictPage() {
+  const report = useApi<StrictReport>('strict', EVERY_MS);
+  return (
+    <>
+      <PageHeader
+        title="Strict mode"
+        about="What this node accepted, and would refuse with --strict as the real service does."
+      />
+      <Await of={report}>{(loaded) => <Report of={loaded} />}</Await>
+    </>
+  );
+}
+
+export function StrictAlert({ points = 0 }: { readonly points: number | undefined }) {
+  if (points === 0) return null;
+  return (
+    <Alert>
+      Clients have broken {plural(points, 'rule')} of strict mode, so they may fail on the real service.{' '}
+      <a href={linkTo('strict')}>See what would have failed</a>
+    </Alert>
+  );
+}
