@@ -9,7 +9,12 @@ const API_NAMES = `
   DescribeGroups ListGroups SaslHandshake ApiVersions CreateTopics DeleteTopics DeleteRecords InitProducerId
   OffsetForLeaderEpoch AddPartitionsToTxn AddOffsetsToTxn EndTxn TxnOffsetCommit DescribeConfigs AlterConfigs DescribeLogDirs
   SaslAuthenticate CreatePartitions DeleteGroups IncrementalAlterConfigs OffsetDelete DescribeCluster DescribeProducers
-  DescribeTransactions ListTransactions ConsumerGroupHeartbeat ConsumerGroupDescribe DescribeTopicPartitions`
+  DescribeTransactions ListTransactions ConsumerGroupHeartbeat ConsumerGroupDescribe DescribeTopicPartitions
+  WriteTxnMarkers DescribeAcls CreateAcls DeleteAcls AlterReplicaLogDirs CreateDelegationToken RenewDelegationToken
+  ExpireDelegationToken DescribeDelegationToken ElectLeaders AlterPartitionReassignments ListPartitionReassignments
+  DescribeClientQuotas AlterClientQuotas DescribeUserScramCredentials AlterUserScramCredentials DescribeQuorum UpdateFeatures
+  UnregisterBroker ListConfigResources ShareGroupDescribe AddRaftVoter RemoveRaftVoter StreamsGroupDescribe
+  DescribeShareGroupOffsets AlterShareGroupOffsets DeleteShareGroupOffsets UnregisterController`
   .trim()
   .split(/\s+/);
 /** Messages that travel inside a bytes field of another. */

@@ -87,7 +87,7 @@ const kafka = v.object({
   maxRequestBytes: wholeSetting(
     [1024, REQUEST_BYTES_MAX],
     100 * 2 ** 20,
-    'Size of one request. A larger one closes its connection.',
+    'Size of one request. A larger Produce request is refused, and any other closes its connection.',
   ),
   maxMessageBytes: wholeSetting(
     [0, MESSAGE_BYTES_MAX],

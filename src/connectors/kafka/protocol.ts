@@ -1,7 +1,7 @@
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { applyDeclarations, declarationsIn } from '../kit/resources/declarations.js';
+import { applyDeclarations, declarationsIn, type Declaration } from '../kit/resources/declarations.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { GroupCoordinator } from './groups/coordinator.js';
@@ -17,8 +17,8 @@ import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
 import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js';
 import { Resets } from './testing/resets.js';
-import { channelOf, PREFIX, TOPIC_KIND } from './topics/names.js';
-import { Topics } from './topics/topics.js';
+import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.js';
+import { findTopic, Topics } from './topics/topics.js';
 import { TransactionCoordinator } from './transactions/coordinator.js';
 import { transactionOperations } from './transactions/operations.js';
 import { TRANSACTION_KIND } from './transactions/transaction.js';
@@ -37,6 +37,19 @@ export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<
   };
 }
 
+/** Set-ups that were written for Kafka may list its internal topics, which must not prevent the start. */
+function declaredTopics({ topics }: KafkaConfig, { ownBroker, log }: ServerContext): Declaration[] {
+  return declarationsIn('connectors.kafka.topics', 'kafka-topic', topics).filter(
+    ({ definition: { name } }) => {
+      if (!INTERNAL_TOPICS.has(name) || findTopic(ownBroker.registry, name) !== undefined) return true;
+      log.warn("Skipped a declared Kafka topic, because it has the name of one of Kafka's internal topics", {
+        topic: name,
+      });
+      return false;
+    },
+  );
+}
+
 function createServer(config: KafkaConfig, context: ServerContext): ProtocolServer<Shared> {
   const groups = new GroupCoordinator(config, context);
   const groupService = onController(context, 'kafka.groups', groupOperations(groups));
@@ -53,6 +66,8 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     config,
     counters: newCounters(),
     users: new Logins(context.identity, config.users),
+    quotas: context.identity.quotas,
+    strict: context.strict,
     brokers: new Brokers(config, context.nodes),
     topics: new Topics(config, context),
     groups: groupService.operations,
@@ -72,8 +87,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     },
     loadResources: async () => resources,
     slowMetrics: () => lagMetrics(context),
-    declare: () =>
-      applyDeclarations(resources, declarationsIn('connectors.kafka.topics', 'kafka-topic', config.topics)),
+    declare: () => applyDeclarations(resources, declaredTopics(config, context)),
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {

@@ -7,6 +7,8 @@ import type { Topics } from './topics/topics.js';
 import type { TransactionOperations } from './transactions/operations.js';
 import type { RecordTraces } from './tracing/record-traces.js';
 import type { Logins } from '../kit/access/logins.js';
+import type { Quotas } from '../kit/quotas/quota.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {
@@ -15,6 +17,8 @@ export interface Shared {
   readonly brokers: Brokers;
   readonly topics: Topics;
   readonly users: Logins;
+  readonly quotas: Quotas | undefined;
+  readonly strict: StrictMode;
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
   readonly traces: RecordTraces;

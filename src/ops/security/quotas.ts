@@ -55,6 +55,12 @@ export class UserQuotas implements Quotas {
     this.#log = log;
   }
 
+  byteRates(): ReturnType<Quotas['byteRates']> {
+    return [{ name: null, bytesPerSecond: this.#defaults.bytesPerSecond }, ...this.#own.values()].flatMap(
+      ({ name, bytesPerSecond = 0 }) => (bytesPerSecond > 0 ? { user: name, bytesPerSecond } : []),
+    );
+  }
+
   of(user: string): Quota | undefined {
     const limitOf = (name: keyof Limits): number =>
       (this.#own.get(user)?.[name] ?? this.#defaults[name]) || Infinity;

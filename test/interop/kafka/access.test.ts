@@ -134,3 +134,10 @@ it('lists only the topics that a client may see, with its operations on them', a
   const { topics } = await reader.call('Metadata', 12, { topics: [{ name: 'NotCreated' }] });
   expect(topics[0]!.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
+
+it('shows the names of users only to a client that may manage the whole cluster', async () => {
+  const wire = await loggedIn('root');
+  const denied = { errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
+  expect(await wire.call('DescribeUserScramCredentials', 0, {})).toMatchObject({ ...denied, results: [] });
+  expect(await wire.call('DescribeClientQuotas', 1, {})).toMatchObject({ ...denied, entries: null });
+});

@@ -4,6 +4,7 @@ import { useServer } from '../../support/broker/server.js';
 import { DIFFERENCES } from './kafka-differences.js';
 import { Dialogue, type Answers } from './probe.js';
 import { PROBES } from './probes/index.js';
+import { STRICT_PROBES } from './probes/tools.js';
 
 const RECORDED = JSON.parse(
   readFileSync(new URL('kafka-4.4-answers.json', import.meta.url), 'utf8'),
@@ -24,5 +25,18 @@ describe('compared with a recording of Kafka 4.4', () => {
   it('lists only answers that differ', () => {
     for (const [name, label, answer] of DIFFERENCES)
       expect([undefined, answer], `${name}: ${label}`).not.toContain(RECORDED[name]?.[label]);
+  });
+});
+
+describe.each([true, false])('with strict mode set to %s', (enable) => {
+  const server = useServer({ connectors: ['kafka'], config: { strict: { enable } }, alone: true });
+
+  it.each(Object.entries(STRICT_PROBES))('answers the probe %s', async (name, probe) => {
+    const dialogue = new Dialogue(name, server().address('kafka').port);
+    await probe(dialogue);
+    const refusals = /INVALID_|TOO_LARGE/;
+    expect(JSON.stringify(RECORDED[name])).toMatch(refusals);
+    if (enable) expect(dialogue.answers).toEqual(RECORDED[name]);
+    else expect(JSON.stringify(dialogue.answers)).not.toMatch(refusals);
   });
 });

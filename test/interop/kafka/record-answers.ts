@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { startRealKafka } from '../../support/clients/kafka-java.js';
 import { Dialogue } from './probe.js';
 import { PROBES } from './probes/index.js';
+import { STRICT_PROBES } from './probes/tools.js';
 
 const SETTLE_MS = 500;
 const HOUR_MS = 3_600_000;
@@ -23,7 +24,7 @@ try {
   // The first producer id is 0, which an answer would leave out.
   await warmUp.call('InitProducerId', 4, { transactionalId: null });
   const recorded = await Promise.all(
-    Object.entries(PROBES).map(async ([name, probe]) => {
+    Object.entries({ ...PROBES, ...STRICT_PROBES }).map(async ([name, probe]) => {
       const dialogue = new Dialogue(name, kafka.port, SETTLE_MS);
       await probe(dialogue);
       return [name, dialogue.answers] as const;

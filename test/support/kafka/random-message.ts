@@ -22,6 +22,8 @@ export function randomMessage(
       bool: () => random.chance(0.5),
       int8: () => signed(8),
       int16: () => signed(16),
+      uint16: () => random.below(2 ** 16),
+      float64: () => signed(32) / 8,
       int32: () => signed(32),
       int64: () => signed(20) * 2 ** 32 + random.below(2 ** 32),
       string: () => `é${random.below(1e6)}`.repeat(random.chance(0.1) ? 30 : random.below(3)),

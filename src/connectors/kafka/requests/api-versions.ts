@@ -1,12 +1,19 @@
-import type { Handlers, OpenHandler } from '../session/handler.js';
+import type { Handlers, OpenCall, OpenHandler } from '../session/handler.js';
+import { KAFKA_POINTS } from '../strict-points.js';
 import { APIS } from '../wire/codec.js';
+import { ErrorCode, KafkaError, quoted, refusalWith } from '../wire/errors.js';
 
 const LIBRARY_CHARS_MAX = 128;
+const SOFTWARE_FROM = 3;
+const SOFTWARE = /^[a-z\d]([a-z\d.-]*[a-z\d])?$/i;
 
 export function apiVersions(handlersOf: () => Handlers): OpenHandler<'ApiVersions'> {
   return {
     versions: [0, 4],
-    handleOpen({ clientSoftwareName, clientSoftwareVersion }, { connection }) {
+    handleOpen({ clientSoftwareName, clientSoftwareVersion }, call) {
+      const { connection } = call;
+      if (!acceptsSoftware(clientSoftwareName, clientSoftwareVersion, call))
+        return { errorCode: ErrorCode.INVALID_REQUEST };
       if (clientSoftwareName !== '')
         connection.library = `${clientSoftwareName} ${clientSoftwareVersion}`.slice(0, LIBRARY_CHARS_MAX);
       const handlers = handlersOf();
@@ -19,4 +26,22 @@ export function apiVersions(handlersOf: () => Handlers): OpenHandler<'ApiVersion
       return { apiKeys };
     },
   };
+}
+
+function acceptsSoftware(name: string, release: string, { version, shared, connection }: OpenCall): boolean {
+  if (version < SOFTWARE_FROM || (SOFTWARE.test(name) && SOFTWARE.test(release))) return true;
+  // A client that has yet to log in must not be able to write to the log.
+  if (connection.login.isPending && !shared.strict.isOn) return true;
+  try {
+    shared.strict.hit(
+      KAFKA_POINTS['kafka-software-name'],
+      name,
+      `Kafka refuses a client with the software name ${quoted(name)} and the version ${quoted(release)}.`,
+      refusalWith(ErrorCode.INVALID_REQUEST),
+    );
+    return true;
+  } catch (caught) {
+    if (caught instanceof KafkaError) return false;
+    throw caught;
+  }
 }

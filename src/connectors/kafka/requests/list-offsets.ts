@@ -4,10 +4,11 @@ import { offsetsOf, recordAtTime } from '../records/offsets.js';
 import { LEADER_EPOCH } from '../records/wire-batches.js';
 import { failureOf } from '../session/failures.js';
 import type { Handler } from '../session/handler.js';
-import { mapPartitions, oneAtATime } from '../session/lists.js';
+import { mapPartitions, oneAtATime, repeatedKeys } from '../session/lists.js';
 import { requireTopic } from '../session/rights.js';
+import { KAFKA_POINTS } from '../strict-points.js';
 import { partitionLog } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ErrorCode, KafkaError, refusalWith } from '../wire/errors.js';
 import type { ListOffsetsResponseListOffsetsPartitionResponse as Found } from '../wire/gen/messages.js';
 import { READ_COMMITTED } from './fetch.js';
 
@@ -17,12 +18,19 @@ const EARLIEST = -2;
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 
+/** No topic has a longer name. */
+const keyOf = (name: string, partition: number): string => `${partition} ${name.slice(0, 256)}`;
+
 export const listOffsets: Handler<'ListOffsets'> = {
   versions: [1, 8],
   async handle({ topics, isolationLevel }, call) {
     const { client } = call;
     // Each search by time may decompress a large batch.
     const inTurn = oneAtATime(call.connection.signal);
+    const repeated = repeatedKeys(
+      topics.flatMap(({ name, partitions }) => partitions.map((one) => keyOf(name, one.partitionIndex))),
+      (key) => key,
+    );
     const find = async (name: string, partitionIndex: number, timestamp: number): Promise<Found> => {
       try {
         // A search by time reads records.
@@ -31,6 +39,13 @@ export const listOffsets: Handler<'ListOffsets'> = {
             ? 'describe'
             : 'read';
         const log = partitionLog(requireTopic(client, right, name), partitionIndex);
+        if (repeated.has(keyOf(name, partitionIndex)))
+          call.shared.strict.hit(
+            KAFKA_POINTS['kafka-repeated-partition'],
+            name,
+            `A ListOffsets request names partition ${partitionIndex} of topic '${name}' more than once.`,
+            refusalWith(ErrorCode.INVALID_REQUEST),
+          );
         const search = (): Promise<Found> =>
           offsetAt(client.broker.batches, log, timestamp, isolationLevel === READ_COMMITTED);
         return { partitionIndex, ...(await (right === 'read' ? inTurn(search) : search())) };

@@ -1,4 +1,5 @@
 import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
+import { checkStrictly } from '../records/strict-batch.js';
 import { failureOf, TOPIC_CODES } from '../session/failures.js';
 import type { Call, Handler } from '../session/handler.js';
 import { budgetOf, type ProduceCall } from '../session/produce-budget.js';
@@ -113,6 +114,7 @@ async function produceTo(
     if (connection.hasFailedBatch)
       throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
     const batch = { channel, ...checkedBatch(records, valid, rules, call) };
+    checkStrictly(name, valid, rules, shared.strict, connection.context.clock);
     connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
     const result = await shared.faults.produce(batch, call, () => store(batch, place, call));

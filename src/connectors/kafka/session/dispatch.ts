@@ -10,6 +10,7 @@ import {
   type Requests,
 } from '../wire/codec.js';
 import { ErrorCode, KafkaError, MalformedRequest } from '../wire/errors.js';
+import type { ProduceOutline } from '../wire/oversized-produce.js';
 import type { Connection } from './connection.js';
 import type { Handler, Handlers, OpenHandler } from './handler.js';
 
@@ -61,6 +62,31 @@ export function incomingOf(
     bytes,
     isPipelined: false,
     run: async () => encodeResponse(APIS.ApiVersions, 0, correlationId, refusal),
+  };
+}
+
+/** Kafka closes the connection, after which a producer sends the same request again until its time is up. */
+export function refusalOfOversized(
+  { bytes, version, correlationId, acks, topics }: ProduceOutline,
+  { config, counters }: Shared,
+): Incoming {
+  const refusal = {
+    baseOffset: -1,
+    errorCode: ErrorCode.MESSAGE_TOO_LARGE,
+    errorMessage: `The request has ${bytes} bytes, and CONNECTORS_KAFKA_MAX_REQUEST_BYTES allows ${config.maxRequestBytes}.`,
+  };
+  const responses = topics.map(({ name, partitions }) => ({
+    name,
+    partitionResponses: partitions.map((index) => ({ index, ...refusal })),
+  }));
+  return {
+    bytes: 0,
+    isPipelined: false,
+    async run() {
+      counters.requests_total++;
+      if (acks === 0) throw new MalformedRequest(refusal.errorMessage);
+      return encodeResponse(APIS.Produce, version, correlationId, { responses });
+    },
   };
 }
 

@@ -1,6 +1,8 @@
 import type { BodyClaim } from '../../../base/body-budget.js';
+import { REQUEST_BYTES_MAX } from '../config.js';
 import { SIZE_PREFIX_BYTES } from '../wire/codec.js';
 import { MalformedRequest } from '../wire/errors.js';
+import { OversizedProduce, type ProduceOutline } from '../wire/oversized-produce.js';
 
 /** Smaller chunks are joined, because each one costs far more memory than the budget counts for a few bytes. */
 const CHUNK_BYTES_MIN = 4096;
@@ -10,6 +12,7 @@ export class FrameReader {
   readonly #claim: BodyClaim;
   #chunks: Buffer[] = [];
   #bytes = 0;
+  #oversized: OversizedProduce | undefined;
 
   constructor(claim: BodyClaim) {
     this.#claim = claim;
@@ -19,8 +22,9 @@ export class FrameReader {
     return this.#bytes;
   }
 
-  /** Whether `next` would return a request or throw. */
+  /** Whether `next` has something to do: it would return a request, discard a part of one, or throw. */
   hasFrame(bytesMax: number): boolean {
+    if (this.#oversized !== undefined) return this.#bytes > 0;
     if (this.#bytes < SIZE_PREFIX_BYTES) return false;
     const size = this.#announcedSize();
     return size < 0 || size > bytesMax || this.#bytes >= SIZE_PREFIX_BYTES + size;
@@ -41,20 +45,40 @@ export class FrameReader {
     return true;
   }
 
-  /** The next whole request without its size. Throws MalformedRequest as soon as one announces more than `bytesMax`. */
-  next(bytesMax: number): Buffer | undefined {
+  /**
+   * The next whole request without its size. Throws MalformedRequest as soon as one announces more than `bytesMax`. With
+   * `answersOversized`, such a Produce request is discarded as it arrives, and its outline is returned.
+   */
+  next(bytesMax: number, answersOversized = false): Buffer | ProduceOutline | undefined {
     if (!this.hasFrame(bytesMax)) return undefined;
+    if (this.#oversized !== undefined) return this.#discard(this.#oversized);
     const size = this.#announcedSize();
-    if (size < 0 || size > bytesMax)
-      throw new MalformedRequest(`A request announces ${size >>> 0} bytes, and the limit is ${bytesMax}`);
-    this.#claim.release();
-    return this.#take(SIZE_PREFIX_BYTES + size).subarray(SIZE_PREFIX_BYTES);
+    if (size >= 0 && size <= bytesMax) {
+      this.#claim.release();
+      return this.#take(SIZE_PREFIX_BYTES + size).subarray(SIZE_PREFIX_BYTES);
+    }
+    const problem = `A request announces ${size >>> 0} bytes, and the limit is ${bytesMax}`;
+    if (!answersOversized || size < 0 || size > REQUEST_BYTES_MAX) throw new MalformedRequest(problem);
+    this.#take(SIZE_PREFIX_BYTES);
+    this.#oversized = new OversizedProduce(size, problem);
+    return this.#discard(this.#oversized);
   }
 
   clear(): void {
+    this.#oversized = undefined;
     this.#chunks = [];
     this.#bytes = 0;
     this.#claim.release();
+  }
+
+  #discard(request: OversizedProduce): ProduceOutline | undefined {
+    for (let [chunk] = this.#chunks; chunk !== undefined; [chunk] = this.#chunks) {
+      const outline = request.push(this.#take(Math.min(chunk.length, request.left)));
+      if (outline === undefined) continue;
+      this.#oversized = undefined;
+      return outline;
+    }
+    return undefined;
   }
 
   #announcedSize(): number {

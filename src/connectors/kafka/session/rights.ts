@@ -3,7 +3,7 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { cut } from '../../kit/refusals/excerpt.js';
 import { channelOf, PREFIX } from '../topics/names.js';
-import { findTopic, findTopicById, unknownTopic, type Topic } from '../topics/topics.js';
+import { findTopic, findTopicById, requireNotInternal, unknownTopic, type Topic } from '../topics/topics.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 
 const NAME_CHARS_MAX = 4096;
@@ -23,8 +23,9 @@ export function requireRight(client: Client, right: Right, name: ChannelName): v
 export function requireTopic(client: Client, right: Right, name: string): Topic {
   requireRight(client, right, channelOf(name));
   const topic = findTopic(client.broker.registry, name);
-  if (topic === undefined) throw unknownTopic(name);
-  return topic;
+  if (topic !== undefined) return topic;
+  if (right === 'write') requireNotInternal(name);
+  throw unknownTopic(name);
 }
 
 export function requireTopicById(client: Client, right: Right, id: string): Topic {

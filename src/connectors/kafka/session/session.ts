@@ -7,7 +7,7 @@ import { listenersOf } from '../network/listeners.js';
 import type { Shared } from '../shared.js';
 import { MalformedRequest } from '../wire/errors.js';
 import { Connection } from './connection.js';
-import { incomingOf, type Incoming } from './dispatch.js';
+import { incomingOf, refusalOfOversized, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
 import { type Logins, NO_LOGINS } from '../../kit/access/logins.js';
@@ -168,9 +168,11 @@ export class KafkaSession implements Session {
       if (this.#waitWhileMuted()) return;
       if (!this.#hasTime()) return;
       if (this.#next === undefined) {
-        const frame = this.#frames.next(this.#requestBytesMax);
+        const frame = this.#frames.next(this.#requestBytesMax, !connection.login.isPending);
         if (frame === undefined) return;
-        this.#next = incomingOf(frame, connection, this.#shared, this.#handlers);
+        this.#next = Buffer.isBuffer(frame)
+          ? incomingOf(frame, connection, this.#shared, this.#handlers)
+          : refusalOfOversized(frame, this.#shared);
       }
       const request = this.#next;
       const isFull = this.#running.length >= RUNNING_MAX || this.#runningBytes >= RUNNING_BYTES_MAX;

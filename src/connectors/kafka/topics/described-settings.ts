@@ -1,4 +1,5 @@
 import type { KafkaConfig } from '../config.js';
+import type { DescribedListener } from '../network/described-listener.js';
 import { defaultOf, TOPIC_SETTINGS, type SettingType, type TopicConfigs } from './topic-settings.js';
 
 /** Kafka's numbers for where a value comes from, and for its type. */
@@ -77,9 +78,14 @@ type BrokerRow = readonly [
 ];
 
 /** The defaults of topics, and the settings that Kafka Streams, Connect, Spring and user interfaces read. */
-export function describeBrokerSettings(nodeId: number, config: KafkaConfig): DescribedSetting[] {
+export function describeBrokerSettings(
+  nodeId: number,
+  config: KafkaConfig,
+  listener: DescribedListener,
+): DescribedSetting[] {
   const { retentionMs } = config;
   const rows: readonly BrokerRow[] = [
+    ['advertised.listeners', 'list', '', listener.advertised],
     ['auto.create.topics.enable', 'boolean', 'true', config.autoCreateTopicsEnable],
     ['broker.id', 'int', '-1', nodeId],
     ['connections.max.idle.ms', 'long', '600000'],
@@ -89,6 +95,8 @@ export function describeBrokerSettings(nodeId: number, config: KafkaConfig): Des
     ['group.initial.rebalance.delay.ms', 'int', '3000', config.groupInitialRebalanceDelayMs],
     ['group.max.session.timeout.ms', 'int', '1800000', config.groupMaxSessionTimeoutMs],
     ['group.min.session.timeout.ms', 'int', '6000', config.groupMinSessionTimeoutMs],
+    ['listener.security.protocol.map', 'string', '', listener.protocolMap],
+    ['listeners', 'list', 'PLAINTEXT://:9092', listener.bound],
     ['log.cleaner.enable', 'boolean', 'true'],
     [
       'log.retention.hours',

@@ -7,6 +7,14 @@ export const TOPIC_KIND = 'kafka.topic';
 export const PARTITIONS_MAX = 1_024;
 const TOPIC_NAME_CHARS_MAX = 249;
 
+/** The topics in which Kafka keeps its own state. Polymq has none of them. An earlier release may have created one as an ordinary topic. */
+export const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
+  '__consumer_offsets',
+  '__transaction_state',
+  '__share_group_state',
+  '__cluster_metadata',
+]);
+
 /** Why Kafka refuses a topic name, or undefined if it is valid. */
 export function topicNameProblem(name: string): string | undefined {
   if (name === '') return 'the name is empty';

@@ -11,6 +11,8 @@ export interface TopicRules {
   /** Whether retention and DeleteRecords apply. */
   readonly isDeleting: boolean;
   readonly batchBytesMax: number;
+  /** Kafka would store its batches uncompressed. Only strict mode reads this. */
+  readonly asksForDecompression: boolean;
   readonly usesLogAppendTime: boolean;
   /** How far a producer's timestamp may be from the broker's time. */
   readonly timestampBeforeMaxMs: number;
@@ -51,6 +53,7 @@ function readRules(valueOf: (name: string) => string): TopicRules {
     isCompacted: policies.includes('compact'),
     isDeleting,
     batchBytesMax: numberOf('max.message.bytes'),
+    asksForDecompression: valueOf('compression.type') === 'uncompressed',
     usesLogAppendTime: valueOf('message.timestamp.type') === 'LogAppendTime',
     timestampBeforeMaxMs: numberOf('message.timestamp.before.max.ms'),
     timestampAfterMaxMs: numberOf('message.timestamp.after.max.ms'),

@@ -11,7 +11,7 @@ import type { KafkaConfig } from '../config.js';
 import { FORMAT } from '../records/translator.js';
 import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
 import { Capacity } from './capacity.js';
-import { channelOf, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
+import { channelOf, INTERNAL_TOPICS, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
 import { topicRulesOf } from './topic-config.js';
 import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
@@ -69,6 +69,15 @@ export function requireTopicName(name: string): void {
     throw new KafkaError(
       ErrorCode.INVALID_TOPIC_EXCEPTION,
       `Topic name ${quoted(name)} is invalid: ${problem}.`,
+    );
+}
+
+/** For a topic that does not exist. Clients do not retry this error, as they would UNKNOWN_TOPIC_OR_PARTITION. */
+export function requireNotInternal(name: string): void {
+  if (INTERNAL_TOPICS.has(name))
+    throw new KafkaError(
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      `'${name}' is the name of an internal topic of Kafka. Polymq keeps groups and transactions in its own store, so ask for them with an admin client.`,
     );
 }
 
@@ -146,6 +155,7 @@ export class Topics {
     const value: TopicRecord = { id: this.#newId(), partitions, configs };
     let release: (() => void) | undefined;
     try {
+      requireNotInternal(name);
       const [similar] = this.#ownBroker.registry.scanGroup(BY_METRIC_NAME, metricNameOf(name));
       if (similar !== undefined)
         throw new KafkaError(

@@ -33,3 +33,8 @@ const QUOTED_CHARS_MAX = 260;
 export function quoted(text: string): string {
   return `'${text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text}'`;
 }
+
+/** Makes the error of a strict point. */
+export function refusalWith(code: number): (problem: string) => KafkaError {
+  return (problem) => new KafkaError(code, problem);
+}

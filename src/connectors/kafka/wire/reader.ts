@@ -95,6 +95,10 @@ export class MessageReader {
         return bytes.readInt32BE(this.#take(4, name));
       case 'int64':
         return readInt64(bytes, this.#take(8, name));
+      case 'uint16':
+        return bytes.readUInt16BE(this.#take(2, name));
+      case 'float64':
+        return bytes.readDoubleBE(this.#take(8, name));
       case 'uuid':
         return bytes.toString('base64url', this.#take(UUID_BYTES, name), this.#at);
       case 'string': {

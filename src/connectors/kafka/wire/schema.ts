@@ -3,7 +3,17 @@ import type { Requests } from './gen/messages.js';
 export type ApiName = keyof Requests;
 
 export type Primitive =
-  'bool' | 'int8' | 'int16' | 'int32' | 'int64' | 'string' | 'uuid' | 'bytes' | 'records';
+  | 'bool'
+  | 'int8'
+  | 'int16'
+  | 'uint16'
+  | 'int32'
+  | 'int64'
+  | 'float64'
+  | 'string'
+  | 'uuid'
+  | 'bytes'
+  | 'records';
 
 /** One row of a generated schema table. */
 export interface Field {
@@ -65,8 +75,10 @@ const ZERO_VALUES: Readonly<Record<Primitive, unknown>> = {
   bool: false,
   int8: 0,
   int16: 0,
+  uint16: 0,
   int32: 0,
   int64: 0,
+  float64: 0,
   string: '',
   uuid: ZERO_UUID,
   bytes: NO_BYTES,

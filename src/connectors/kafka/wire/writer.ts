@@ -113,6 +113,16 @@ export class MessageWriter {
         writeInt64(this.#block, value as number, at);
         break;
       }
+      case 'uint16': {
+        const at = this.#reserve(2);
+        this.#block.writeUInt16BE(value as number, at);
+        break;
+      }
+      case 'float64': {
+        const at = this.#reserve(8);
+        this.#block.writeDoubleBE(value as number, at);
+        break;
+      }
       case 'uuid': {
         const bytes = Buffer.from(value as string, 'base64url');
         if (bytes.length !== UUID_BYTES)

@@ -13,6 +13,7 @@ import type { Quotas } from '../quotas/quota.js';
 /** The broker's own users, who can log in on every port. */
 export interface UserDirectory {
   has(name: string): boolean;
+  names(): readonly string[];
   /** The secrets that are valid now. */
   secretsOf(name: string): readonly Secret[];
   /** Undefined if this node knows the user's latest state. Otherwise it resolves when it does, or rejects with `unavailable`. */

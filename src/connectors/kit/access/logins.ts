@@ -41,6 +41,12 @@ export class Logins {
     return this.#listed.size === 0 && this.#identity.users === undefined;
   }
 
+  /** The users who have a secret that is valid now. */
+  names(): string[] {
+    const all = new Set([...this.#listed.keys(), ...(this.#identity.users?.names() ?? [])]);
+    return [...all].filter((name) => this.secretsOf(name).length > 0);
+  }
+
   /** In a cluster, the caller must know that this node's registry is current. */
   secretsOf(name: string): readonly Secret[] {
     return [...(this.#listed.get(name) ?? []), ...(this.#identity.users?.secretsOf(name) ?? [])];

@@ -36,6 +36,8 @@ export interface Quota {
 export interface Quotas {
   /** Undefined for a user without limits. */
   of(user: string): Quota | undefined;
+  /** The configured limits on bytes. The user is null for the default. */
+  byteRates(): readonly { readonly user: string | null; readonly bytesPerSecond: number }[];
 }
 
 export function sentOf<Message>(messages: readonly Message[], bytesOf: (message: Message) => number): Sent {

@@ -81,6 +81,11 @@ export class Directory implements UserDirectory {
     );
   }
 
+  names(): readonly string[] {
+    const stored = this.#registry?.list(USER_KIND).map(({ key }) => key) ?? [];
+    return [...new Set([...this.declared.keys(), ...stored])];
+  }
+
   has(name: string): boolean {
     return this.declared.has(name) || this.#stored(name) !== undefined;
   }

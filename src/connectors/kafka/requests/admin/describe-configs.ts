@@ -1,3 +1,4 @@
+import { describeListener } from '../../network/described-listener.js';
 import { failureOf } from '../../session/failures.js';
 import type { Call, Handler } from '../../session/handler.js';
 import { distinct, mapInSlices } from '../../session/lists.js';
@@ -46,5 +47,9 @@ function settingsOf(
   if (name === '') return [];
   const broker = shared.brokers.viewOf(connection).brokers.find(({ nodeId }) => String(nodeId) === name);
   if (broker === undefined) throw invalidRequest(`No broker has the id ${quoted(name)}.`);
-  return describeBrokerSettings(broker.nodeId, shared.config);
+  return describeBrokerSettings(
+    broker.nodeId,
+    shared.config,
+    describeListener(shared.config, connection, broker),
+  );
 }

@@ -6,7 +6,7 @@ import { allTopics } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
 
 /** Partitions have no folders of their own, and clients are not told where the data folder is. */
-const LOG_DIR = '/polymq';
+export const LOG_DIR = '/polymq';
 
 /** User interfaces read the sizes of partitions from it. Unknown and hidden partitions are left out. */
 export const describeLogDirs: Handler<'DescribeLogDirs'> = {

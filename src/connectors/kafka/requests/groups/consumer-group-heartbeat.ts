@@ -4,8 +4,9 @@ import { ASSIGNORS } from '../../groups/consumer/assignors.js';
 import { AWAY, JOINING, type HeartbeatRequest } from '../../groups/consumer/member.js';
 import { GROUP_LIMITS } from '../../groups/limits.js';
 import type { Call, Handler } from '../../session/handler.js';
+import { KAFKA_POINTS } from '../../strict-points.js';
 import { channelOf, TOPIC_KIND, topicNameProblem } from '../../topics/names.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { ErrorCode, KafkaError, quoted, refusalWith } from '../../wire/errors.js';
 import { hostOf, withGroup } from './group-call.js';
 
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
@@ -28,6 +29,7 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
         owned: topicPartitions,
       };
       requireValid(request, call);
+      checkRegexSyntax(request, call);
       let result = await shared.groups.consumerHeartbeat(request, connection.signal);
       while ('regex' in result) {
         await shared.current();
@@ -81,6 +83,21 @@ function problemOf(request: HeartbeatRequest, version: number): string | undefin
   return memberEpoch !== JOINING || isComplete
     ? undefined
     : 'A member that joins must send its rebalance time-out, its subscription and an empty list of partitions.';
+}
+
+/** An escape, a quoted text, a character class, or one of the constructs that RE2 lacks, which is captured. */
+const REGEX_PARTS =
+  /(\\[1-9](?![0-7])|\\k|\(\?(?:<?[=!]|>)|[*+?}]\+)|\\Q.*?(?:\\E|$)|\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\\.|[^\]\\])*\]?/gs;
+
+function checkRegexSyntax({ groupId, regex }: HeartbeatRequest, { shared }: Call): void {
+  const construct = [...(regex ?? '').matchAll(REGEX_PARTS)].find((part) => part[1] !== undefined)?.[1];
+  if (construct === undefined) return;
+  shared.strict.hit(
+    KAFKA_POINTS['kafka-regex-syntax'],
+    groupId,
+    `The subscription of group ${quoted(groupId)} has '${construct}' in its regular expression. Kafka uses RE2, which does not support that.`,
+    refusalWith(ErrorCode.INVALID_REGULAR_EXPRESSION),
+  );
 }
 
 /** The topics that the client may see and whose whole name matches. */

@@ -1097,6 +1097,779 @@ export const APIS: { readonly [Name in ApiName]: Api<Name> } = {
       ] },
     ],
   },
+  WriteTxnMarkers: {
+    key: 27, name: 'WriteTxnMarkers', minVersion: 0, maxVersion: 2, flexibleFrom: 1,
+    request: [
+      { name: 'markers', isArray: true, type: [
+        { name: 'producerId', type: 'int64' },
+        { name: 'producerEpoch', type: 'int16' },
+        { name: 'transactionResult', type: 'bool' },
+        { name: 'topics', isArray: true, type: [
+          { name: 'name', type: 'string' },
+          { name: 'partitionIndexes', isArray: true, type: 'int32' },
+        ] },
+        { name: 'coordinatorEpoch', type: 'int32' },
+        { name: 'transactionVersion', from: 2, default: 0, type: 'int8' },
+      ] },
+    ],
+    response: [
+      { name: 'markers', isArray: true, type: [
+        { name: 'producerId', type: 'int64' },
+        { name: 'topics', isArray: true, type: [
+          { name: 'name', type: 'string' },
+          { name: 'partitions', isArray: true, type: [
+            { name: 'partitionIndex', type: 'int32' },
+            { name: 'errorCode', type: 'int16' },
+          ] },
+        ] },
+      ] },
+    ],
+  },
+  DescribeAcls: {
+    key: 29, name: 'DescribeAcls', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+    request: [
+      { name: 'resourceTypeFilter', type: 'int8' },
+      { name: 'resourceNameFilter', nullableFrom: 0, type: 'string' },
+      { name: 'patternTypeFilter', from: 1, default: 3, type: 'int8' },
+      { name: 'principalFilter', nullableFrom: 0, type: 'string' },
+      { name: 'hostFilter', nullableFrom: 0, type: 'string' },
+      { name: 'operation', type: 'int8' },
+      { name: 'permissionType', type: 'int8' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'resources', isArray: true, type: [
+        { name: 'resourceType', type: 'int8' },
+        { name: 'resourceName', type: 'string' },
+        { name: 'patternType', from: 1, default: 3, type: 'int8' },
+        { name: 'acls', isArray: true, type: [
+          { name: 'principal', type: 'string' },
+          { name: 'host', type: 'string' },
+          { name: 'operation', type: 'int8' },
+          { name: 'permissionType', type: 'int8' },
+        ] },
+      ] },
+    ],
+  },
+  CreateAcls: {
+    key: 30, name: 'CreateAcls', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+    request: [
+      { name: 'creations', isArray: true, type: [
+        { name: 'resourceType', type: 'int8' },
+        { name: 'resourceName', type: 'string' },
+        { name: 'resourcePatternType', from: 1, default: 3, type: 'int8' },
+        { name: 'principal', type: 'string' },
+        { name: 'host', type: 'string' },
+        { name: 'operation', type: 'int8' },
+        { name: 'permissionType', type: 'int8' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'results', isArray: true, type: [
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      ] },
+    ],
+  },
+  DeleteAcls: {
+    key: 31, name: 'DeleteAcls', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+    request: [
+      { name: 'filters', isArray: true, type: [
+        { name: 'resourceTypeFilter', type: 'int8' },
+        { name: 'resourceNameFilter', nullableFrom: 0, type: 'string' },
+        { name: 'patternTypeFilter', from: 1, default: 3, type: 'int8' },
+        { name: 'principalFilter', nullableFrom: 0, type: 'string' },
+        { name: 'hostFilter', nullableFrom: 0, type: 'string' },
+        { name: 'operation', type: 'int8' },
+        { name: 'permissionType', type: 'int8' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'filterResults', isArray: true, type: [
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+        { name: 'matchingAcls', isArray: true, type: [
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+          { name: 'resourceType', type: 'int8' },
+          { name: 'resourceName', type: 'string' },
+          { name: 'patternType', from: 1, default: 3, type: 'int8' },
+          { name: 'principal', type: 'string' },
+          { name: 'host', type: 'string' },
+          { name: 'operation', type: 'int8' },
+          { name: 'permissionType', type: 'int8' },
+        ] },
+      ] },
+    ],
+  },
+  AlterReplicaLogDirs: {
+    key: 34, name: 'AlterReplicaLogDirs', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+    request: [
+      { name: 'dirs', isArray: true, type: [
+        { name: 'path', type: 'string' },
+        { name: 'topics', isArray: true, type: [
+          { name: 'name', type: 'string' },
+          { name: 'partitions', isArray: true, type: 'int32' },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'results', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+        ] },
+      ] },
+    ],
+  },
+  CreateDelegationToken: {
+    key: 38, name: 'CreateDelegationToken', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+    request: [
+      { name: 'ownerPrincipalType', from: 3, nullableFrom: 3, type: 'string' },
+      { name: 'ownerPrincipalName', from: 3, nullableFrom: 3, type: 'string' },
+      { name: 'renewers', isArray: true, type: [
+        { name: 'principalType', type: 'string' },
+        { name: 'principalName', type: 'string' },
+      ] },
+      { name: 'maxLifetimeMs', type: 'int64' },
+    ],
+    response: [
+      { name: 'errorCode', type: 'int16' },
+      { name: 'principalType', type: 'string' },
+      { name: 'principalName', type: 'string' },
+      { name: 'tokenRequesterPrincipalType', from: 3, type: 'string' },
+      { name: 'tokenRequesterPrincipalName', from: 3, type: 'string' },
+      { name: 'issueTimestampMs', type: 'int64' },
+      { name: 'expiryTimestampMs', type: 'int64' },
+      { name: 'maxTimestampMs', type: 'int64' },
+      { name: 'tokenId', type: 'string' },
+      { name: 'hmac', type: 'bytes' },
+      { name: 'throttleTimeMs', type: 'int32' },
+    ],
+  },
+  RenewDelegationToken: {
+    key: 39, name: 'RenewDelegationToken', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+    request: [
+      { name: 'hmac', type: 'bytes' },
+      { name: 'renewPeriodMs', type: 'int64' },
+    ],
+    response: [
+      { name: 'errorCode', type: 'int16' },
+      { name: 'expiryTimestampMs', type: 'int64' },
+      { name: 'throttleTimeMs', type: 'int32' },
+    ],
+  },
+  ExpireDelegationToken: {
+    key: 40, name: 'ExpireDelegationToken', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+    request: [
+      { name: 'hmac', type: 'bytes' },
+      { name: 'expiryTimePeriodMs', type: 'int64' },
+    ],
+    response: [
+      { name: 'errorCode', type: 'int16' },
+      { name: 'expiryTimestampMs', type: 'int64' },
+      { name: 'throttleTimeMs', type: 'int32' },
+    ],
+  },
+  DescribeDelegationToken: {
+    key: 41, name: 'DescribeDelegationToken', minVersion: 0, maxVersion: 3, flexibleFrom: 2,
+    request: [
+      { name: 'owners', nullableFrom: 0, isArray: true, type: [
+        { name: 'principalType', type: 'string' },
+        { name: 'principalName', type: 'string' },
+      ] },
+    ],
+    response: [
+      { name: 'errorCode', type: 'int16' },
+      { name: 'tokens', isArray: true, type: [
+        { name: 'principalType', type: 'string' },
+        { name: 'principalName', type: 'string' },
+        { name: 'tokenRequesterPrincipalType', from: 3, type: 'string' },
+        { name: 'tokenRequesterPrincipalName', from: 3, type: 'string' },
+        { name: 'issueTimestamp', type: 'int64' },
+        { name: 'expiryTimestamp', type: 'int64' },
+        { name: 'maxTimestamp', type: 'int64' },
+        { name: 'tokenId', type: 'string' },
+        { name: 'hmac', type: 'bytes' },
+        { name: 'renewers', isArray: true, type: [
+          { name: 'principalType', type: 'string' },
+          { name: 'principalName', type: 'string' },
+        ] },
+      ] },
+      { name: 'throttleTimeMs', type: 'int32' },
+    ],
+  },
+  ElectLeaders: {
+    key: 43, name: 'ElectLeaders', minVersion: 0, maxVersion: 2, flexibleFrom: 2,
+    request: [
+      { name: 'electionType', from: 1, type: 'int8' },
+      { name: 'topicPartitions', nullableFrom: 0, isArray: true, type: [
+        { name: 'topic', type: 'string' },
+        { name: 'partitions', isArray: true, type: 'int32' },
+      ] },
+      { name: 'timeoutMs', default: 60000, type: 'int32' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', from: 1, type: 'int16' },
+      { name: 'replicaElectionResults', isArray: true, type: [
+        { name: 'topic', type: 'string' },
+        { name: 'partitionResult', isArray: true, type: [
+          { name: 'partitionId', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+        ] },
+      ] },
+    ],
+  },
+  AlterPartitionReassignments: {
+    key: 45, name: 'AlterPartitionReassignments', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'timeoutMs', default: 60000, type: 'int32' },
+      { name: 'allowReplicationFactorChange', from: 1, default: true, type: 'bool' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'replicas', nullableFrom: 0, default: null, isArray: true, type: 'int32' },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'allowReplicationFactorChange', from: 1, default: true, type: 'bool' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'responses', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+        ] },
+      ] },
+    ],
+  },
+  ListPartitionReassignments: {
+    key: 46, name: 'ListPartitionReassignments', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'timeoutMs', default: 60000, type: 'int32' },
+      { name: 'topics', nullableFrom: 0, default: null, isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'partitionIndexes', isArray: true, type: 'int32' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'replicas', isArray: true, type: 'int32' },
+          { name: 'addingReplicas', isArray: true, type: 'int32' },
+          { name: 'removingReplicas', isArray: true, type: 'int32' },
+        ] },
+      ] },
+    ],
+  },
+  DescribeClientQuotas: {
+    key: 48, name: 'DescribeClientQuotas', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+    request: [
+      { name: 'components', isArray: true, type: [
+        { name: 'entityType', type: 'string' },
+        { name: 'matchType', type: 'int8' },
+        { name: 'match', nullableFrom: 0, type: 'string' },
+      ] },
+      { name: 'strict', type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'entries', nullableFrom: 0, isArray: true, type: [
+        { name: 'entity', isArray: true, type: [
+          { name: 'entityType', type: 'string' },
+          { name: 'entityName', nullableFrom: 0, type: 'string' },
+        ] },
+        { name: 'values', isArray: true, type: [
+          { name: 'key', type: 'string' },
+          { name: 'value', type: 'float64' },
+        ] },
+      ] },
+    ],
+  },
+  AlterClientQuotas: {
+    key: 49, name: 'AlterClientQuotas', minVersion: 0, maxVersion: 1, flexibleFrom: 1,
+    request: [
+      { name: 'entries', isArray: true, type: [
+        { name: 'entity', isArray: true, type: [
+          { name: 'entityType', type: 'string' },
+          { name: 'entityName', nullableFrom: 0, type: 'string' },
+        ] },
+        { name: 'ops', isArray: true, type: [
+          { name: 'key', type: 'string' },
+          { name: 'value', type: 'float64' },
+          { name: 'remove', type: 'bool' },
+        ] },
+      ] },
+      { name: 'validateOnly', type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'entries', isArray: true, type: [
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+        { name: 'entity', isArray: true, type: [
+          { name: 'entityType', type: 'string' },
+          { name: 'entityName', nullableFrom: 0, type: 'string' },
+        ] },
+      ] },
+    ],
+  },
+  DescribeUserScramCredentials: {
+    key: 50, name: 'DescribeUserScramCredentials', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'users', nullableFrom: 0, isArray: true, type: [
+        { name: 'name', type: 'string' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'results', isArray: true, type: [
+        { name: 'user', type: 'string' },
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+        { name: 'credentialInfos', isArray: true, type: [
+          { name: 'mechanism', type: 'int8' },
+          { name: 'iterations', type: 'int32' },
+        ] },
+      ] },
+    ],
+  },
+  AlterUserScramCredentials: {
+    key: 51, name: 'AlterUserScramCredentials', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'deletions', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'mechanism', type: 'int8' },
+      ] },
+      { name: 'upsertions', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'mechanism', type: 'int8' },
+        { name: 'iterations', type: 'int32' },
+        { name: 'salt', type: 'bytes' },
+        { name: 'saltedPassword', type: 'bytes' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'results', isArray: true, type: [
+        { name: 'user', type: 'string' },
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      ] },
+    ],
+  },
+  DescribeQuorum: {
+    key: 55, name: 'DescribeQuorum', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+    request: [
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', from: 2, nullableFrom: 2, type: 'string' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', from: 2, nullableFrom: 2, type: 'string' },
+          { name: 'leaderId', type: 'int32' },
+          { name: 'leaderEpoch', type: 'int32' },
+          { name: 'highWatermark', type: 'int64' },
+          { name: 'currentVoters', isArray: true, type: [
+            { name: 'replicaId', type: 'int32' },
+            { name: 'replicaDirectoryId', from: 2, type: 'uuid' },
+            { name: 'logEndOffset', type: 'int64' },
+            { name: 'lastFetchTimestamp', from: 1, default: -1, type: 'int64' },
+            { name: 'lastCaughtUpTimestamp', from: 1, default: -1, type: 'int64' },
+          ] },
+          { name: 'observers', isArray: true, type: [
+            { name: 'replicaId', type: 'int32' },
+            { name: 'replicaDirectoryId', from: 2, type: 'uuid' },
+            { name: 'logEndOffset', type: 'int64' },
+            { name: 'lastFetchTimestamp', from: 1, default: -1, type: 'int64' },
+            { name: 'lastCaughtUpTimestamp', from: 1, default: -1, type: 'int64' },
+          ] },
+        ] },
+      ] },
+      { name: 'nodes', from: 2, isArray: true, type: [
+        { name: 'nodeId', from: 2, type: 'int32' },
+        { name: 'listeners', from: 2, isArray: true, type: [
+          { name: 'name', from: 2, type: 'string' },
+          { name: 'host', from: 2, type: 'string' },
+          { name: 'port', from: 2, type: 'uint16' },
+        ] },
+      ] },
+    ],
+  },
+  UpdateFeatures: {
+    key: 57, name: 'UpdateFeatures', minVersion: 0, maxVersion: 2, flexibleFrom: 0,
+    request: [
+      { name: 'timeoutMs', default: 60000, type: 'int32' },
+      { name: 'featureUpdates', isArray: true, type: [
+        { name: 'feature', type: 'string' },
+        { name: 'maxVersionLevel', type: 'int16' },
+        { name: 'allowDowngrade', to: 0, type: 'bool' },
+        { name: 'upgradeType', from: 1, default: 1, type: 'int8' },
+      ] },
+      { name: 'validateOnly', from: 1, default: false, type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      { name: 'results', to: 1, isArray: true, type: [
+        { name: 'feature', type: 'string' },
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+      ] },
+    ],
+  },
+  UnregisterBroker: {
+    key: 64, name: 'UnregisterBroker', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'brokerId', type: 'int32' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+    ],
+  },
+  ListConfigResources: {
+    key: 74, name: 'ListConfigResources', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'resourceTypes', from: 1, isArray: true, type: 'int8' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'configResources', isArray: true, type: [
+        { name: 'resourceName', type: 'string' },
+        { name: 'resourceType', from: 1, default: 16, type: 'int8' },
+      ] },
+    ],
+  },
+  ShareGroupDescribe: {
+    key: 77, name: 'ShareGroupDescribe', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'groupIds', isArray: true, type: 'string' },
+      { name: 'includeAuthorizedOperations', type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'groups', isArray: true, type: [
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+        { name: 'groupId', type: 'string' },
+        { name: 'groupState', type: 'string' },
+        { name: 'groupEpoch', type: 'int32' },
+        { name: 'assignmentEpoch', type: 'int32' },
+        { name: 'assignorName', type: 'string' },
+        { name: 'members', isArray: true, type: [
+          { name: 'memberId', type: 'string' },
+          { name: 'rackId', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'memberEpoch', type: 'int32' },
+          { name: 'clientId', type: 'string' },
+          { name: 'clientHost', type: 'string' },
+          { name: 'subscribedTopicNames', isArray: true, type: 'string' },
+          { name: 'assignment', type: [
+            { name: 'topicPartitions', isArray: true, type: [
+              { name: 'topicId', type: 'uuid' },
+              { name: 'topicName', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+          ] },
+        ] },
+        { name: 'authorizedOperations', default: -2147483648, type: 'int32' },
+      ] },
+    ],
+  },
+  AddRaftVoter: {
+    key: 80, name: 'AddRaftVoter', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'clusterId', nullableFrom: 0, type: 'string' },
+      { name: 'timeoutMs', type: 'int32' },
+      { name: 'voterId', type: 'int32' },
+      { name: 'voterDirectoryId', type: 'uuid' },
+      { name: 'listeners', isArray: true, type: [
+        { name: 'name', type: 'string' },
+        { name: 'host', type: 'string' },
+        { name: 'port', type: 'uint16' },
+      ] },
+      { name: 'ackWhenCommitted', from: 1, default: true, type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+    ],
+  },
+  RemoveRaftVoter: {
+    key: 81, name: 'RemoveRaftVoter', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'clusterId', nullableFrom: 0, type: 'string' },
+      { name: 'voterId', type: 'int32' },
+      { name: 'voterDirectoryId', type: 'uuid' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+    ],
+  },
+  StreamsGroupDescribe: {
+    key: 89, name: 'StreamsGroupDescribe', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'groupIds', isArray: true, type: 'string' },
+      { name: 'includeAuthorizedOperations', type: 'bool' },
+      { name: 'includeTopologyDescription', from: 1, default: false, type: 'bool' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'groups', isArray: true, type: [
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+        { name: 'groupId', type: 'string' },
+        { name: 'groupState', type: 'string' },
+        { name: 'groupEpoch', type: 'int32' },
+        { name: 'assignmentEpoch', type: 'int32' },
+        { name: 'topology', nullableFrom: 0, default: null, type: [
+          { name: 'epoch', type: 'int32' },
+          { name: 'subtopologies', nullableFrom: 0, default: null, isArray: true, type: [
+            { name: 'subtopologyId', type: 'string' },
+            { name: 'sourceTopics', isArray: true, type: 'string' },
+            { name: 'repartitionSinkTopics', isArray: true, type: 'string' },
+            { name: 'stateChangelogTopics', isArray: true, type: [
+              { name: 'name', type: 'string' },
+              { name: 'partitions', type: 'int32' },
+              { name: 'replicationFactor', type: 'int16' },
+              { name: 'topicConfigs', isArray: true, type: [
+                { name: 'key', type: 'string' },
+                { name: 'value', type: 'string' },
+              ] },
+            ] },
+            { name: 'repartitionSourceTopics', isArray: true, type: [
+              { name: 'name', type: 'string' },
+              { name: 'partitions', type: 'int32' },
+              { name: 'replicationFactor', type: 'int16' },
+              { name: 'topicConfigs', isArray: true, type: [
+                { name: 'key', type: 'string' },
+                { name: 'value', type: 'string' },
+              ] },
+            ] },
+          ] },
+        ] },
+        { name: 'members', isArray: true, type: [
+          { name: 'memberId', type: 'string' },
+          { name: 'memberEpoch', type: 'int32' },
+          { name: 'instanceId', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'rackId', nullableFrom: 0, default: null, type: 'string' },
+          { name: 'clientId', type: 'string' },
+          { name: 'clientHost', type: 'string' },
+          { name: 'topologyEpoch', type: 'int32' },
+          { name: 'processId', type: 'string' },
+          { name: 'userEndpoint', nullableFrom: 0, default: null, type: [
+            { name: 'host', type: 'string' },
+            { name: 'port', type: 'uint16' },
+          ] },
+          { name: 'clientTags', isArray: true, type: [
+            { name: 'key', type: 'string' },
+            { name: 'value', type: 'string' },
+          ] },
+          { name: 'taskOffsets', isArray: true, type: [
+            { name: 'subtopologyId', type: 'string' },
+            { name: 'partition', type: 'int32' },
+            { name: 'offset', type: 'int64' },
+          ] },
+          { name: 'taskEndOffsets', isArray: true, type: [
+            { name: 'subtopologyId', type: 'string' },
+            { name: 'partition', type: 'int32' },
+            { name: 'offset', type: 'int64' },
+          ] },
+          { name: 'assignment', type: [
+            { name: 'activeTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+            { name: 'standbyTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+            { name: 'warmupTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+          ] },
+          { name: 'targetAssignment', type: [
+            { name: 'activeTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+            { name: 'standbyTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+            { name: 'warmupTasks', isArray: true, type: [
+              { name: 'subtopologyId', type: 'string' },
+              { name: 'partitions', isArray: true, type: 'int32' },
+            ] },
+          ] },
+          { name: 'isClassic', type: 'bool' },
+        ] },
+        { name: 'authorizedOperations', default: -2147483648, type: 'int32' },
+        { name: 'topologyDescription', from: 1, nullableFrom: 1, default: null, type: [
+          { name: 'subtopologies', from: 1, isArray: true, type: [
+            { name: 'subtopologyId', from: 1, type: 'string' },
+            { name: 'nodes', from: 1, isArray: true, type: [
+              { name: 'name', from: 1, type: 'string' },
+              { name: 'nodeType', from: 1, type: 'int8' },
+              { name: 'sourceTopics', from: 1, isArray: true, type: 'string' },
+              { name: 'sinkTopic', from: 1, nullableFrom: 1, default: null, type: 'string' },
+              { name: 'stores', from: 1, isArray: true, type: 'string' },
+              { name: 'successors', from: 1, isArray: true, type: 'string' },
+            ] },
+          ] },
+          { name: 'globalStores', from: 1, isArray: true, type: [
+            { name: 'source', from: 1, type: [
+              { name: 'name', from: 1, type: 'string' },
+              { name: 'nodeType', from: 1, type: 'int8' },
+              { name: 'sourceTopics', from: 1, isArray: true, type: 'string' },
+              { name: 'sinkTopic', from: 1, nullableFrom: 1, default: null, type: 'string' },
+              { name: 'stores', from: 1, isArray: true, type: 'string' },
+              { name: 'successors', from: 1, isArray: true, type: 'string' },
+            ] },
+            { name: 'processor', from: 1, type: [
+              { name: 'name', from: 1, type: 'string' },
+              { name: 'nodeType', from: 1, type: 'int8' },
+              { name: 'sourceTopics', from: 1, isArray: true, type: 'string' },
+              { name: 'sinkTopic', from: 1, nullableFrom: 1, default: null, type: 'string' },
+              { name: 'stores', from: 1, isArray: true, type: 'string' },
+              { name: 'successors', from: 1, isArray: true, type: 'string' },
+            ] },
+          ] },
+        ] },
+        { name: 'topologyDescriptionStatus', from: 1, default: 0, type: 'int8' },
+        { name: 'assignorName', from: 1, nullableFrom: 1, default: null, type: 'string' },
+      ] },
+    ],
+  },
+  DescribeShareGroupOffsets: {
+    key: 90, name: 'DescribeShareGroupOffsets', minVersion: 0, maxVersion: 1, flexibleFrom: 0,
+    request: [
+      { name: 'groups', isArray: true, type: [
+        { name: 'groupId', type: 'string' },
+        { name: 'topics', nullableFrom: 0, isArray: true, type: [
+          { name: 'topicName', type: 'string' },
+          { name: 'partitions', isArray: true, type: 'int32' },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'groups', isArray: true, type: [
+        { name: 'groupId', type: 'string' },
+        { name: 'topics', isArray: true, type: [
+          { name: 'topicName', type: 'string' },
+          { name: 'topicId', type: 'uuid' },
+          { name: 'partitions', isArray: true, type: [
+            { name: 'partitionIndex', type: 'int32' },
+            { name: 'startOffset', type: 'int64' },
+            { name: 'leaderEpoch', type: 'int32' },
+            { name: 'lag', from: 1, default: -1, type: 'int64' },
+            { name: 'errorCode', type: 'int16' },
+            { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+          ] },
+        ] },
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      ] },
+    ],
+  },
+  AlterShareGroupOffsets: {
+    key: 91, name: 'AlterShareGroupOffsets', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'groupId', type: 'string' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'startOffset', type: 'int64' },
+        ] },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'responses', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'topicId', type: 'uuid' },
+        { name: 'partitions', isArray: true, type: [
+          { name: 'partitionIndex', type: 'int32' },
+          { name: 'errorCode', type: 'int16' },
+          { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+        ] },
+      ] },
+    ],
+  },
+  DeleteShareGroupOffsets: {
+    key: 92, name: 'DeleteShareGroupOffsets', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'groupId', type: 'string' },
+      { name: 'topics', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+      ] },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      { name: 'responses', isArray: true, type: [
+        { name: 'topicName', type: 'string' },
+        { name: 'topicId', type: 'uuid' },
+        { name: 'errorCode', type: 'int16' },
+        { name: 'errorMessage', nullableFrom: 0, default: null, type: 'string' },
+      ] },
+    ],
+  },
+  UnregisterController: {
+    key: 94, name: 'UnregisterController', minVersion: 0, maxVersion: 0, flexibleFrom: 0,
+    request: [
+      { name: 'controllerId', type: 'int32' },
+    ],
+    response: [
+      { name: 'throttleTimeMs', type: 'int32' },
+      { name: 'errorCode', type: 'int16' },
+      { name: 'errorMessage', nullableFrom: 0, type: 'string' },
+    ],
+  },
 };
 
 export const EMBEDDED: Readonly<Record<'ConsumerProtocolSubscription' | 'ConsumerProtocolAssignment', EmbeddedMessage>> = {

@@ -40,6 +40,34 @@ export interface Requests {
   ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest;
   ConsumerGroupDescribe: ConsumerGroupDescribeRequest;
   DescribeTopicPartitions: DescribeTopicPartitionsRequest;
+  WriteTxnMarkers: WriteTxnMarkersRequest;
+  DescribeAcls: DescribeAclsRequest;
+  CreateAcls: CreateAclsRequest;
+  DeleteAcls: DeleteAclsRequest;
+  AlterReplicaLogDirs: AlterReplicaLogDirsRequest;
+  CreateDelegationToken: CreateDelegationTokenRequest;
+  RenewDelegationToken: RenewDelegationTokenRequest;
+  ExpireDelegationToken: ExpireDelegationTokenRequest;
+  DescribeDelegationToken: DescribeDelegationTokenRequest;
+  ElectLeaders: ElectLeadersRequest;
+  AlterPartitionReassignments: AlterPartitionReassignmentsRequest;
+  ListPartitionReassignments: ListPartitionReassignmentsRequest;
+  DescribeClientQuotas: DescribeClientQuotasRequest;
+  AlterClientQuotas: AlterClientQuotasRequest;
+  DescribeUserScramCredentials: DescribeUserScramCredentialsRequest;
+  AlterUserScramCredentials: AlterUserScramCredentialsRequest;
+  DescribeQuorum: DescribeQuorumRequest;
+  UpdateFeatures: UpdateFeaturesRequest;
+  UnregisterBroker: UnregisterBrokerRequest;
+  ListConfigResources: ListConfigResourcesRequest;
+  ShareGroupDescribe: ShareGroupDescribeRequest;
+  AddRaftVoter: AddRaftVoterRequest;
+  RemoveRaftVoter: RemoveRaftVoterRequest;
+  StreamsGroupDescribe: StreamsGroupDescribeRequest;
+  DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest;
+  AlterShareGroupOffsets: AlterShareGroupOffsetsRequest;
+  DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest;
+  UnregisterController: UnregisterControllerRequest;
 }
 
 export interface Responses {
@@ -82,6 +110,34 @@ export interface Responses {
   ConsumerGroupHeartbeat: ConsumerGroupHeartbeatResponse;
   ConsumerGroupDescribe: ConsumerGroupDescribeResponse;
   DescribeTopicPartitions: DescribeTopicPartitionsResponse;
+  WriteTxnMarkers: WriteTxnMarkersResponse;
+  DescribeAcls: DescribeAclsResponse;
+  CreateAcls: CreateAclsResponse;
+  DeleteAcls: DeleteAclsResponse;
+  AlterReplicaLogDirs: AlterReplicaLogDirsResponse;
+  CreateDelegationToken: CreateDelegationTokenResponse;
+  RenewDelegationToken: RenewDelegationTokenResponse;
+  ExpireDelegationToken: ExpireDelegationTokenResponse;
+  DescribeDelegationToken: DescribeDelegationTokenResponse;
+  ElectLeaders: ElectLeadersResponse;
+  AlterPartitionReassignments: AlterPartitionReassignmentsResponse;
+  ListPartitionReassignments: ListPartitionReassignmentsResponse;
+  DescribeClientQuotas: DescribeClientQuotasResponse;
+  AlterClientQuotas: AlterClientQuotasResponse;
+  DescribeUserScramCredentials: DescribeUserScramCredentialsResponse;
+  AlterUserScramCredentials: AlterUserScramCredentialsResponse;
+  DescribeQuorum: DescribeQuorumResponse;
+  UpdateFeatures: UpdateFeaturesResponse;
+  UnregisterBroker: UnregisterBrokerResponse;
+  ListConfigResources: ListConfigResourcesResponse;
+  ShareGroupDescribe: ShareGroupDescribeResponse;
+  AddRaftVoter: AddRaftVoterResponse;
+  RemoveRaftVoter: RemoveRaftVoterResponse;
+  StreamsGroupDescribe: StreamsGroupDescribeResponse;
+  DescribeShareGroupOffsets: DescribeShareGroupOffsetsResponse;
+  AlterShareGroupOffsets: AlterShareGroupOffsetsResponse;
+  DeleteShareGroupOffsets: DeleteShareGroupOffsetsResponse;
+  UnregisterController: UnregisterControllerResponse;
 }
 
 export interface ProduceRequest {
@@ -1670,6 +1726,940 @@ export interface DescribeTopicPartitionsResponsePartition {
   /** Default null. */
   readonly lastKnownElr?: readonly number[] | null | undefined;
   readonly offlineReplicas?: readonly number[] | undefined;
+}
+
+export interface WriteTxnMarkersRequest {
+  readonly markers: readonly WriteTxnMarkersRequestWritableTxnMarker[];
+}
+
+export interface WriteTxnMarkersRequestWritableTxnMarker {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+  readonly transactionResult: boolean;
+  readonly topics: readonly WriteTxnMarkersRequestWritableTxnMarkerTopic[];
+  readonly coordinatorEpoch: number;
+  /** Versions 2+. Default 0. */
+  readonly transactionVersion: number;
+}
+
+export interface WriteTxnMarkersRequestWritableTxnMarkerTopic {
+  readonly name: string;
+  readonly partitionIndexes: readonly number[];
+}
+
+export interface WriteTxnMarkersResponse {
+  readonly markers?: readonly WriteTxnMarkersResponseWritableTxnMarkerResult[] | undefined;
+}
+
+export interface WriteTxnMarkersResponseWritableTxnMarkerResult {
+  readonly producerId?: number | undefined;
+  readonly topics?: readonly WriteTxnMarkersResponseWritableTxnMarkerTopicResult[] | undefined;
+}
+
+export interface WriteTxnMarkersResponseWritableTxnMarkerTopicResult {
+  readonly name?: string | undefined;
+  readonly partitions?: readonly WriteTxnMarkersResponseWritableTxnMarkerPartitionResult[] | undefined;
+}
+
+export interface WriteTxnMarkersResponseWritableTxnMarkerPartitionResult {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+}
+
+export interface DescribeAclsRequest {
+  readonly resourceTypeFilter: number;
+  readonly resourceNameFilter: string | null;
+  /** Versions 1+. Default 3. */
+  readonly patternTypeFilter: number;
+  readonly principalFilter: string | null;
+  readonly hostFilter: string | null;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+export interface DescribeAclsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly resources?: readonly DescribeAclsResponseDescribeAclsResource[] | undefined;
+}
+
+export interface DescribeAclsResponseDescribeAclsResource {
+  readonly resourceType?: number | undefined;
+  readonly resourceName?: string | undefined;
+  /** Versions 1+. Default 3. */
+  readonly patternType?: number | undefined;
+  readonly acls?: readonly DescribeAclsResponseAclDescription[] | undefined;
+}
+
+export interface DescribeAclsResponseAclDescription {
+  readonly principal?: string | undefined;
+  readonly host?: string | undefined;
+  readonly operation?: number | undefined;
+  readonly permissionType?: number | undefined;
+}
+
+export interface CreateAclsRequest {
+  readonly creations: readonly CreateAclsRequestAclCreation[];
+}
+
+export interface CreateAclsRequestAclCreation {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  /** Versions 1+. Default 3. */
+  readonly resourcePatternType: number;
+  readonly principal: string;
+  readonly host: string;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+export interface CreateAclsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly results?: readonly CreateAclsResponseAclCreationResult[] | undefined;
+}
+
+export interface CreateAclsResponseAclCreationResult {
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface DeleteAclsRequest {
+  readonly filters: readonly DeleteAclsRequestDeleteAclsFilter[];
+}
+
+export interface DeleteAclsRequestDeleteAclsFilter {
+  readonly resourceTypeFilter: number;
+  readonly resourceNameFilter: string | null;
+  /** Versions 1+. Default 3. */
+  readonly patternTypeFilter: number;
+  readonly principalFilter: string | null;
+  readonly hostFilter: string | null;
+  readonly operation: number;
+  readonly permissionType: number;
+}
+
+export interface DeleteAclsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly filterResults?: readonly DeleteAclsResponseDeleteAclsFilterResult[] | undefined;
+}
+
+export interface DeleteAclsResponseDeleteAclsFilterResult {
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly matchingAcls?: readonly DeleteAclsResponseDeleteAclsMatchingAcl[] | undefined;
+}
+
+export interface DeleteAclsResponseDeleteAclsMatchingAcl {
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly resourceType?: number | undefined;
+  readonly resourceName?: string | undefined;
+  /** Versions 1+. Default 3. */
+  readonly patternType?: number | undefined;
+  readonly principal?: string | undefined;
+  readonly host?: string | undefined;
+  readonly operation?: number | undefined;
+  readonly permissionType?: number | undefined;
+}
+
+export interface AlterReplicaLogDirsRequest {
+  readonly dirs: readonly AlterReplicaLogDirsRequestAlterReplicaLogDir[];
+}
+
+export interface AlterReplicaLogDirsRequestAlterReplicaLogDir {
+  readonly path: string;
+  readonly topics: readonly AlterReplicaLogDirsRequestAlterReplicaLogDirTopic[];
+}
+
+export interface AlterReplicaLogDirsRequestAlterReplicaLogDirTopic {
+  readonly name: string;
+  readonly partitions: readonly number[];
+}
+
+export interface AlterReplicaLogDirsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly results?: readonly AlterReplicaLogDirsResponseAlterReplicaLogDirTopicResult[] | undefined;
+}
+
+export interface AlterReplicaLogDirsResponseAlterReplicaLogDirTopicResult {
+  readonly topicName?: string | undefined;
+  readonly partitions?: readonly AlterReplicaLogDirsResponseAlterReplicaLogDirPartitionResult[] | undefined;
+}
+
+export interface AlterReplicaLogDirsResponseAlterReplicaLogDirPartitionResult {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+}
+
+export interface CreateDelegationTokenRequest {
+  /** Versions 3+. */
+  readonly ownerPrincipalType: string | null;
+  /** Versions 3+. */
+  readonly ownerPrincipalName: string | null;
+  readonly renewers: readonly CreateDelegationTokenRequestCreatableRenewers[];
+  readonly maxLifetimeMs: number;
+}
+
+export interface CreateDelegationTokenRequestCreatableRenewers {
+  readonly principalType: string;
+  readonly principalName: string;
+}
+
+export interface CreateDelegationTokenResponse {
+  readonly errorCode?: number | undefined;
+  readonly principalType?: string | undefined;
+  readonly principalName?: string | undefined;
+  /** Versions 3+. */
+  readonly tokenRequesterPrincipalType?: string | undefined;
+  /** Versions 3+. */
+  readonly tokenRequesterPrincipalName?: string | undefined;
+  readonly issueTimestampMs?: number | undefined;
+  readonly expiryTimestampMs?: number | undefined;
+  readonly maxTimestampMs?: number | undefined;
+  readonly tokenId?: string | undefined;
+  readonly hmac?: Uint8Array | undefined;
+  readonly throttleTimeMs?: number | undefined;
+}
+
+export interface RenewDelegationTokenRequest {
+  readonly hmac: Uint8Array;
+  readonly renewPeriodMs: number;
+}
+
+export interface RenewDelegationTokenResponse {
+  readonly errorCode?: number | undefined;
+  readonly expiryTimestampMs?: number | undefined;
+  readonly throttleTimeMs?: number | undefined;
+}
+
+export interface ExpireDelegationTokenRequest {
+  readonly hmac: Uint8Array;
+  readonly expiryTimePeriodMs: number;
+}
+
+export interface ExpireDelegationTokenResponse {
+  readonly errorCode?: number | undefined;
+  readonly expiryTimestampMs?: number | undefined;
+  readonly throttleTimeMs?: number | undefined;
+}
+
+export interface DescribeDelegationTokenRequest {
+  readonly owners: readonly DescribeDelegationTokenRequestDescribeDelegationTokenOwner[] | null;
+}
+
+export interface DescribeDelegationTokenRequestDescribeDelegationTokenOwner {
+  readonly principalType: string;
+  readonly principalName: string;
+}
+
+export interface DescribeDelegationTokenResponse {
+  readonly errorCode?: number | undefined;
+  readonly tokens?: readonly DescribeDelegationTokenResponseDescribedDelegationToken[] | undefined;
+  readonly throttleTimeMs?: number | undefined;
+}
+
+export interface DescribeDelegationTokenResponseDescribedDelegationToken {
+  readonly principalType?: string | undefined;
+  readonly principalName?: string | undefined;
+  /** Versions 3+. */
+  readonly tokenRequesterPrincipalType?: string | undefined;
+  /** Versions 3+. */
+  readonly tokenRequesterPrincipalName?: string | undefined;
+  readonly issueTimestamp?: number | undefined;
+  readonly expiryTimestamp?: number | undefined;
+  readonly maxTimestamp?: number | undefined;
+  readonly tokenId?: string | undefined;
+  readonly hmac?: Uint8Array | undefined;
+  readonly renewers?: readonly DescribeDelegationTokenResponseDescribedDelegationTokenRenewer[] | undefined;
+}
+
+export interface DescribeDelegationTokenResponseDescribedDelegationTokenRenewer {
+  readonly principalType?: string | undefined;
+  readonly principalName?: string | undefined;
+}
+
+export interface ElectLeadersRequest {
+  /** Versions 1+. */
+  readonly electionType: number;
+  readonly topicPartitions: readonly ElectLeadersRequestTopicPartitions[] | null;
+  /** Default 60000. */
+  readonly timeoutMs: number;
+}
+
+export interface ElectLeadersRequestTopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+export interface ElectLeadersResponse {
+  readonly throttleTimeMs?: number | undefined;
+  /** Versions 1+. */
+  readonly errorCode?: number | undefined;
+  readonly replicaElectionResults?: readonly ElectLeadersResponseReplicaElectionResult[] | undefined;
+}
+
+export interface ElectLeadersResponseReplicaElectionResult {
+  readonly topic?: string | undefined;
+  readonly partitionResult?: readonly ElectLeadersResponsePartitionResult[] | undefined;
+}
+
+export interface ElectLeadersResponsePartitionResult {
+  readonly partitionId?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface AlterPartitionReassignmentsRequest {
+  /** Default 60000. */
+  readonly timeoutMs: number;
+  /** Versions 1+. Default true. */
+  readonly allowReplicationFactorChange: boolean;
+  readonly topics: readonly AlterPartitionReassignmentsRequestReassignableTopic[];
+}
+
+export interface AlterPartitionReassignmentsRequestReassignableTopic {
+  readonly name: string;
+  readonly partitions: readonly AlterPartitionReassignmentsRequestReassignablePartition[];
+}
+
+export interface AlterPartitionReassignmentsRequestReassignablePartition {
+  readonly partitionIndex: number;
+  /** Default null. */
+  readonly replicas: readonly number[] | null;
+}
+
+export interface AlterPartitionReassignmentsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  /** Versions 1+. Default true. */
+  readonly allowReplicationFactorChange?: boolean | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly responses?: readonly AlterPartitionReassignmentsResponseReassignableTopicResponse[] | undefined;
+}
+
+export interface AlterPartitionReassignmentsResponseReassignableTopicResponse {
+  readonly name?: string | undefined;
+  readonly partitions?: readonly AlterPartitionReassignmentsResponseReassignablePartitionResponse[] | undefined;
+}
+
+export interface AlterPartitionReassignmentsResponseReassignablePartitionResponse {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface ListPartitionReassignmentsRequest {
+  /** Default 60000. */
+  readonly timeoutMs: number;
+  /** Default null. */
+  readonly topics: readonly ListPartitionReassignmentsRequestListPartitionReassignmentsTopics[] | null;
+}
+
+export interface ListPartitionReassignmentsRequestListPartitionReassignmentsTopics {
+  readonly name: string;
+  readonly partitionIndexes: readonly number[];
+}
+
+export interface ListPartitionReassignmentsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly topics?: readonly ListPartitionReassignmentsResponseOngoingTopicReassignment[] | undefined;
+}
+
+export interface ListPartitionReassignmentsResponseOngoingTopicReassignment {
+  readonly name?: string | undefined;
+  readonly partitions?: readonly ListPartitionReassignmentsResponseOngoingPartitionReassignment[] | undefined;
+}
+
+export interface ListPartitionReassignmentsResponseOngoingPartitionReassignment {
+  readonly partitionIndex?: number | undefined;
+  readonly replicas?: readonly number[] | undefined;
+  readonly addingReplicas?: readonly number[] | undefined;
+  readonly removingReplicas?: readonly number[] | undefined;
+}
+
+export interface DescribeClientQuotasRequest {
+  readonly components: readonly DescribeClientQuotasRequestComponentData[];
+  readonly strict: boolean;
+}
+
+export interface DescribeClientQuotasRequestComponentData {
+  readonly entityType: string;
+  readonly matchType: number;
+  readonly match: string | null;
+}
+
+export interface DescribeClientQuotasResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly entries?: readonly DescribeClientQuotasResponseEntryData[] | null | undefined;
+}
+
+export interface DescribeClientQuotasResponseEntryData {
+  readonly entity?: readonly DescribeClientQuotasResponseEntityData[] | undefined;
+  readonly values?: readonly DescribeClientQuotasResponseValueData[] | undefined;
+}
+
+export interface DescribeClientQuotasResponseValueData {
+  readonly key?: string | undefined;
+  readonly value?: number | undefined;
+}
+
+export interface DescribeClientQuotasResponseEntityData {
+  readonly entityType?: string | undefined;
+  readonly entityName?: string | null | undefined;
+}
+
+export interface AlterClientQuotasRequest {
+  readonly entries: readonly AlterClientQuotasRequestEntryData[];
+  readonly validateOnly: boolean;
+}
+
+export interface AlterClientQuotasRequestEntryData {
+  readonly entity: readonly AlterClientQuotasRequestEntityData[];
+  readonly ops: readonly AlterClientQuotasRequestOpData[];
+}
+
+export interface AlterClientQuotasRequestOpData {
+  readonly key: string;
+  readonly value: number;
+  readonly remove: boolean;
+}
+
+export interface AlterClientQuotasRequestEntityData {
+  readonly entityType: string;
+  readonly entityName: string | null;
+}
+
+export interface AlterClientQuotasResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly entries?: readonly AlterClientQuotasResponseEntryData[] | undefined;
+}
+
+export interface AlterClientQuotasResponseEntryData {
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly entity?: readonly AlterClientQuotasResponseEntityData[] | undefined;
+}
+
+export interface AlterClientQuotasResponseEntityData {
+  readonly entityType?: string | undefined;
+  readonly entityName?: string | null | undefined;
+}
+
+export interface DescribeUserScramCredentialsRequest {
+  readonly users: readonly DescribeUserScramCredentialsRequestUserName[] | null;
+}
+
+export interface DescribeUserScramCredentialsRequestUserName {
+  readonly name: string;
+}
+
+export interface DescribeUserScramCredentialsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly results?: readonly DescribeUserScramCredentialsResponseDescribeUserScramCredentialsResult[] | undefined;
+}
+
+export interface DescribeUserScramCredentialsResponseDescribeUserScramCredentialsResult {
+  readonly user?: string | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  readonly credentialInfos?: readonly DescribeUserScramCredentialsResponseCredentialInfo[] | undefined;
+}
+
+export interface DescribeUserScramCredentialsResponseCredentialInfo {
+  readonly mechanism?: number | undefined;
+  readonly iterations?: number | undefined;
+}
+
+export interface AlterUserScramCredentialsRequest {
+  readonly deletions: readonly AlterUserScramCredentialsRequestScramCredentialDeletion[];
+  readonly upsertions: readonly AlterUserScramCredentialsRequestScramCredentialUpsertion[];
+}
+
+export interface AlterUserScramCredentialsRequestScramCredentialUpsertion {
+  readonly name: string;
+  readonly mechanism: number;
+  readonly iterations: number;
+  readonly salt: Uint8Array;
+  readonly saltedPassword: Uint8Array;
+}
+
+export interface AlterUserScramCredentialsRequestScramCredentialDeletion {
+  readonly name: string;
+  readonly mechanism: number;
+}
+
+export interface AlterUserScramCredentialsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly results?: readonly AlterUserScramCredentialsResponseAlterUserScramCredentialsResult[] | undefined;
+}
+
+export interface AlterUserScramCredentialsResponseAlterUserScramCredentialsResult {
+  readonly user?: string | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface DescribeQuorumRequest {
+  readonly topics: readonly DescribeQuorumRequestTopicData[];
+}
+
+export interface DescribeQuorumRequestTopicData {
+  readonly topicName: string;
+  readonly partitions: readonly DescribeQuorumRequestPartitionData[];
+}
+
+export interface DescribeQuorumRequestPartitionData {
+  readonly partitionIndex: number;
+}
+
+export interface DescribeQuorumResponse {
+  readonly errorCode?: number | undefined;
+  /** Versions 2+. */
+  readonly errorMessage?: string | null | undefined;
+  readonly topics?: readonly DescribeQuorumResponseTopicData[] | undefined;
+  /** Versions 2+. */
+  readonly nodes?: readonly DescribeQuorumResponseNode[] | undefined;
+}
+
+export interface DescribeQuorumResponseNode {
+  /** Versions 2+. */
+  readonly nodeId?: number | undefined;
+  /** Versions 2+. */
+  readonly listeners?: readonly DescribeQuorumResponseListener[] | undefined;
+}
+
+export interface DescribeQuorumResponseListener {
+  /** Versions 2+. */
+  readonly name?: string | undefined;
+  /** Versions 2+. */
+  readonly host?: string | undefined;
+  /** Versions 2+. */
+  readonly port?: number | undefined;
+}
+
+export interface DescribeQuorumResponseTopicData {
+  readonly topicName?: string | undefined;
+  readonly partitions?: readonly DescribeQuorumResponsePartitionData[] | undefined;
+}
+
+export interface DescribeQuorumResponsePartitionData {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Versions 2+. */
+  readonly errorMessage?: string | null | undefined;
+  readonly leaderId?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+  readonly highWatermark?: number | undefined;
+  readonly currentVoters?: readonly DescribeQuorumResponseReplicaState[] | undefined;
+  readonly observers?: readonly DescribeQuorumResponseReplicaState[] | undefined;
+}
+
+export interface DescribeQuorumResponseReplicaState {
+  readonly replicaId?: number | undefined;
+  /** Versions 2+. */
+  readonly replicaDirectoryId?: string | undefined;
+  readonly logEndOffset?: number | undefined;
+  /** Versions 1+. Default -1. */
+  readonly lastFetchTimestamp?: number | undefined;
+  /** Versions 1+. Default -1. */
+  readonly lastCaughtUpTimestamp?: number | undefined;
+}
+
+export interface UpdateFeaturesRequest {
+  /** Default 60000. */
+  readonly timeoutMs: number;
+  readonly featureUpdates: readonly UpdateFeaturesRequestFeatureUpdateKey[];
+  /** Versions 1+. Default false. */
+  readonly validateOnly: boolean;
+}
+
+export interface UpdateFeaturesRequestFeatureUpdateKey {
+  readonly feature: string;
+  readonly maxVersionLevel: number;
+  /** Versions 0. */
+  readonly allowDowngrade: boolean;
+  /** Versions 1+. Default 1. */
+  readonly upgradeType: number;
+}
+
+export interface UpdateFeaturesResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+  /** Versions 0-1. */
+  readonly results?: readonly UpdateFeaturesResponseUpdatableFeatureResult[] | undefined;
+}
+
+export interface UpdateFeaturesResponseUpdatableFeatureResult {
+  readonly feature?: string | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface UnregisterBrokerRequest {
+  readonly brokerId: number;
+}
+
+export interface UnregisterBrokerResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface ListConfigResourcesRequest {
+  /** Versions 1+. */
+  readonly resourceTypes: readonly number[];
+}
+
+export interface ListConfigResourcesResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly configResources?: readonly ListConfigResourcesResponseConfigResource[] | undefined;
+}
+
+export interface ListConfigResourcesResponseConfigResource {
+  readonly resourceName?: string | undefined;
+  /** Versions 1+. Default 16. */
+  readonly resourceType?: number | undefined;
+}
+
+export interface ShareGroupDescribeRequest {
+  readonly groupIds: readonly string[];
+  readonly includeAuthorizedOperations: boolean;
+}
+
+export interface ShareGroupDescribeResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly groups?: readonly ShareGroupDescribeResponseDescribedGroup[] | undefined;
+}
+
+export interface ShareGroupDescribeResponseDescribedGroup {
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly groupId?: string | undefined;
+  readonly groupState?: string | undefined;
+  readonly groupEpoch?: number | undefined;
+  readonly assignmentEpoch?: number | undefined;
+  readonly assignorName?: string | undefined;
+  readonly members?: readonly ShareGroupDescribeResponseMember[] | undefined;
+  /** Default -2147483648. */
+  readonly authorizedOperations?: number | undefined;
+}
+
+export interface ShareGroupDescribeResponseMember {
+  readonly memberId?: string | undefined;
+  /** Default null. */
+  readonly rackId?: string | null | undefined;
+  readonly memberEpoch?: number | undefined;
+  readonly clientId?: string | undefined;
+  readonly clientHost?: string | undefined;
+  readonly subscribedTopicNames?: readonly string[] | undefined;
+  readonly assignment?: ShareGroupDescribeResponseAssignment | undefined;
+}
+
+export interface ShareGroupDescribeResponseAssignment {
+  readonly topicPartitions?: readonly ShareGroupDescribeResponseTopicPartitions[] | undefined;
+}
+
+export interface ShareGroupDescribeResponseTopicPartitions {
+  readonly topicId?: string | undefined;
+  readonly topicName?: string | undefined;
+  readonly partitions?: readonly number[] | undefined;
+}
+
+export interface AddRaftVoterRequest {
+  readonly clusterId: string | null;
+  readonly timeoutMs: number;
+  readonly voterId: number;
+  readonly voterDirectoryId: string;
+  readonly listeners: readonly AddRaftVoterRequestListener[];
+  /** Versions 1+. Default true. */
+  readonly ackWhenCommitted: boolean;
+}
+
+export interface AddRaftVoterRequestListener {
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface AddRaftVoterResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface RemoveRaftVoterRequest {
+  readonly clusterId: string | null;
+  readonly voterId: number;
+  readonly voterDirectoryId: string;
+}
+
+export interface RemoveRaftVoterResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface StreamsGroupDescribeRequest {
+  readonly groupIds: readonly string[];
+  readonly includeAuthorizedOperations: boolean;
+  /** Versions 1+. Default false. */
+  readonly includeTopologyDescription: boolean;
+}
+
+export interface StreamsGroupDescribeResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly groups?: readonly StreamsGroupDescribeResponseDescribedGroup[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseDescribedGroup {
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly groupId?: string | undefined;
+  readonly groupState?: string | undefined;
+  readonly groupEpoch?: number | undefined;
+  readonly assignmentEpoch?: number | undefined;
+  /** Default null. */
+  readonly topology?: StreamsGroupDescribeResponseTopology | null | undefined;
+  readonly members?: readonly StreamsGroupDescribeResponseMember[] | undefined;
+  /** Default -2147483648. */
+  readonly authorizedOperations?: number | undefined;
+  /** Versions 1+. Default null. */
+  readonly topologyDescription?: StreamsGroupDescribeResponseTopologyDescription | null | undefined;
+  /** Versions 1+. Default 0. */
+  readonly topologyDescriptionStatus?: number | undefined;
+  /** Versions 1+. Default null. */
+  readonly assignorName?: string | null | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopologyDescription {
+  /** Versions 1+. */
+  readonly subtopologies?: readonly StreamsGroupDescribeResponseTopologyDescriptionSubtopology[] | undefined;
+  /** Versions 1+. */
+  readonly globalStores?: readonly StreamsGroupDescribeResponseTopologyDescriptionGlobalStore[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopologyDescriptionGlobalStore {
+  /** Versions 1+. */
+  readonly source?: StreamsGroupDescribeResponseTopologyDescriptionNode | undefined;
+  /** Versions 1+. */
+  readonly processor?: StreamsGroupDescribeResponseTopologyDescriptionNode | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopologyDescriptionSubtopology {
+  /** Versions 1+. */
+  readonly subtopologyId?: string | undefined;
+  /** Versions 1+. */
+  readonly nodes?: readonly StreamsGroupDescribeResponseTopologyDescriptionNode[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopologyDescriptionNode {
+  /** Versions 1+. */
+  readonly name?: string | undefined;
+  /** Versions 1+. */
+  readonly nodeType?: number | undefined;
+  /** Versions 1+. */
+  readonly sourceTopics?: readonly string[] | undefined;
+  /** Versions 1+. Default null. */
+  readonly sinkTopic?: string | null | undefined;
+  /** Versions 1+. */
+  readonly stores?: readonly string[] | undefined;
+  /** Versions 1+. */
+  readonly successors?: readonly string[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseMember {
+  readonly memberId?: string | undefined;
+  readonly memberEpoch?: number | undefined;
+  /** Default null. */
+  readonly instanceId?: string | null | undefined;
+  /** Default null. */
+  readonly rackId?: string | null | undefined;
+  readonly clientId?: string | undefined;
+  readonly clientHost?: string | undefined;
+  readonly topologyEpoch?: number | undefined;
+  readonly processId?: string | undefined;
+  /** Default null. */
+  readonly userEndpoint?: StreamsGroupDescribeResponseEndpoint | null | undefined;
+  readonly clientTags?: readonly StreamsGroupDescribeResponseKeyValue[] | undefined;
+  readonly taskOffsets?: readonly StreamsGroupDescribeResponseTaskOffset[] | undefined;
+  readonly taskEndOffsets?: readonly StreamsGroupDescribeResponseTaskOffset[] | undefined;
+  readonly assignment?: StreamsGroupDescribeResponseAssignment | undefined;
+  readonly targetAssignment?: StreamsGroupDescribeResponseAssignment | undefined;
+  readonly isClassic?: boolean | undefined;
+}
+
+export interface StreamsGroupDescribeResponseAssignment {
+  readonly activeTasks?: readonly StreamsGroupDescribeResponseTaskIds[] | undefined;
+  readonly standbyTasks?: readonly StreamsGroupDescribeResponseTaskIds[] | undefined;
+  readonly warmupTasks?: readonly StreamsGroupDescribeResponseTaskIds[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTaskIds {
+  readonly subtopologyId?: string | undefined;
+  readonly partitions?: readonly number[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTaskOffset {
+  readonly subtopologyId?: string | undefined;
+  readonly partition?: number | undefined;
+  readonly offset?: number | undefined;
+}
+
+export interface StreamsGroupDescribeResponseEndpoint {
+  readonly host?: string | undefined;
+  readonly port?: number | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopology {
+  readonly epoch?: number | undefined;
+  /** Default null. */
+  readonly subtopologies?: readonly StreamsGroupDescribeResponseSubtopology[] | null | undefined;
+}
+
+export interface StreamsGroupDescribeResponseSubtopology {
+  readonly subtopologyId?: string | undefined;
+  readonly sourceTopics?: readonly string[] | undefined;
+  readonly repartitionSinkTopics?: readonly string[] | undefined;
+  readonly stateChangelogTopics?: readonly StreamsGroupDescribeResponseTopicInfo[] | undefined;
+  readonly repartitionSourceTopics?: readonly StreamsGroupDescribeResponseTopicInfo[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseTopicInfo {
+  readonly name?: string | undefined;
+  readonly partitions?: number | undefined;
+  readonly replicationFactor?: number | undefined;
+  readonly topicConfigs?: readonly StreamsGroupDescribeResponseKeyValue[] | undefined;
+}
+
+export interface StreamsGroupDescribeResponseKeyValue {
+  readonly key?: string | undefined;
+  readonly value?: string | undefined;
+}
+
+export interface DescribeShareGroupOffsetsRequest {
+  readonly groups: readonly DescribeShareGroupOffsetsRequestGroup[];
+}
+
+export interface DescribeShareGroupOffsetsRequestGroup {
+  readonly groupId: string;
+  readonly topics: readonly DescribeShareGroupOffsetsRequestTopic[] | null;
+}
+
+export interface DescribeShareGroupOffsetsRequestTopic {
+  readonly topicName: string;
+  readonly partitions: readonly number[];
+}
+
+export interface DescribeShareGroupOffsetsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly groups?: readonly DescribeShareGroupOffsetsResponseGroup[] | undefined;
+}
+
+export interface DescribeShareGroupOffsetsResponseGroup {
+  readonly groupId?: string | undefined;
+  readonly topics?: readonly DescribeShareGroupOffsetsResponseTopic[] | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface DescribeShareGroupOffsetsResponseTopic {
+  readonly topicName?: string | undefined;
+  readonly topicId?: string | undefined;
+  readonly partitions?: readonly DescribeShareGroupOffsetsResponsePartition[] | undefined;
+}
+
+export interface DescribeShareGroupOffsetsResponsePartition {
+  readonly partitionIndex?: number | undefined;
+  readonly startOffset?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+  /** Versions 1+. Default -1. */
+  readonly lag?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface AlterShareGroupOffsetsRequest {
+  readonly groupId: string;
+  readonly topics: readonly AlterShareGroupOffsetsRequestTopic[];
+}
+
+export interface AlterShareGroupOffsetsRequestTopic {
+  readonly topicName: string;
+  readonly partitions: readonly AlterShareGroupOffsetsRequestPartition[];
+}
+
+export interface AlterShareGroupOffsetsRequestPartition {
+  readonly partitionIndex: number;
+  readonly startOffset: number;
+}
+
+export interface AlterShareGroupOffsetsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly responses?: readonly AlterShareGroupOffsetsResponseTopic[] | undefined;
+}
+
+export interface AlterShareGroupOffsetsResponseTopic {
+  readonly topicName?: string | undefined;
+  readonly topicId?: string | undefined;
+  readonly partitions?: readonly AlterShareGroupOffsetsResponsePartition[] | undefined;
+}
+
+export interface AlterShareGroupOffsetsResponsePartition {
+  readonly partitionIndex?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface DeleteShareGroupOffsetsRequest {
+  readonly groupId: string;
+  readonly topics: readonly DeleteShareGroupOffsetsRequestTopic[];
+}
+
+export interface DeleteShareGroupOffsetsRequestTopic {
+  readonly topicName: string;
+}
+
+export interface DeleteShareGroupOffsetsResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+  readonly responses?: readonly DeleteShareGroupOffsetsResponseTopic[] | undefined;
+}
+
+export interface DeleteShareGroupOffsetsResponseTopic {
+  readonly topicName?: string | undefined;
+  readonly topicId?: string | undefined;
+  readonly errorCode?: number | undefined;
+  /** Default null. */
+  readonly errorMessage?: string | null | undefined;
+}
+
+export interface UnregisterControllerRequest {
+  readonly controllerId: number;
+}
+
+export interface UnregisterControllerResponse {
+  readonly throttleTimeMs?: number | undefined;
+  readonly errorCode?: number | undefined;
+  readonly errorMessage?: string | null | undefined;
 }
 
 export interface ConsumerProtocolSubscription {

@@ -1,0 +1,29 @@
+import type { Handler } from '../../session/handler.js';
+import { channelOf } from '../../topics/names.js';
+import { allTopics } from '../../topics/topics.js';
+import { ErrorCode } from '../../wire/errors.js';
+import { BROKER, TOPIC } from './config-resources.js';
+
+/** Loggers, client metrics and groups have no settings here, so none are listed. */
+const TYPES_WITHOUT_SETTINGS = [8, 16, 32];
+const TYPES = new Set([TOPIC, BROKER, ...TYPES_WITHOUT_SETTINGS]);
+
+/** Version 0 asks only for client metrics. In later versions, an empty list stands for every type. */
+export const listConfigResources: Handler<'ListConfigResources'> = {
+  versions: [0, 1],
+  handle({ resourceTypes }, { client, shared, connection, version }) {
+    if (resourceTypes.some((type) => !TYPES.has(type))) return { errorCode: ErrorCode.UNSUPPORTED_VERSION };
+    const isAsked = (type: number): boolean =>
+      version > 0 && (resourceTypes.length === 0 || resourceTypes.includes(type));
+    const brokers = isAsked(BROKER) ? shared.brokers.viewOf(connection).brokers : [];
+    const topics = isAsked(TOPIC) ? allTopics(client.broker.registry) : [];
+    return {
+      configResources: [
+        ...brokers.map(({ nodeId }) => ({ resourceType: BROKER, resourceName: String(nodeId) })),
+        ...topics
+          .filter(({ name }) => client.sees('log', channelOf(name)))
+          .map(({ name }) => ({ resourceType: TOPIC, resourceName: name })),
+      ],
+    };
+  },
+};
