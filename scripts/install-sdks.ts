@@ -22,6 +22,7 @@ import {
   KIT_JARS,
   PYTHON_SDKS,
   SERVICE_BUS_JARS,
+  SERVICE_BUS_JMS_JARS,
   SPRING_JARS,
   type PythonSdk,
 } from '../test/support/harness/sdks.js';
@@ -78,6 +79,7 @@ function installJava(): boolean {
     javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
     javaWithAmqp10() !== undefined || installJars(AMQP10_JARS),
     javaWithServiceBus() !== undefined || installJars(SERVICE_BUS_JARS),
+    javaWith(SERVICE_BUS_JMS_JARS) !== undefined || installJars(SERVICE_BUS_JMS_JARS),
     javaWithSpring() !== undefined || installJars(SPRING_JARS),
   ].every(Boolean);
 }

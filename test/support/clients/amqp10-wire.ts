@@ -101,6 +101,7 @@ export interface WireOptions {
   readonly sasl?: { readonly mechanism: string; readonly response?: string };
   readonly containerId?: string;
   readonly hostname?: string;
+  readonly properties?: FieldsInput;
   readonly frameBytesMax?: number;
   readonly idleMs?: number;
   /** The session's incoming window in frames. */
@@ -206,6 +207,7 @@ export class WireClient {
       optional(frameBytesMax, of.uint),
       NULL,
       optional(idleMs, of.uint),
+      ...(options.properties === undefined ? [] : [NULL, NULL, NULL, NULL, of.symbolMap(options.properties)]),
     ]);
     this.write('begin', [NULL, of.uint(0), of.uint(window), of.uint(WINDOW)]);
     await this.next('protocol');

@@ -9,6 +9,7 @@ import {
   KAFKA_JARS,
   KIT_JARS,
   SERVICE_BUS_JARS,
+  SERVICE_BUS_JMS_JARS,
   SPRING_JARS,
   PYTHON_SDKS,
   type PythonSdk,
@@ -258,6 +259,7 @@ function extendedTools(): readonly ForeignTool[] {
     { name: 'AMQP 1.0 client for Go', found: goWithModulesOf(GO_PROGRAMS.amqp10), debianPackages: [] },
     { name: 'Service Bus SDK for Python', found: pythonWithSdk(PYTHON_SDKS.serviceBus), debianPackages: [] },
     { name: 'Service Bus SDK for Java', found: javaWithServiceBus(), debianPackages: [] },
+    { name: "Spring Cloud Azure's JMS starter", found: javaWith(SERVICE_BUS_JMS_JARS), debianPackages: [] },
     { name: 'Service Bus SDK for Go', found: goWithModulesOf(GO_PROGRAMS.serviceBus), debianPackages: [] },
     { name: 'Pub/Sub client for Python', found: pythonWithSdk(PYTHON_SDKS.pubsub), debianPackages: [] },
     {

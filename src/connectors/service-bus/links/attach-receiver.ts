@@ -9,6 +9,7 @@ import { notAllowed } from '../session/refusals.js';
 import type { Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
 import { readSelector, SESSION_FILTER } from './filters.js';
+import { isDurableSubscriber } from './jms.js';
 import { Receiver } from './receiver.js';
 import { SessionLock } from './session-lock.js';
 
@@ -37,14 +38,15 @@ export async function attachReceiver(peer: Peer, link: OutgoingLink, address: Ad
 }
 
 /** Throws unless the link asks for a session exactly if the queue has them. */
-function sessionFilterOf({ request }: OutgoingLink, { hasSessions, address }: Endpoint): Value | undefined {
+function sessionFilterOf(link: OutgoingLink, { hasSessions, address }: Endpoint): Value | undefined {
+  const { request } = link;
   const filters = request.source?.filter;
   if ([...(filters?.keys() ?? [])].some((name) => name.includes('non-exclusive-session-filter')))
     throw new ServiceBusError(
       'amqp:not-implemented',
       'Non-exclusive session locks are not supported. Accept the session exclusively.',
     );
-  if (request.source?.distributionMode === 'copy')
+  if (request.source?.distributionMode === 'copy' && !isDurableSubscriber(link))
     throw new ServiceBusError(
       'amqp:not-implemented',
       "A link cannot browse. Use the operation 'com.microsoft:peek-message'.",

@@ -56,15 +56,15 @@ function dispositionOf(outcome: Outcome | undefined): Disposition {
 export class Dispositions {
   readonly #peer: Peer;
   readonly #endpoint: Endpoint;
-  readonly #onReopened: (delivery: Locked) => void;
+  readonly #onRolledBack: (delivery: Locked) => void;
   readonly #batches = new Map<Disposition['outcome'] | 'release', Locked[]>();
   readonly #work = new Set<Promise<void>>();
   /** The deliveries whose settlement is under way. A client may repeat a disposition. */
   readonly #settling = new Set<Locked>();
 
-  /** `onReopened` gets the deliveries whose settlement was rolled back. */
-  constructor(peer: Peer, endpoint: Endpoint, onReopened: (delivery: Locked) => void) {
-    this.#onReopened = onReopened;
+  /** `onRolledBack` gets the deliveries whose settlement was rolled back. */
+  constructor(peer: Peer, endpoint: Endpoint, onRolledBack: (delivery: Locked) => void) {
+    this.#onRolledBack = onRolledBack;
     this.#peer = peer;
     this.#endpoint = endpoint;
   }
@@ -141,7 +141,7 @@ export class Dispositions {
     const ended = (isCommitted: boolean): void => {
       this.#settling.delete(delivery);
       if (isCommitted) delivery.settle(confirmation());
-      else if (!delivery.isSettled) this.#onReopened(delivery);
+      else this.#onRolledBack(delivery);
     };
     await transaction.enlist(this.#endpoint, async () => {
       const settlement = await prepareSettlement(this.#endpoint, delivery.context, dispositionOf(outcome));

@@ -69,7 +69,9 @@ export class Endpoint {
     const { path, queue } = this.address;
     const { kind, settings } = this.#entity;
     if (kind === 'topic')
-      throw notAllowed(`Messages cannot be received from the topic '${path}'. Use one of its subscriptions.`);
+      throw notAllowed(
+        `Messages cannot be received from the topic '${path}'. Use one of its subscriptions. In JMS, name it as a durable subscription.`,
+      );
     requireEnabled(this.#entity, 'Receive');
     const target = {
       channel: settings.forwardTo,

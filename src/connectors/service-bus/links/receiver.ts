@@ -56,9 +56,7 @@ export class Receiver {
     this.#session = session;
     this.#deletes = link.request.senderSettleMode === 'settled';
     this.#tokens = new LockTokens(endpoint);
-    this.#dispositions = new Dispositions(peer, endpoint, (delivery) => {
-      if (!link.isEnded) this.#open.add(delivery);
-    });
+    this.#dispositions = new Dispositions(peer, endpoint, (delivery) => this.#rolledBack(delivery));
   }
 
   start(answer: AttachAnswer, selector?: MessageSelector): void {
@@ -89,6 +87,15 @@ export class Receiver {
       this.#open.clear();
       this.#session?.release(Promise.all([this.#pump, this.#settled, this.#dispositions.idle()]));
     });
+  }
+
+  /** A JMS client has settled the delivery and cannot do so again, so it gets the default outcome of the link's source. */
+  #rolledBack(delivery: Locked): void {
+    const { isEnded, request } = this.#link;
+    const outcome = request.source?.defaultOutcome;
+    const returnsMessage = outcome?.kind === 'modified' || outcome?.kind === 'released';
+    if (delivery.isSettled && returnsMessage) this.#dispositions.add(delivery, outcome);
+    else if (!delivery.isSettled && !isEnded) this.#open.add(delivery);
   }
 
   #flow(): void {

@@ -46,6 +46,8 @@ const LATEST_SCHEDULED = NEVER - 86_400_000;
 const PARTITION_KEY = 'x-opt-partition-key';
 const VIA_PARTITION_KEY = 'x-opt-via-partition-key';
 const SCHEDULED_AT = 'x-opt-scheduled-enqueue-time';
+/** Where Qpid JMS puts the end of a delivery delay. */
+const DELIVERY_TIME = 'x-opt-delivery-time';
 
 function timeWithin(ms: number | undefined, latest: number): number | undefined {
   return ms === undefined ? undefined : Math.max(EARLIEST, Math.min(ms, latest));
@@ -81,6 +83,13 @@ export function timeToLiveOf({
   return longMs >= HEADER_TTL_MS_MAX && longMs <= FINITE_TTL_MS_MAX ? longMs : undefined;
 }
 
+function scheduledAtOf(annotations: Fields): number | undefined {
+  const deliveryTime = annotations.get(DELIVERY_TIME);
+  return (
+    as.timestamp(annotations.get(SCHEDULED_AT)) ?? as.timestamp(deliveryTime) ?? as.integer(deliveryTime)
+  );
+}
+
 export function systemPropertiesOf(envelope: Envelope): SystemProperties {
   const { properties, annotations } = envelope;
   return {
@@ -96,7 +105,7 @@ export function systemPropertiesOf(envelope: Envelope): SystemProperties {
     partitionKey: as.text(annotations.get(PARTITION_KEY)),
     viaPartitionKey: as.text(annotations.get(VIA_PARTITION_KEY)),
     timeToLiveMs: timeToLiveOf(envelope),
-    scheduledAt: timeWithin(as.timestamp(annotations.get(SCHEDULED_AT)), LATEST_SCHEDULED),
+    scheduledAt: timeWithin(scheduledAtOf(annotations), LATEST_SCHEDULED),
   };
 }
 
@@ -142,6 +151,7 @@ export function changedEnvelope(envelope: Envelope, changes: SystemProperties): 
   if ('scheduledAt' in changes) {
     const at = changes.scheduledAt;
     annotations.push([SCHEDULED_AT, at === undefined ? undefined : of.timestamp(Math.trunc(at))]);
+    annotations.push([DELIVERY_TIME, undefined]);
   }
   return { header, properties, annotations: changedFields(envelope.annotations, annotations) };
 }

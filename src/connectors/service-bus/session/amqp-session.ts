@@ -13,23 +13,28 @@ import type {
 import { DEFAULT_LIMITS, type Limits } from '../../../transport/amqp10/limits.js';
 import { RequestNodes, type NodeReply, type NodeRequest } from '../../../transport/amqp10/request-nodes.js';
 import { readPlain } from '../../../transport/amqp10/sasl.js';
+import { userAgentOf } from '../../../transport/amqp10/sharing/greeting.js';
 import { AmqpError } from '../../../transport/amqp10/types/errors.js';
 import { as } from '../../../transport/amqp10/types/value.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { Grants } from '../access/grants.js';
-import { parseAddress } from '../links/address.js';
 import { attachReceiver } from '../links/attach-receiver.js';
+import { addressOf, requireNamedNode } from '../links/jms.js';
 import { attachAnonymousSender, attachSender } from '../links/sender.js';
 import type { SessionLock } from '../links/session-lock.js';
 import { attachManagement } from '../management/node.js';
 import type { Shared } from '../shared.js';
 import { Transactions } from '../transactions/transactions.js';
 import { answerCbs } from './cbs.js';
+import { isJmsClient } from './jms-client.js';
 import type { Peer } from './peer.js';
 import { clientErrorOf, isKind } from './refusals.js';
 
-/** The `product` in its `open`. */
+/** Each is the `product` in its `open`. */
 const JAVASCRIPT_SDK = 'MSJSClient';
+const QPID_JMS = 'QpidJMS';
+/** Qpid JMS uses links without a target, shared subscriptions and delivery delays only where they are offered. */
+const JMS_CAPABILITIES = ['ANONYMOUS-RELAY', 'SHARED-SUBS', 'DELAYED_DELIVERY'];
 const CBS = '$cbs';
 const CBS_REQUEST_BYTES_MAX = 64 * 1024;
 
@@ -92,32 +97,35 @@ class ServiceBusDialect implements Dialect, Peer {
     };
   }
 
-  async open({ containerId, properties }: OpenRequest): Promise<OpenAnswer> {
-    const library = ['product', 'version'].flatMap((name) => as.text(properties.get(name)) ?? []).join(' ');
+  async open(request: OpenRequest): Promise<OpenAnswer> {
+    const { containerId, properties } = request;
+    const userAgent = userAgentOf(request);
+    const library = isJmsClient(userAgent)
+      ? userAgent
+      : ['product', 'version'].flatMap((name) => as.text(properties.get(name)) ?? []).join(' ');
     this.#client = {
       name: containerId.slice(0, 200),
       library: library === '' ? undefined : library.slice(0, 200),
     };
     await this.grants.open();
     this.#admit();
-    return { containerId: 'polymq' };
+    return { containerId: 'polymq', offeredCapabilities: JMS_CAPABILITIES };
   }
 
   async attach(link: Link): Promise<void> {
-    const { source, target, coordinator } = link.request;
-    const address = parseAddress((link.direction === 'incoming' ? target : source)?.address ?? '');
+    const address = addressOf(link);
     try {
-      if (link.direction === 'incoming' && coordinator !== undefined)
+      if (link.direction === 'incoming' && link.request.coordinator !== undefined)
         this.transactions.attachCoordinator(link);
       else if (address.path.toLowerCase() === CBS)
         this.#nodes.attach(link, CBS, (request) => this.#putToken(request), {
           messageBytesMax: CBS_REQUEST_BYTES_MAX,
         });
       else {
+        requireNamedNode(link);
         this.transactions.noteEntityLink(link);
         if (address.isManagement) await attachManagement(this, link, address, this.#nodes);
-        else if (link.direction === 'incoming' && address.path === '' && target?.dynamic !== true)
-          attachAnonymousSender(this, link);
+        else if (link.direction === 'incoming' && address.path === '') attachAnonymousSender(this, link);
         else if (link.direction === 'incoming') await attachSender(this, link, address);
         else await attachReceiver(this, link, address);
       }
@@ -137,6 +145,11 @@ class ServiceBusDialect implements Dialect, Peer {
       return { condition: caught instanceof AmqpError ? caught.condition : condition, description, status };
     this.context.log.error('Internal error while serving a Service Bus client', { error: caught });
     return { condition, description: "Internal error; see the broker's log.", status };
+  }
+
+  get usesJms(): boolean {
+    const { library = '' } = this.#client;
+    return isJmsClient(library) || library.startsWith(QPID_JMS);
   }
 
   get usesRhea(): boolean {

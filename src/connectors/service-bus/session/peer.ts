@@ -20,6 +20,8 @@ export interface Peer {
   readonly isStopping: boolean;
   /** What the client is told of an error. An injected fault that calls for it ends the connection instead. `path` is the entity in use. */
   refusalOf(caught: unknown, path?: string): ErrorInfo & { readonly status: number };
+  /** Whether the client is Qpid JMS, or Azure's JMS library on top of it. */
+  readonly usesJms: boolean;
   /** Whether the client is the JavaScript SDK. */
   readonly usesRhea: boolean;
   /** Logs a constant text once for this connection. */

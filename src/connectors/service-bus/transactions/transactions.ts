@@ -16,7 +16,7 @@ const CAPABILITIES = ['amqp:local-transactions', 'amqp:multi-txns-per-ssn', 'amq
 interface Open {
   readonly transaction: Transaction;
   readonly coordinator: IncomingLink;
-  readonly timer: Timer;
+  timer: Timer | undefined;
 }
 
 /** The coordinator of one connection, with its open transactions. */
@@ -50,13 +50,17 @@ export class Transactions {
     });
   }
 
+  /** For an operation of the transaction. */
   get(id: Buffer): Transaction {
-    const open = this.#open.get(id.toString('hex'));
-    if (open !== undefined) return open.transaction;
-    throw new AmqpError(
-      CONDITIONS.transactionUnknownId,
-      `The transaction is not open on this connection. One that is not committed within ${LIMITS.timeoutMs / 1000} seconds is rolled back.`,
-    );
+    const key = id.toString('hex');
+    const open = this.#open.get(key);
+    if (open === undefined)
+      throw new AmqpError(
+        CONDITIONS.transactionUnknownId,
+        `The transaction is not open on this connection. One that is not committed within ${LIMITS.timeoutMs / 1000} seconds is rolled back.`,
+      );
+    open.timer ??= this.#timeOut(key);
+    return open.transaction;
   }
 
   /** Makes the commit of a transaction fail, if it is open. */
@@ -84,17 +88,21 @@ export class Transactions {
         'amqp:resource-limit-exceeded',
         `A connection can have ${LIMITS.transactionsMax} open transactions.`,
       );
-    const { ids, clock } = this.#peer.context;
-    const bytes = Buffer.from(ids.bytes(16));
+    const bytes = Buffer.from(this.#peer.context.ids.bytes(16));
     const id = bytes.toString('hex');
     const transaction = new Transaction({
       spansEntities: () => this.#entitySessions.has(coordinator.session),
       reserve: (more) => this.#reserve(more),
     });
-    const timer = realTime(clock).after(LIMITS.timeoutMs, () => this.#rollBack(id));
+    // An idle JMS session always has an empty transaction open, so its time starts with the first operation.
+    const timer = this.#peer.usesJms ? undefined : this.#timeOut(id);
     this.#open.set(id, { transaction, coordinator, timer });
     coordinator.session.transactionParts.open(id);
     return bytes;
+  }
+
+  #timeOut(id: string): Timer {
+    return realTime(this.#peer.context.clock).after(LIMITS.timeoutMs, () => this.#rollBack(id));
   }
 
   #reserve(bytes: number): void {
@@ -141,7 +149,7 @@ export class Transactions {
     const open = this.#open.get(id);
     this.#open.delete(id);
     this.#committing.delete(id);
-    open?.timer.cancel();
+    open?.timer?.cancel();
     open?.coordinator.session.transactionParts.close(id);
     return open?.transaction;
   }

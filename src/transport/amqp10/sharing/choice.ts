@@ -6,7 +6,7 @@ import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '.
 import { LIMITS_BEFORE_LOGIN } from '../limits.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
 import type { NodeName } from './description.js';
-import { openAnswerOf } from './greeting.js';
+import { openAnswerOf, userAgentOf } from './greeting.js';
 import { Members, type PortDialect } from './members.js';
 import { attachRelay } from './relay.js';
 
@@ -81,6 +81,8 @@ class Choice implements Dialect {
     if (this.#login === undefined && !(await this.#authenticate(ANONYMOUS.mechanism, ANONYMOUS.response)))
       throw loginRequired();
     this.#request = request;
+    if (this.#withTokens?.tokens?.isClient(userAgentOf(request)) === true)
+      return this.#openAlone(this.#withTokens, request);
     const { description, dialect } = this.#first;
     try {
       if (this.#refusal === undefined) await (await dialect).open(request);
@@ -155,7 +157,16 @@ class Choice implements Dialect {
     return withTokens.tokens?.hasKeys === true && this.#logIn(await this.#turnTo(withTokens));
   }
 
-  /** Gives a dialect the whole connection, before `open`. */
+  /** The dialect judges the login itself, whatever the default dialect has made of it. */
+  async #openAlone(description: PortDialect, request: OpenRequest): Promise<OpenAnswer> {
+    const hasJudged = this.#first.description === description;
+    const dialect = await this.#turnTo(description);
+    if (!hasJudged && !(await this.#logIn(dialect))) throw loginRequired();
+    this.#opened.set(description, this.#first.dialect);
+    return dialect.open(request);
+  }
+
+  /** Gives a dialect the whole connection, before it has answered `open`. */
   #turnTo(description: PortDialect): Promise<Dialect> {
     this.#sole = description;
     if (description !== this.#first.description) {

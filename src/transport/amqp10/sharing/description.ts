@@ -22,12 +22,14 @@ export interface DialectDescription {
   /** Whether the `hostname` of an `open` is written in this dialect's way. */
   claimsHostname?(hostname: string): boolean;
   /**
-   * For a dialect whose clients present their credentials on a link. That link, or that SASL mechanism, gives it the whole connection.
+   * For a dialect whose clients present their credentials on a link. That link, that SASL mechanism or the client's name gives it the whole connection.
    * Without a login, a client reaches only this dialect.
    */
   readonly tokens?: {
     readonly mechanism: string;
     isNode(address: string): boolean;
+    /** Whether the `user-agent` of an `open` names a client of this dialect that logs in with a password instead. */
+    isClient(userAgent: string): boolean;
     /** Whether it has keys of its own, which a client may also send as its password. */
     readonly hasKeys: boolean;
   };

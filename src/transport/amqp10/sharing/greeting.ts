@@ -1,5 +1,5 @@
-import type { OpenAnswer } from '../dialect.js';
-import { of } from '../types/value.js';
+import type { OpenAnswer, OpenRequest } from '../dialect.js';
+import { as, of } from '../types/value.js';
 import type { Greeting } from './description.js';
 
 export function openAnswerOf(greeting: Greeting | undefined): OpenAnswer {
@@ -9,4 +9,9 @@ export function openAnswerOf(greeting: Greeting | undefined): OpenAnswer {
     offeredCapabilities: greeting?.capabilities ?? [],
     properties: new Map(properties.map(([name, text]) => [name, of.string(text)])),
   };
+}
+
+/** Empty if the client has not named itself in this way. */
+export function userAgentOf({ properties }: OpenRequest): string {
+  return as.text(properties.get('user-agent')) ?? '';
 }
