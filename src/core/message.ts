@@ -7,6 +7,11 @@ export type Tags = ReadonlyMap<string, string>;
 export interface MessagePolicy {
   /** Not delivered before send time + this. */
   readonly delayMs?: number;
+  /**
+   * The end of `delayMs` in Unix ms, if the sender named a time. It takes the place of send time + delay, which would differ by how long
+   * each send took and so reorder messages that are due together. A stored message's policy does not have it.
+   */
+  readonly dueAt?: number;
   /** Removed at send time + delay + this; 0 = it is for whoever waits for it then. */
   readonly expirationMs?: number;
   /** Deliveries allowed; returned after the last one, it is dead-lettered. Absent: the queue's own rule. */

@@ -5,7 +5,8 @@ import type { Transfer } from '../../core/queue-types.js';
 
 /*
  * Only message events need the provenance, so it comes last in a call's frame, where an older node ignores it. It is a
- * list with one entry for each message: the value, or `SAME` if it equals that of the previous message.
+ * list with one entry for each message: the value, or `SAME` if it equals that of the previous message. If a message has a due time,
+ * the list ends with one more entry, which has those of all messages. An older node ignores that too, and uses their delays.
  */
 const SAME = true;
 
@@ -15,21 +16,26 @@ export function writeProvenance(
   messages: readonly OutgoingMessage[],
   transfer?: Transfer,
 ): void {
-  if (transfer === undefined && messages.every(({ provenance }) => provenance === undefined)) return;
+  const hasDueTime = messages.some(({ policy }) => policy?.dueAt !== undefined);
+  if (transfer === undefined && !hasDueTime && messages.every(({ provenance }) => provenance === undefined))
+    return;
   const entries = messages.map(({ provenance }, i) =>
     i > 0 && provenance === messages[i - 1]?.provenance ? SAME : provenance,
   );
-  writeValue(w, entries);
+  writeValue(w, hasDueTime ? [...entries, messages.map(({ policy }) => policy?.dueAt)] : entries);
   if (transfer !== undefined) writeValue(w, transfer);
 }
 
 /** Reads what `writeProvenance` wrote, if anything, and adds it to the messages that were just decoded. */
 export function readProvenance(r: ByteReader, messages: readonly OutgoingMessage[]): void {
   if (r.done) return;
+  const entries = readValue(r) as unknown[];
+  const dueTimes = entries[messages.length] as (number | undefined)[] | undefined;
   let provenance: Provenance | undefined;
-  for (const [i, entry] of (readValue(r) as (Provenance | typeof SAME | undefined)[]).entries()) {
-    if (entry !== SAME) provenance = entry;
-    Object.assign(messages[i] ?? {}, { provenance });
+  for (const [i, message] of messages.entries()) {
+    if (entries[i] !== SAME) provenance = entries[i] as Provenance | undefined;
+    Object.assign(message, { provenance });
+    if (dueTimes?.[i] !== undefined) Object.assign(message.policy ?? {}, { dueAt: dueTimes[i] });
   }
 }
 

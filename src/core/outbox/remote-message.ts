@@ -6,6 +6,7 @@ import { endOfLife } from '../queue/state/bounds.js';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
+import { delayAt } from '../queue/enqueue/enqueue-record.js';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class RemoteMessage extends Acceptance implements OutboxAcceptance {
@@ -45,7 +46,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
       { policy, priority, dedupId, refusable: this.#refusable, provenance },
       now,
     );
-    const delayMs = this.#delayMs();
+    const delayMs = this.#delayMs(now);
     this.#number = enqueued.sequence;
     this.enqueuedAt = now;
     this.delayedTo = delayMs > 0 ? now + delayMs : 0;
@@ -53,8 +54,8 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     return enqueued;
   }
 
-  #delayMs(): number {
-    const asked = this.#message.policy?.delayMs ?? 0;
+  #delayMs(now: number): number {
+    const asked = delayAt(this.#message.policy, now);
     const { orderedDelayMsMax = asked, subChannels, subChannelMarks } = this.#settings;
     const isOrdered =
       subChannels !== 'fair' && subChannelMarks.some((separator) => this.channel.includes(separator));

@@ -57,12 +57,16 @@ export class Endpoint {
   }
 
   requireSendable(): void {
+    this.requireQueueOrTopic();
+    requireEnabled(this.#entity, 'Send');
+  }
+
+  requireQueueOrTopic(): void {
     const { path } = this.address;
     if (this.isDeadLetterQueue)
       throw notAllowed(`Messages cannot be sent to the dead-letter queue '${path}'.`);
     if (this.#entity.kind === 'subscription')
       throw notAllowed(`Messages cannot be sent to the subscription '${path}'. Send them to its topic.`);
-    requireEnabled(this.#entity, 'Send');
   }
 
   requireReceivable(): void {

@@ -46,7 +46,11 @@ export function outgoingTo(
     policy:
       delayMs === 0 && expirationMs === undefined
         ? undefined
-        : { delayMs, ...(expirationMs !== undefined && { expirationMs }) },
+        : {
+            delayMs,
+            ...(delayMs > 0 && { dueAt: now + delayMs }),
+            ...(expirationMs !== undefined && { expirationMs }),
+          },
     dedupId: entity.settings.requiresDuplicateDetection ? duplicateKeyOf(entity, message) : undefined,
     provenance,
   };

@@ -1,5 +1,5 @@
 import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
+import type { MessagePolicy, OutgoingMessage } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import { endOfLife } from '../state/bounds.js';
 import type { Queue } from '../state/grouped-queue.js';
@@ -22,6 +22,11 @@ export function blankEnqueueRecord(): MutableEnqueueRecord {
   };
 }
 
+/** How long a message that is enqueued now waits. */
+export function delayAt(policy: MessagePolicy | undefined, now: number): number {
+  return policy?.dueAt === undefined ? (policy?.delayMs ?? 0) : Math.max(0, policy.dueAt - now);
+}
+
 /** Fills the record with the next sequence, and with times from the message's policy and queue settings. */
 export function fillEnqueueRecord(
   a: MutableEnqueueRecord,
@@ -32,7 +37,7 @@ export function fillEnqueueRecord(
   const { groupedQueue } = queue;
   const { settings } = groupedQueue;
   const policy = message.policy;
-  const asked = policy?.delayMs ?? 0;
+  const asked = delayAt(policy, now);
   const delayMs = asked > 0 && queue.isOrdered ? Math.min(asked, settings.orderedDelayMsMax ?? asked) : asked;
   a.queue = queue.id;
   a.sequence = groupedQueue.nextSequence++;

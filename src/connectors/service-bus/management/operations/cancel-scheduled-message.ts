@@ -7,7 +7,9 @@ export const cancelScheduledMessage: ManagementOperation = {
   transactional: true,
   async run({ peer, endpoint, transaction }, request) {
     const { client, channel, entity } = endpoint;
-    endpoint.requireSendable();
+    // A cancellation adds no message, so it also works while only sends are disabled.
+    if (entity.settings.status === 'SendDisabled') endpoint.requireQueueOrTopic();
+    else endpoint.requireSendable();
     const sequences = await peer.shared.promisedSequences.resolve(entity, request.sequenceNumbers());
     const cancellations = sequences.map((sequence) => ({ channel, sequence }));
     if (transaction !== undefined) await transaction.enlist(endpoint, () => ({ cancellations }));

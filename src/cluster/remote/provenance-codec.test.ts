@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { OutgoingMessage } from '../../core/message.js';
+import { readMessages, writeMessages } from './outgoing-codec.js';
+import { readProvenance, writeProvenance } from './provenance-codec.js';
+import { NamesIn, NamesOut } from './values.js';
+
+it('carries due times to another node, after what an older node reads', () => {
+  const plain = { channel: 'q' as ChannelName, body: new Uint8Array(1) };
+  const messages: OutgoingMessage[] = [plain, { ...plain, policy: { delayMs: 5, dueAt: 1_800_000_000_000 } }];
+  const w = new ByteWriter();
+  writeMessages(w, new NamesOut(), messages);
+  writeProvenance(w, messages);
+  const r = new ByteReader(w.buffer.subarray(0, w.length));
+  const read = readMessages(r, new NamesIn());
+  expect(read.map(({ policy }) => policy)).toEqual([undefined, { delayMs: 5 }]);
+  readProvenance(r, read);
+  expect(read.map(({ policy }) => policy)).toEqual(messages.map(({ policy }) => policy));
+});
