@@ -68,6 +68,18 @@ async function subscribe(path: string, headers: Record<string, string> = {}, to 
 }
 
 describe('an event', () => {
+  it.each([
+    ['"a b"', 'a b'],
+    ['"say \\"hi\\" \\\\"', 'say "hi" \\'],
+    ['"Zo%C3%AB %2541"', 'Zoë %41'],
+    ['%22a%22', '"a"'],
+    ['"a" and "b"', '"a" and "b"'],
+    ['"open\\"', '"open\\"'],
+  ])('has the header value %s as %s', (header, value) => {
+    const headers = { 'ce-specversion': '"1.0"', 'ce-source': 's', 'ce-type': header };
+    expect(readEvent(headers, Buffer.alloc(0)).attributes.get('type')).toBe(value);
+  });
+
   it.each(['structured', 'binary'] as const)('in %s mode reaches a subscriber unchanged', async (mode) => {
     const stream = await subscribe(`events?client_id=c&channel=${mode}.*`);
     expect(stream.response.headers.get('content-type')).toBe('text/event-stream; charset=utf-8');

@@ -21,6 +21,7 @@ const TEXT_ATTRIBUTES = new Set([
   ...['subject', 'time', 'datacontenttype', 'dataschema'],
 ]);
 const HEADER_PREFIX = 'ce-';
+const QUOTED_STRING = /^"(?:[^"\\]|\\.)*"$/s;
 const NO_DATA = new Uint8Array(0);
 
 /** Reads an HTTP request in structured or binary mode. `id` and `time` may be missing. Throws `Refusal`. */
@@ -55,10 +56,16 @@ function binaryEvent(headers: Headers, data: Buffer): CloudEvent {
   for (const [name, value] of Object.entries(headers)) {
     if (name === 'content-type') attributes.set('datacontenttype', String(value));
     else if (name.startsWith(HEADER_PREFIX)) {
-      attributes.set(name.slice(HEADER_PREFIX.length), percentDecoded(String(value)));
+      attributes.set(name.slice(HEADER_PREFIX.length), headerText(String(value)));
     }
   }
   return { attributes, data };
+}
+
+/** Section 3.1.3.2 of the HTTP binding: a quoted string is unescaped first, and then percent-decoded once. */
+function headerText(value: string): string {
+  const unquoted = QUOTED_STRING.test(value) ? value.slice(1, -1).replace(/\\(.)/gs, '$1') : value;
+  return percentDecoded(unquoted);
 }
 
 /** The HTTP binding asks for percent-encoding, but several SDKs send values as they are. */
