@@ -34,3 +34,10 @@ export class BrokerError extends Error {
     return new BrokerError('internal', 'Internal error', { cause: caught });
   }
 }
+
+/** A `limit` that the request exceeds by itself, so that it fails however long the client waits. Clients must not be told to retry it. */
+export class TooLarge extends BrokerError {
+  constructor(message: string) {
+    super('limit', message);
+  }
+}

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../base/clock.js';
 import { NumberMap } from '../../base/number-map.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, TooLarge } from '../../core/errors.js';
 import type { BusHandlers, Member } from '../contract.js';
 import { Assemblies, Assembly, partLost } from './assembly.js';
 import { BUS_LIMITS } from './bus-limits.js';
@@ -39,10 +39,7 @@ export class BusCalls {
     { call, timeoutMs }: { readonly call: number; readonly timeoutMs: number },
   ): Promise<Uint8Array> {
     if (body.byteLength > BUS_LIMITS.bodyBytesMax)
-      throw new BrokerError(
-        'limit',
-        `A request to another node may be at most ${BUS_LIMITS.bodyBytesMax} bytes`,
-      );
+      throw new TooLarge(`A request to another node may be at most ${BUS_LIMITS.bodyBytesMax} bytes`);
     if (this.#calls.size >= BUS_LIMITS.callsMax)
       throw new BrokerError('unavailable', 'Too many calls to other nodes are waiting for a reply');
     return new Promise((resolve, reject) => {

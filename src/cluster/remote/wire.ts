@@ -1,7 +1,7 @@
 import { ByteReader, type ByteWriter } from '../../base/bytes.js';
 import { deferred, type Deferred } from '../../base/deferred.js';
 import { WriterPool } from '../../base/writer-pool.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, TooLarge } from '../../core/errors.js';
 import type { BusStream } from '../contract.js';
 import type { LinkLimits } from './limits.js';
 
@@ -92,8 +92,7 @@ export class Wire {
     const w = this.#writer;
     const bytes = w.length - this.#completeBytes;
     if (bytes > this.#limits.frameBytesMax) {
-      throw new BrokerError(
-        'limit',
+      throw new TooLarge(
         `Cannot send more than ${this.#limits.frameBytesMax} bytes to another node in one call`,
       );
     }

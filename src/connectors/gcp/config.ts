@@ -112,7 +112,7 @@ export const GCP_LIMITS = {
   publishMessagesMax: 1000,
   /**
    * The transport accepts this much more than `maxMessageBytes`, so that an oversized request gets
-   * Pub/Sub's INVALID_ARGUMENT instead of a transport error.
+   * Pub/Sub's own text and a trace of its messages.
    */
   receiveMarginBytes: 2 * 1024 * 1024,
   attributesMax: 100,

@@ -55,6 +55,7 @@ import { Projects } from './names/projects.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { flowingSession } from '../kit/hosting/sessions.js';
 import { ACTIVITY_KIND } from './registry/records.js';
+import { refusingUndecodable } from './requests/undecodable.js';
 
 export function loadProtocol(
   config: GcpConfig,
@@ -190,7 +191,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     const { clients, identity, tls } = this.#context;
     const { catalog } = this.#services;
     const { projects } = catalog;
-    const definition = defineService(service, HOT_CODECS);
+    const definition = refusingUndecodable(defineService(service, HOT_CODECS));
     const own = clientHandlers({
       service: definition,
       clients,

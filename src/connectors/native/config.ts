@@ -35,7 +35,7 @@ export const nativeConfigSchema = v.object({
   bodyLimit: wholeSetting(
     [1024, 1024 * 1024 * 1024],
     100 * 1024 * 1024,
-    'Maximum size of a request in bytes. Larger requests fail with RESOURCE_EXHAUSTED.',
+    'Maximum size of a request in bytes. Larger requests fail with INVALID_ARGUMENT.',
   ),
   subBuffSize: subBuffSize(),
 });

@@ -1,7 +1,7 @@
 import { channelNameProblem } from '../channel-name.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
+import { BrokerError, TooLarge } from '../errors.js';
 import type { EventLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
 import type { LogSettings } from '../log-types.js';
@@ -189,8 +189,7 @@ export class ChangeSteps {
     const { kind, key } = change;
     const json = JSON.stringify(change.value);
     if (json.length > REGISTRY_VALUE_BYTES_MAX)
-      throw new BrokerError(
-        'limit',
+      throw new TooLarge(
         `The definition of ${kind} '${key}' is too large: the limit is ${REGISTRY_VALUE_BYTES_MAX} bytes`,
       );
     const version = (this.#parts.registry.get(kind, key)?.version ?? 0) + 1;

@@ -196,7 +196,7 @@ describe('unary calls', () => {
     await expect(unary('nobody', Buffer.alloc(2))).rejects.toMatchObject({ code: status.UNIMPLEMENTED });
     await expect(unary('unknown', Buffer.alloc(2))).rejects.toMatchObject({ code: status.UNIMPLEMENTED });
     await expect(unary('echo', Buffer.alloc(1_000_001))).rejects.toMatchObject({
-      code: status.RESOURCE_EXHAUSTED,
+      code: status.INVALID_ARGUMENT,
     });
     const over = session();
     const send = (more: object, body: Buffer): Promise<Answer> => {
@@ -215,7 +215,7 @@ describe('unary calls', () => {
     expect(await send({ 'grpc-timeout': 'soon' }, message(Buffer.alloc(1)))).toMatchObject({ grpc: '13' });
     expect(await send({ 'content-type': 'text/html' }, Buffer.from('hello'))).toMatchObject({ http: 415 });
     expect(await send({ 'x-large': 'x'.repeat(40_000) }, message(Buffer.alloc(1)))).toMatchObject({
-      grpc: '8',
+      grpc: '3',
     });
     expect(await send({}, message(Buffer.from('fine')))).toMatchObject({ grpc: '0' });
   });
@@ -231,7 +231,7 @@ describe('unary calls', () => {
     };
     const body = Buffer.alloc(100_000, 'gzip');
     expect(await send(gzipSync(body))).toMatchObject({ grpc: '0', body: message(body) });
-    expect(await send(gzipSync(Buffer.alloc(5_000_000)))).toMatchObject({ grpc: '8' });
+    expect(await send(gzipSync(Buffer.alloc(5_000_000)))).toMatchObject({ grpc: '3' });
     expect(await send(Buffer.from('no gzip'))).toMatchObject({ grpc: '13' });
   });
 

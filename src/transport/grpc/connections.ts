@@ -22,10 +22,7 @@ const GRPC_LIMITS = {
 } as const;
 
 export interface GrpcOptions {
-  /**
-   * Largest message accepted, in bytes. Should be above the protocol's own limit, so that the protocol answers and not
-   * the transport (which says RESOURCE_EXHAUSTED).
-   */
+  /** Largest message accepted, in bytes. Above the protocol's own limit, it lets the protocol word the refusal. */
   readonly maxReceiveBytes: number;
   /** The setting that `maxReceiveBytes` comes from. The refusal names it. */
   readonly sizeSetting?: string;

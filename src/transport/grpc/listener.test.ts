@@ -75,7 +75,7 @@ describe('gRPC listener', () => {
 
   it('refuses messages above its limit and goes on', async () => {
     const { client } = await open({});
-    await expect(call(client, 'x'.repeat(1_000_001))).rejects.toMatchObject({ code: 8 });
+    await expect(call(client, 'x'.repeat(1_000_001))).rejects.toMatchObject({ code: 3 });
     expect(await call(client, 'x'.repeat(999_000))).toHaveLength(999_000);
   });
 

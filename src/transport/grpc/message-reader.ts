@@ -105,9 +105,10 @@ export class MessageReader {
   }
 }
 
+/** Not RESOURCE_EXHAUSTED, as in gRPC's own servers: clients retry that, and an ordered publisher does so for ever. */
 export function tooLarge(bytes: number, maxBytes: number, setting: string | undefined): GrpcError {
   return new GrpcError(
-    status.RESOURCE_EXHAUSTED,
+    status.INVALID_ARGUMENT,
     `Received message larger than max (${bytes} vs. ${maxBytes})${setting === undefined ? '' : `. See ${setting}`}`,
   );
 }

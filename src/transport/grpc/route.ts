@@ -32,8 +32,7 @@ const ACCEPTED = [['grpc-accept-encoding', 'identity,gzip']] as const;
 
 export function routeOf(head: RequestHead, methods: ReadonlyMap<string, ServedMethod>): Route | Refusal {
   const { fields } = head;
-  if (head.isTooLarge)
-    return { code: status.RESOURCE_EXHAUSTED, details: 'Received metadata larger than max' };
+  if (head.isTooLarge) return { code: status.INVALID_ARGUMENT, details: 'Received metadata larger than max' };
   if (head.method !== 'POST' || !CONTENT_TYPE.test(fieldOf(fields, 'content-type') ?? '')) return 'not-grpc';
   const served = methods.get(head.path);
   if (served === undefined) {

@@ -1,6 +1,6 @@
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
+import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
 import { dropsConnection } from '../../core/ports/faults.js';
-import type { GrpcStatus, StatusCode } from './status-codes.js';
+import { status, type GrpcStatus, type StatusCode } from './status-codes.js';
 import type { StreamCallEvent } from './handlers.js';
 
 export type {
@@ -19,7 +19,9 @@ export type GrpcErrorTable = Readonly<Record<ErrorKind, StatusCode>>;
 /** Converts a caught value to a status with the connector's table. The error's `cause` is never sent. */
 export function grpcStatus(caught: unknown, table: GrpcErrorTable): GrpcStatus {
   const error = BrokerError.from(caught);
-  const answer = { code: table[error.kind], details: error.message };
+  // Clients take RESOURCE_EXHAUSTED for throttling, and retry it.
+  const code = error instanceof TooLarge ? status.INVALID_ARGUMENT : table[error.kind];
+  const answer = { code, details: error.message };
   return dropsConnection(error) ? { ...answer, dropsConnection: true } : answer;
 }
 

@@ -24,7 +24,7 @@ export const nativeDriver: Driver = {
     unauthenticated: /^16 UNAUTHENTICATED/,
     forbidden: /denied|not allowed|forbidden/i,
     unavailable: /UNAVAILABLE|injected/i,
-    tooLarge: /^8 RESOURCE_EXHAUSTED/,
+    tooLarge: /^3 INVALID_ARGUMENT/,
   },
   createsOnSend: { exception: 'As in KubeMQ, the first send creates a queue.' },
   tooLarge: { bytes: 128 * 1024, settings: { GRPC_BODY_LIMIT: '4096' } },

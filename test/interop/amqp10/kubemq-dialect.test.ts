@@ -160,6 +160,8 @@ describe('queues/', () => {
     );
     expect(await sender.send('x'.repeat(100_001))).toMatchObject(rejected('link:message-size-exceeded'));
     expect(await sender.send(Buffer.from('junk'))).toMatchObject(rejected('decode-error'));
+    const eternal = { header: { ttlMs: 0xffff_ffff }, body: data('m') };
+    expect(await sender.send(eternal)).toMatchObject(rejected('invalid-field'));
     expect(await sender.send('')).toEqual({ kind: 'accepted' });
   });
 });

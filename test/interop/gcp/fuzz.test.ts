@@ -25,12 +25,8 @@ const AT_ONCE = 32;
 const RESOURCES_EVERY = 50;
 const TIMEOUT_MS = 60_000 + INPUTS * 20;
 
-/**
- * The statuses that no client input may cause. The exception is undecodable bytes, which gRPC
- * reports as INTERNAL.
- */
+/** The statuses that no client input may cause. */
 const FAILURES: ReadonlySet<number> = new Set([status.UNKNOWN, status.INTERNAL, status.DATA_LOSS]);
-const NO_MESSAGE = /^Error deserializing request: /;
 
 let clock: ManualClock;
 let server: RunningBroker;
@@ -145,7 +141,7 @@ it(
         if (code === 0) succeeded.add(input.path);
         const sent = input.payloads.map((payload) => payload.toString('hex')).join(' ');
         const where = `${at} of seed ${SEED}: ${input.path} ${sent} -> ${code} ${details}`;
-        expect(FAILURES.has(code) && !NO_MESSAGE.test(details), where).toBe(false);
+        expect(FAILURES.has(code), where).toBe(false);
         expect(code, where).toBeGreaterThanOrEqual(0);
         expect(details === '', where).toBe(code === 0);
       },

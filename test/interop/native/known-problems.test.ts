@@ -262,6 +262,6 @@ describe('bodies of 100 MiB', () => {
     const [message] = (await client.receive('big')).Messages;
     expect(message!.Body.equals(Body)).toBe(true);
     const large = Buffer.alloc(Body.length + 128 * 1024);
-    await expect(client.send({ Channel: 'big', Body: large })).rejects.toMatchObject({ code: 8 });
+    await expect(client.send({ Channel: 'big', Body: large })).rejects.toMatchObject({ code: 3 });
   });
 });

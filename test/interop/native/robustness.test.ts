@@ -67,11 +67,11 @@ describe('bad bytes', () => {
     await until(() => server.connector.status().connections === 1);
   });
 
-  it('in a call are answered INTERNAL, too long ones RESOURCE_EXHAUSTED, unknown methods UNIMPLEMENTED', async () => {
+  it('in a call are answered INTERNAL, too long ones INVALID_ARGUMENT, unknown methods UNIMPLEMENTED', async () => {
     const path = '/kubemq.kubemq/SendQueueMessage';
     expect(await callWith(path, framed(Buffer.from([0x0a, 0x05, 0x01])))).toBe('13');
     expect(await callWith(path, framed(Buffer.from([0xff, 0xff, 0xff])))).toBe('13');
-    expect(await callWith(path, framed(Buffer.alloc(10), 0x7fff_ffff))).toBe('8');
+    expect(await callWith(path, framed(Buffer.alloc(10), 0x7fff_ffff))).toBe('3');
     expect(await callWith('/kubemq.kubemq/Nothing', framed(Buffer.alloc(0)))).toBe('12');
     // Half a frame is no message.
     expect(await callWith(path, framed(Buffer.alloc(3), 10))).not.toBe('0');

@@ -10,6 +10,7 @@ import type { NativeService } from '../service.js';
 import type { Amqp10Config } from './config.js';
 import type { DynamicNodes } from './dynamic-nodes.js';
 import type { Identity } from '../../kit/access/identity.js';
+import { TEXTS } from '../error-texts.js';
 
 /** What all connections share. */
 export interface Server {
@@ -34,6 +35,7 @@ export interface Peer extends Server {
 }
 
 const CONDITION_OF_STATUS: Readonly<Record<number, string>> = {
+  [status.INVALID_ARGUMENT]: CONDITIONS.messageSizeExceeded,
   [status.NOT_FOUND]: CONDITIONS.notFound,
   [status.ALREADY_EXISTS]: CONDITIONS.notAllowed,
   [status.FAILED_PRECONDITION]: CONDITIONS.preconditionFailed,
@@ -49,7 +51,13 @@ export function refusalOf({ connection, service }: Peer, caught: unknown): AmqpE
     service.log.error('Internal error while serving an AMQP 1.0 client', { error: caught });
   const { code, details, dropsConnection } = nativeStatus(caught);
   if (dropsConnection === true) connection.destroy();
-  return new AmqpError(CONDITION_OF_STATUS[code] ?? CONDITIONS.internalError, details);
+  return new AmqpError(CONDITION_OF_STATUS[code] ?? conditionOfText(details), details);
+}
+
+/** KubeMQ's errors 100 to 199 are about bad input. Clients would retry them as an internal error. */
+export function conditionOfText(text: string): string {
+  if (text === TEXTS.accessDenied) return CONDITIONS.unauthorizedAccess;
+  return /^Error 1\d\d:/.test(text) ? CONDITIONS.invalidField : CONDITIONS.internalError;
 }
 
 /** Calls a unary operation of the native API as this client. `onStart` gets the function that cancels the call. */

@@ -11,7 +11,7 @@ import type { QueueMessage } from '../wire/messages.js';
 import { parseAddress, RESOURCE_KINDS, type Address, type ChannelAddress } from './address.js';
 import { tagOf } from './json-values.js';
 import { readMessage, toNative, type Message } from './messages.js';
-import { call, refusalOf, type Peer } from './peer.js';
+import { call, conditionOfText, refusalOf, type Peer } from './peer.js';
 import { sendRequest, sendResponse } from './requests.js';
 import { pacedLink } from '../../kit/quotas/paced-link.js';
 
@@ -146,7 +146,7 @@ class SenderLink {
       (results) => {
         for (const [index, { delivery }] of batch.entries()) {
           const { isError, error = '' } = results[index] ?? {};
-          if (isError === true) this.#refuse(delivery, new AmqpError(CONDITIONS.internalError, error));
+          if (isError === true) this.#refuse(delivery, new AmqpError(conditionOfText(error), error));
           else delivery.settle(ACCEPTED);
         }
       },

@@ -19,7 +19,7 @@ export function requestCodec<T>(type: CountingCodec<T>): MessageCodec<T> {
         return type.decode(bytes, requestFieldsMax);
       } catch (caught) {
         if (!(caught instanceof TooManyFields)) throw caught;
-        throw new GrpcError(status.RESOURCE_EXHAUSTED, tooManyFieldsText(caught.limit));
+        throw new GrpcError(status.INVALID_ARGUMENT, tooManyFieldsText(caught.limit));
       }
     },
   };

@@ -1,5 +1,5 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError, TooLarge } from '../../../core/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageProblem } from '../rules.js';
@@ -20,7 +20,7 @@ export async function sendQueueMessages(
   // Decoding has cut a longer list short, so no part of it may be stored.
   const { batchMessagesMax } = NATIVE_LIMITS;
   if (messages.length > batchMessagesMax) {
-    const error = new BrokerError('limit', `A batch may contain at most ${batchMessagesMax} messages`);
+    const error = new TooLarge(`A batch may contain at most ${batchMessagesMax} messages`);
     for (const message of messages) reportRefused(service, message, error);
     throw error;
   }

@@ -2,7 +2,7 @@ import { ByteWriter } from '../../../base/bytes.js';
 import type { ChannelName } from '../../channel-name.js';
 import { PARKED, type Commit, type CommittedSettlement } from '../../commit-types.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
+import { BrokerError, TooLarge } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage } from '../../message-codec.js';
 import type { DeadLetterReason } from '../../queue-types.js';
@@ -90,7 +90,7 @@ export class CommitPlanner {
   #admit({ settlements = [], sends = [], cancellations = [], states = [] }: Commit): number {
     const { batchMax } = this.#core.limits;
     if (Math.max(settlements.length, cancellations.length, states.length) > batchMax)
-      throw new BrokerError('limit', `A commit may contain at most ${batchMax} changes of each kind`);
+      throw new TooLarge(`A commit may contain at most ${batchMax} changes of each kind`);
     const contents: OutgoingMessage[] = [...sends];
     for (const { token, replacement, outcome } of settlements)
       if (replacement !== undefined && outcome !== 'ack')

@@ -1,7 +1,7 @@
 import type { Holding, StoredState } from '../../../base/memory/account.js';
 import { storedShareBytes } from '../../../base/memory/stored-share.js';
 import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
+import { BrokerError, TooLarge } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
@@ -125,7 +125,7 @@ export class Admission implements StoredState {
     const { limits } = this.#core;
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
     if (messages.length > limits.batchMax) {
-      throw new BrokerError('limit', `A batch may contain at most ${String(limits.batchMax)} messages`);
+      throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
     }
     const resourceAlarm = this.resourceAlarm();
     if (resourceAlarm !== undefined && !isMove) throw new BrokerError('unavailable', resourceAlarm);
@@ -135,20 +135,14 @@ export class Admission implements StoredState {
     for (const message of messages) {
       const size = messageBytes(message);
       if (size > limits.messageBytesMax) {
-        throw new BrokerError(
-          'limit',
-          `Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`,
-        );
+        throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`);
       }
       bytes += size;
       if (sharesContent(message, previous)) sharedBytes += size;
       previous = message;
     }
     if (bytes > limits.batchBytesMax) {
-      throw new BrokerError(
-        'limit',
-        `Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`,
-      );
+      throw new TooLarge(`Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`);
     }
     if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
       throw new BrokerError('unavailable', resourceAlarm);
