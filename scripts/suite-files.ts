@@ -36,7 +36,7 @@ export const HEAVY = files([
   'system/clients/aws/{other-sdks,other-services}',
   'system/clients/gcp/*',
   'system/clients/h2spec',
-  'system/clients/kafka/{admin-tools,console-tools,groups,streams,transactions}',
+  'system/clients/kafka/{admin-tools,connect,console-tools,groups,kafka-go,streams,transactions}',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
   'system/examples/testing-examples',

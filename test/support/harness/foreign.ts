@@ -253,6 +253,7 @@ function extendedTools(): readonly ForeignTool[] {
     { name: 'JUnit', found: mavenWithJunit(), debianPackages: [] },
     { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },
     { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
+    { name: 'kafka-go', found: goWithModulesOf(GO_PROGRAMS.kafkaGo), debianPackages: [] },
     { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
     { name: 'AMQP 1.0 clients for Java', found: javaWithAmqp10(), debianPackages: [] },
     { name: 'AMQP 1.0 client for Python', found: pythonWithSdk(PYTHON_SDKS.amqp10), debianPackages: [] },

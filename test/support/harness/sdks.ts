@@ -98,5 +98,6 @@ export const GO_PROGRAMS = {
   aws: join(ROOT, 'test/interop/aws/programs/go'),
   pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),
   kafka: join(ROOT, 'test/system/clients/kafka/go'),
+  kafkaGo: join(ROOT, 'test/system/clients/kafka/kafka-go'),
   serviceBus: join(ROOT, 'test/system/clients/service-bus/go'),
 } as const;

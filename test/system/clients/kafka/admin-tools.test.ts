@@ -11,8 +11,21 @@ sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";
 `;
 
+const OTHER_TOOLS = [
+  ['AclCommand', '--list', /SecurityDisabledException/],
+  [
+    'ConfigCommand',
+    '--describe --entity-type users',
+    /SCRAM credential configs for user-principal 'alice' are/,
+  ],
+  ['ConfigCommand', '--describe --all --broker 1', /advertised\.listeners=SASL_PLAINTEXT:\/\/127\.0\.0\.1:/],
+  ['ConfigCommand', '--alter --user alice --add-config producer_byte_rate=5', /Quotas are read-only/],
+  ['reassign.ReassignPartitionsCommand', '--list', /No partition reassignments found/],
+  ['MetadataQuorumCommand', 'describe --status', /UnsupportedVersionException/],
+] as const;
+
 it.skipIf(javaWithKafka() === undefined)(
-  "serves Kafka's topic and configuration tools behind a SCRAM login",
+  "serves Kafka's admin tools behind a SCRAM login",
   { timeout: 300_000 },
   async () => {
     const kafka = { users: [{ name: 'alice', password: 'secret' }] };
@@ -24,13 +37,9 @@ it.skipIf(javaWithKafka() === undefined)(
     });
     const file = join(folder.path, 'client.properties');
     writeFileSync(file, SCRAM);
+    const address = `127.0.0.1:${server.address('kafka').port}`;
+    const common = ['--bootstrap-server', address, '--command-config', file];
     const run = async (tool: string, args: string): Promise<string> => {
-      const common = [
-        '--bootstrap-server',
-        `127.0.0.1:${server.address('kafka').port}`,
-        '--command-config',
-        file,
-      ];
       const { code, stdout, stderr } = await javaTool(tool, [
         ...common,
         '--topic',
@@ -46,5 +55,13 @@ it.skipIf(javaWithKafka() === undefined)(
     expect(await run(topics, '--describe')).toMatch(
       /PartitionCount: 3.*cleanup.policy=compact,delete,retention.ms=60000[^]*Partition: 2/,
     );
+
+    for (const [tool, args, expected] of OTHER_TOOLS) {
+      const { stdout, stderr } = await javaTool(`org.apache.kafka.tools.${tool}`, [
+        ...common,
+        ...args.split(' '),
+      ]);
+      expect(stdout + stderr, `${tool} ${args}`).toMatch(expected);
+    }
   },
 );
