@@ -20,10 +20,15 @@ export async function convertPaths(paths: readonly string[], options: ImportOpti
   const converted: Converted[] = [];
   for (const input of inputs) {
     const { path } = input;
-    const { settings, notes } = await about(path, () => convert(input, options, together));
+    const {
+      settings,
+      notes,
+      missingParameters = [],
+    } = await about(path, () => convert(input, options, together));
     converted.push({
       path,
       settings,
+      missingParameters,
       notes: notes.map((note) => ('folder' in input && PLACED.test(note) ? note : `${path}: ${note}`)),
     });
   }

@@ -1,4 +1,5 @@
 import { textOfPath } from '../../input/files/problem.js';
+import { missingParametersNote } from '../../connectors/kit/import-notes.js';
 import type { ImportOptions } from '../../connectors/kit/importer.js';
 import { ConfigError } from '../../ops/config/load.js';
 import { readValue } from '../../ops/config/read-value.js';
@@ -24,7 +25,8 @@ export interface Imports {
 export async function readImports(request: ImportRequest, given: readonly Source[] = []): Promise<Imports> {
   const values = new Map<string, unknown>();
   const notes: string[] = [];
-  for (const { path: file, ...imported } of await convertPaths(request.files, request)) {
+  const converted = await convertPaths(request.files, request);
+  for (const { path: file, ...imported } of converted) {
     for (const note of imported.notes) notes.push(note);
     for (const setting of SETTINGS.filter(({ key }) => key in imported.settings)) {
       const { key } = setting;
@@ -49,5 +51,9 @@ export async function readImports(request: ImportRequest, given: readonly Source
       if (source === undefined || Array.isArray(merged)) values.set(key, merged);
     }
   }
-  return { values, notes };
+  const missing = missingParametersNote(
+    notes,
+    converted.flatMap(({ missingParameters = [] }) => missingParameters),
+  );
+  return { values, notes: missing === undefined ? notes : [...notes, missing] };
 }

@@ -33,6 +33,8 @@ export interface ImportedFile {
   readonly settings: Readonly<Record<string, unknown>>;
   /** One line for each thing that was left out or changed. */
   readonly notes: readonly string[];
+  /** The parameters that messaging resources need and that have no value, also those that no note names. */
+  readonly missingParameters?: readonly string[];
 }
 
 /**

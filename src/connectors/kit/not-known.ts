@@ -1,8 +1,16 @@
 /** A value cannot be known without deploying its file, or cannot be used. The message gives the reason, and never quotes a value. */
-export class NotKnown extends Error {}
+export class NotKnown extends Error {
+  /** The names that `--parameter` would have to give. The message may name only the first. */
+  readonly parameters: readonly string[];
 
-export function notKnown(reason: string): never {
-  throw new NotKnown(reason);
+  constructor(reason: string, parameters: readonly string[] = []) {
+    super(reason);
+    this.parameters = parameters;
+  }
+}
+
+export function notKnown(reason: string, parameters?: readonly string[]): never {
+  throw new NotKnown(reason, parameters);
 }
 
 /** Returns NotKnown instead of throwing it. */

@@ -100,7 +100,7 @@ Resources:
         target: { bus: 'orders', source: 's', detailType: 'd' },
       },
     ]);
-    const skipped = notes.filter((note) => note.includes('skipped')).map((note) => note.split(/[: ]/)[0]);
+    const skipped = notes.filter((note) => note.includes(': skipped')).map((note) => note.split(/[: ]/)[0]);
     expect(skipped).toEqual([
       'Rule.Targets[2]',
       'Rule.Targets[3]',
@@ -108,8 +108,6 @@ Resources:
       'UnknownPattern',
       'BadRate',
       'BadZone',
-      'Role',
-      'Machine',
     ]);
   });
 

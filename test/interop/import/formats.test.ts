@@ -158,7 +158,7 @@ describe('importing a template', () => {
       'News.Subscription[1]',
       'Worker.Events.FromTickets',
       'Worker (AWS::Serverless::Function)',
-      'Key (AWS::KMS::Key)',
+      '1 skipped as not a messaging resource: AWS::KMS::Key',
     ]);
     expect(yaml['triggers']).toBeUndefined();
   });

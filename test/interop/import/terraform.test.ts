@@ -35,7 +35,7 @@ resource "aws_s3_bucket" "files" {}`,
     ]);
     expect(connectors.aws.topics).toEqual([{ name: 't-dev', subscriptions: [{ queue: 'a-dev' }] }]);
     expect(error).toContain('main.tf:15: aws_sns_topic_subscription.filtered: skipped: filter_policy');
-    expect(error).toContain('main.tf:21: aws_s3_bucket.files: skipped');
+    expect(error).toContain('1 skipped as not a messaging resource: aws_s3_bucket');
   });
 
   it.each([

@@ -1,6 +1,7 @@
 import type { ExpansionBudget } from '../../../input/files/expansion.js';
 import { NotKnown, notKnown } from '../../../connectors/kit/not-known.js';
 import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.js';
+import { parametersIn } from './unknowns.js';
 import { EvaluationError, isList, known, listOf, mapOf, textOf, toPlain, type Value } from './values.js';
 
 /** The arguments of a block, from a configuration or from Terraform's JSON output. */
@@ -25,7 +26,15 @@ export interface Instance {
 
 export interface Reporting {
   readonly budget: ExpansionBudget;
+  /** The parameters without a value that imported arguments need. */
+  readonly missing: Set<string>;
   note(line: string): void;
+}
+
+/** Notes the variables that a skipped block would need next. Other unknown values are left out, because most arguments are never read. */
+export function noteMissingVariables(given: Arguments, { budget, missing }: Reporting): void {
+  const values = Array.from(given.names(), (name) => given.get(name));
+  for (const name of parametersIn(values, budget)) if (!name.includes('.')) missing.add(name);
 }
 
 const FILTER = /filter|pattern/i;
@@ -140,8 +149,10 @@ class BlockReader implements TerraformBlock {
     try {
       return convert(this.#arguments.get(name));
     } catch (error) {
+      if (error instanceof NotKnown)
+        for (const parameter of error.parameters) this.#reporting.missing.add(parameter);
       if (error instanceof NotKnown || error instanceof EvaluationError)
-        notKnown(`${name}: ${error.message}`);
+        notKnown(`${name}: ${error.message}`, error instanceof NotKnown ? error.parameters : []);
       throw error;
     }
   }

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { ExpansionBudget } from '../../../input/files/expansion.js';
 import { FileError } from '../../../input/files/read-file.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import type { Instance } from './block.js';
+import { noteMissingVariables, type Instance } from './block.js';
 import { Evaluator, placeOf } from './evaluator.js';
 import { CONFIGURATION_FILE, filesOf } from './file-names.js';
 import { definitionsOf, readBody, type Definitions } from './module-files.js';
@@ -28,6 +28,7 @@ export interface Root {
 /** The resources of a root module and of the modules that it calls. */
 export class Configuration implements Resources {
   readonly budget: ExpansionBudget;
+  readonly missing = new Set<string>();
   readonly note: (line: string) => void;
   readonly #evaluator: Evaluator;
   readonly #providers: Providers;
@@ -36,7 +37,7 @@ export class Configuration implements Resources {
 
   /** Throws FileError or ContentError. */
   constructor(root: Root, parse: ParseSource, providers: Providers, note: (line: string) => void) {
-    const evaluator = new Evaluator(parse, root.folder);
+    const evaluator = new Evaluator(parse, root.folder, note);
     this.#evaluator = evaluator;
     this.#providers = providers;
     this.budget = evaluator.budget;
@@ -49,6 +50,7 @@ export class Configuration implements Resources {
       { ...all, path: '.', key: '' },
       {
         budget: this.budget,
+        missing: this.missing,
         note,
         evaluator,
         providers,
@@ -75,14 +77,16 @@ export class Configuration implements Resources {
   instancesOf(type: string): readonly (Instance | undefined)[] {
     return (this.#byType.get(type) ?? []).flatMap(
       ([module, address, block]) =>
-        this.#orSkip(block, module.prefix + address, () => module.instances(address, block)) ?? [undefined],
+        this.#orSkip(module, address, block, () => module.instances(address, block)) ?? [undefined],
     );
   }
 
-  #orSkip<T>(block: Block, address: string, expand: () => T[]): T[] | undefined {
+  #orSkip<T>(module: Module, address: string, block: Block, expand: () => T[]): T[] | undefined {
     const result = orUnknown(expand);
     if (!(result instanceof NotKnown)) return result;
-    this.note(`${placeOf(block)}: ${address}: skipped: ${result.message}`);
+    this.note(`${placeOf(block)}: ${module.prefix}${address}: skipped: ${result.message}`);
+    for (const name of result.parameters) this.missing.add(name);
+    if (result.parameters.length > 0) noteMissingVariables(module.unrepeated(block), this);
     return undefined;
   }
 
@@ -92,8 +96,7 @@ export class Configuration implements Resources {
       if (block.type === 'resource' && this.#byType.get(type)?.push([module, address, block]) === undefined)
         this.#byType.set(type, [[module, address, block]]);
       if (block.type !== 'module') continue;
-      const children =
-        this.#orSkip(block, module.prefix + address, () => module.children(address, block)) ?? [];
+      const children = this.#orSkip(module, address, block, () => module.children(address, block)) ?? [];
       for (const child of children) this.#collect(child, child.source.blocks);
       const used = children[0]?.source.standInVariables;
       const unused = [...block.attributes.keys()].filter(
@@ -111,7 +114,9 @@ export class Configuration implements Resources {
     const neighbours = filesOf(folder, CONFIGURATION_FILE).filter((file) => !given.has(resolve(file)));
     const all = neighbours.flatMap((file) => {
       try {
-        return [definitionsOf([readBody(file, this.#evaluator.syntax)])];
+        const definitions = definitionsOf([readBody(file, this.#evaluator.syntax)]);
+        this.#noteLeftOut(file, definitions);
+        return [definitions];
       } catch (error) {
         if (!(error instanceof FileError)) throw error;
         this.note(`${error.message}. What this file defines is not used`);
@@ -122,6 +127,17 @@ export class Configuration implements Resources {
       blocks: new Map([...all, own].flatMap(({ blocks }) => [...blocks])),
       locals: new Map([...all, own].flatMap(({ locals }) => [...locals])),
     };
+  }
+
+  /** A resource in a file that was not given may belong to one that is imported, as a rule belongs to its subscription. */
+  #noteLeftOut(file: string, { blocks }: Definitions): void {
+    const addresses = [...blocks]
+      .filter(([, { type, labels }]) => type === 'resource' && this.#providers.imports(labels[0] ?? ''))
+      .map(([address]) => address);
+    if (addresses.length > 0)
+      this.note(
+        `${file}: ${addresses.join(', ')}: skipped: this file was not given, so the imported resources may lack their filters, policies or bindings. Give its folder instead`,
+      );
   }
 
   /** A later file wins, as in Terraform. */

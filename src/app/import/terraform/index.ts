@@ -3,7 +3,7 @@ import type { Table } from '../../../input/schemas/read.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
 import type { TerraformProject } from '../../../connectors/kit/terraform.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
-import { ResourceReader } from './block.js';
+import { noteMissingVariables, ResourceReader } from './block.js';
 import { Configuration, type Root } from './configuration.js';
 import { Providers, type Resources } from './providers.js';
 import { Shown } from './shown.js';
@@ -35,8 +35,10 @@ function convert(providers: Providers, read: (note: (line: string) => void) => R
         if (instance === undefined) return false;
         const resource = new ResourceReader(instance, resources);
         const result = orUnknown(() => visit(resource));
-        if (result instanceof NotKnown) notes.add(`${resource.place}: skipped: ${result.message}`);
-        return !(result instanceof NotKnown);
+        if (!(result instanceof NotKnown)) return true;
+        notes.add(`${resource.place}: skipped: ${result.message}`);
+        noteMissingVariables(instance.arguments, resources);
+        return false;
       });
       return !visited.includes(false);
     },
@@ -47,5 +49,6 @@ function convert(providers: Providers, read: (note: (line: string) => void) => R
   return {
     settings: Object.fromEntries(parts.flatMap(({ settings }) => Object.entries(settings))),
     notes: [...notes, ...parts.flatMap((part) => part.notes)],
+    missingParameters: [...resources.missing],
   };
 }

@@ -3,14 +3,17 @@ import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known
 import { argumentsOf, type Arguments, type Instance, type Reporting } from './block.js';
 import { BodyArguments, eachOf, Memo } from './body-arguments.js';
 import { placeOf, scopeWith, type Evaluator, type Scope } from './evaluator.js';
+import { localData } from './local-data.js';
 import type { Definitions } from './module-files.js';
 import type { Providers } from './providers.js';
 import type { Expression } from './syntax/expression.js';
 import type { Attribute, Block } from './syntax/outline.js';
 import { conform } from './types.js';
+import { deployedValue, stepTo } from './unknowns.js';
 import {
   Deferred,
   entriesOf,
+  EvaluationError,
   fail,
   isList,
   known,
@@ -87,6 +90,13 @@ export class Module {
     return this.#repetitions(address, block).map((one) => this.#child(block, one));
   }
 
+  /** The arguments of a block whose `count` or `for_each` is unknown. */
+  unrepeated(block: Block): Arguments {
+    const item = new NotKnown('the instance is not known');
+    const scope = scopeWith(scopeWith(this.#scope, 'each', item), 'count', item);
+    return new BodyArguments(block, scope, this.#shared.evaluator);
+  }
+
   #resolve(name: string): Value {
     const members = (get: (member: string) => Value): Deferred =>
       new Deferred(() => fail(`${name} is not a value`), get);
@@ -148,6 +158,7 @@ export class Module {
       call === undefined
         ? `${problem}. Give it with --parameter ${name}=VALUE or in a .tfvars file`
         : `${problem} in ${call.address}`,
+      call === undefined ? [name] : [],
     );
   }
 
@@ -219,15 +230,40 @@ export class Module {
         () =>
           providers.options.parameters.get(reference) ??
           providers.compute(instance, name, this.#shared) ??
-          instance.arguments.get(name) ??
-          notKnown(
-            `${reference} is known only to Terraform. Give it with --parameter ${quoted(`${reference}=VALUE`)}`,
-          ),
+          this.#localData(instance, name) ??
+          this.#written(instance.arguments, name, reference),
       );
     };
     return new Deferred(
       () => new Set([...instance.arguments.names(), ...providers.computedNames(instance.type), 'id']),
       get,
+    );
+  }
+
+  #localData(instance: Instance, name: string): Value {
+    try {
+      return localData(instance, name, this.#shared.evaluator);
+    } catch (error) {
+      if (!(error instanceof EvaluationError)) throw error;
+      return new NotKnown(`${instance.address}: ${error.message}`);
+    }
+  }
+
+  /** The provider fills in what is not written, also in nested blocks. */
+  #written(given: Arguments, name: string, reference: string): Value {
+    const { parameters } = this.#shared.providers.options;
+    const objectOf = (block: Arguments, index: number): Deferred =>
+      new Deferred(
+        () => block.names(),
+        (key) => {
+          const inner = reference + stepTo(index) + stepTo(key);
+          return parameters.get(inner) ?? this.#written(block, key, inner);
+        },
+      );
+    return (
+      given.blocks?.(name)?.map(objectOf) ??
+      given.get(name) ??
+      deployedValue(reference, 'is known only to Terraform', parameters)
     );
   }
 
@@ -248,23 +284,19 @@ export class Module {
     return new Deferred(names, (name) => {
       const reference = `${repetition.address}.${name}`;
       return this.#values.get(reference, () => {
-        const given = this.#shared.providers.options.parameters.get(reference);
+        const { parameters } = this.#shared.providers.options;
+        const given = parameters.get(reference);
         if (given !== undefined) return given;
         const module = orUnknown(child);
-        const how = `Give it with --parameter ${quoted(`${reference}=VALUE`)}`;
         if (module instanceof NotKnown)
-          notKnown(`${reference} is an output of a module that is not followed. ${how}`);
+          return deployedValue(reference, 'is an output of a module that is not followed', parameters);
         const output = module.source.blocks.get(`output.${name}`)?.attributes.get('value');
-        if (output === undefined) notKnown(`${reference} is not among the module's known outputs. ${how}`);
+        if (output === undefined)
+          return deployedValue(reference, "is not among the module's known outputs", parameters);
         return this.#shared.evaluator.attribute(output, module.#scope);
       });
     });
   }
-}
-
-/** For a shell. */
-function quoted(argument: string): string {
-  return argument.includes('[') ? `'${argument}'` : argument;
 }
 
 /** The text of a reference such as `aws.east`. */

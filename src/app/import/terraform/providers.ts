@@ -1,3 +1,4 @@
+import { otherResourcesNote } from '../../../connectors/kit/import-notes.js';
 import type { ImportOptions } from '../../../connectors/kit/importer.js';
 import type { ComputedAttribute, TerraformMapping } from '../../../connectors/kit/terraform.js';
 import { ResourceReader, type Instance, type Reporting } from './block.js';
@@ -46,7 +47,12 @@ export interface Resources extends Reporting {
   has(type: string): boolean;
 }
 
-/** Lists the resources that no connector imports, in one line for each type. */
+/** The types that send or route messages, so that a user must see each one that is left out. */
+const MESSAGING =
+  /(^|_)(sqs|sns|pubsub|servicebus|rabbitmq|kafka|cloudwatch_event|scheduler|pipes|notification|event_invoke|eventarc|eventgrid|eventhub)(_|$)/;
+const WITHOUT_EFFECT = /_iam_|_namespace$|authorization_rule$/;
+
+/** Lists the resources that no connector imports: one line for each type that concerns messaging, and one for all the others. */
 export function noteOthers(
   others: Iterable<readonly [type: string, prefix: string, address: string]>,
   reporting: Reporting,
@@ -57,8 +63,10 @@ export function noteOthers(
     byType.set(type, group);
     group.addresses.add(address.replace(/\[("[^"]*"|\d+)\]/g, ''));
   }
-  for (const { prefix, addresses } of byType.values())
-    reporting.note(
-      `${prefix}${[...addresses].join(', ')}: skipped: not a messaging resource that Polymq imports`,
-    );
+  const unrelated = [...byType].flatMap(([type, { prefix, addresses }]) => {
+    if (!MESSAGING.test(type) || WITHOUT_EFFECT.test(type)) return Array.from(addresses, () => type);
+    reporting.note(`${prefix}${[...addresses].join(', ')}: skipped: Polymq does not import this type`);
+    return [];
+  });
+  if (unrelated.length > 0) reporting.note(otherResourcesNote(unrelated));
 }

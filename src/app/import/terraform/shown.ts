@@ -29,6 +29,7 @@ interface Site {
 /** The resources in the output of `terraform show -json`, which is a state or a plan, or in a state file. */
 export class Shown implements Resources {
   readonly budget = new ExpansionBudget('resources');
+  readonly missing = new Set<string>();
   readonly note: (line: string) => void;
   readonly #providers: Providers;
   readonly #configuration: Table;

@@ -1,7 +1,8 @@
 import { orUnknown } from '../../../connectors/kit/not-known.js';
+import { asUniform, withKind } from './collection-kinds.js';
 import type { Evaluator, Scope } from './evaluator.js';
 import type { Expression } from './syntax/expression.js';
-import { fail, flagOf, listOf, mapOf, numberOf, textOf, known, ValueSet, type Value } from './values.js';
+import { fail, flagOf, listOf, mapOf, numericOf, textOf, known, ValueSet, type Value } from './values.js';
 
 const NO_NAMES: Scope = () => fail('a default value cannot refer to anything');
 
@@ -26,29 +27,35 @@ export function conform(value: Value, type: Expression | undefined, evaluator: E
   evaluator.budget.spend(1);
   if (type === undefined || value === null) return value;
   const inner = type.kind === 'call' ? type.items[0] : undefined;
+  const items = (): Value[] => listOf(value).map((item) => conform(item, inner, evaluator));
   return orUnknown((): Value => {
     switch (nameOf(type)) {
       case 'string':
         return textOf(value);
       case 'number':
-        return numberOf(value);
+        return numericOf(value);
       case 'bool':
         return flagOf(value);
       case 'list':
-        return listOf(value).map((item) => conform(item, inner, evaluator));
+        return asUniform(items(), evaluator.budget);
       case 'set':
-        return new ValueSet(
-          listOf(value).map((item) => conform(item, inner, evaluator)),
-          evaluator.budget,
-        );
+        return new ValueSet(listOf(asUniform(items(), evaluator.budget)), evaluator.budget);
       case 'tuple':
-        return listOf(value).map((item, at) =>
-          conform(item, inner?.kind === 'list' ? inner.items[at] : undefined, evaluator),
+        return withKind(
+          'structural',
+          listOf(value).map((item, at) =>
+            conform(item, inner?.kind === 'list' ? inner.items[at] : undefined, evaluator),
+          ),
         );
       case 'map':
-        return new Map([...mapOf(value)].map(([key, item]) => [key, conform(item, inner, evaluator)]));
+        return asUniform(
+          new Map([...mapOf(value)].map(([key, item]) => [key, conform(item, inner, evaluator)])),
+          evaluator.budget,
+        );
       case 'object':
-        return inner?.kind === 'object' ? conformObject(value, inner.entries, evaluator) : value;
+        return inner?.kind === 'object'
+          ? withKind('structural', conformObject(value, inner.entries, evaluator))
+          : value;
       default:
         return known(value);
     }
@@ -59,7 +66,7 @@ function conformObject(
   value: Value,
   fields: readonly (readonly [Expression, Expression])[],
   evaluator: Evaluator,
-): Value {
+): Map<string, Value> {
   const given = mapOf(value);
   return new Map(
     fields.map(([key, type]) => {

@@ -1,10 +1,12 @@
+import { NUMBER_TEXT, stringifyExactJson, stringifyMember } from '../../../base/exact-json.js';
 import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.js';
 import { isTable } from '../../../input/schemas/read.js';
 import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
+import { Approximate, numberText, parseNumber, unsureOf, type Numeric } from './numbers.js';
 
 /** A value of Terraform's language. A collection may hold NotKnown, which is thrown when that item is used. */
 export type Value =
-  null | boolean | number | string | readonly Value[] | ValueSet | ValueMap | Deferred | NotKnown;
+  null | boolean | Numeric | string | readonly Value[] | ValueSet | ValueMap | Deferred | NotKnown;
 export type ValueMap = ReadonlyMap<string, Value>;
 
 /** An error that Terraform would report too, and that `try` and `can` catch. The message never quotes a value. */
@@ -51,22 +53,39 @@ export function isMap(value: Value): value is ValueMap | Deferred {
   return value instanceof Map || value instanceof Deferred;
 }
 
+export function isNumeric(value: Value | undefined): value is Numeric {
+  return typeof value === 'number' || value instanceof Approximate;
+}
+
 function wrongType(value: Value | undefined, wanted: string): never {
   if (value === undefined) fail('a function has too few arguments');
   const found =
-    known(value) === null ? 'null' : isList(value) ? 'a list' : isMap(value) ? 'a map' : `a ${typeof value}`;
+    known(value) === null
+      ? 'null'
+      : isList(value)
+        ? 'a list'
+        : isMap(value)
+          ? 'a map'
+          : `a ${isNumeric(value) ? 'number' : typeof value}`;
   fail(`expected ${wanted}, but found ${found}`);
 }
 
 export function textOf(value: Value | undefined): string {
-  if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+  if (isNumeric(value)) return numberText(value);
+  if (typeof value === 'boolean') return String(value);
   return typeof value === 'string' ? value : wrongType(value, 'a string');
 }
 
-export function numberOf(value: Value | undefined): number {
+export function numericOf(value: Value | undefined): Numeric {
   if (typeof value === 'string' && /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i.test(value))
-    return Number(value);
-  return typeof value === 'number' ? value : wrongType(value, 'a number');
+    return parseNumber(value);
+  return isNumeric(value) ? value : wrongType(value, 'a number');
+}
+
+/** Like `numericOf`, for a number that must be exact. */
+export function numberOf(value: Value | undefined): number {
+  const number = numericOf(value);
+  return typeof number === 'number' ? number : unsureOf('all digits of a number');
 }
 
 export function flagOf(value: Value | undefined): boolean {
@@ -97,28 +116,44 @@ export function entriesOf(value: Value): (readonly [Value, Value])[] {
   return isList(value) ? listOf(value).map((item, index) => [index, item]) : sortedEntries(value);
 }
 
-/** The value as JSON data. Throws NotKnown if any part is unknown. */
-export function toPlain(value: Value, budget: ExpansionBudget, depth = 0): unknown {
+/** The value as JSON data. A number with too many digits becomes what `long` makes of them. Throws NotKnown if any part is unknown. */
+export function toPlain(
+  value: Value,
+  budget: ExpansionBudget,
+  long = (digits: string): unknown => digits,
+  depth = 0,
+): unknown {
   checkNesting(depth);
   budget.spend(1);
+  const inner = (item: Value): unknown => toPlain(item, budget, long, depth + 1);
   if (typeof value === 'string') budget.spendChars(value.length);
-  if (isList(value)) return listOf(value).map((item) => toPlain(item, budget, depth + 1));
+  if (isNumeric(value) && !(typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER))
+    return long(numberText(value));
+  if (isList(value)) return listOf(value).map(inner);
   if (!isMap(value)) return known(value);
-  return Object.fromEntries(
-    sortedEntries(value).map(([key, item]) => [toPlain(key, budget), toPlain(item, budget, depth + 1)]),
-  );
+  return Object.fromEntries(sortedEntries(value).map(([key, item]) => [toPlain(key, budget), inner(item)]));
 }
 
+/** Long numbers keep their digits if the data comes from `tryJson`. */
 export function fromPlain(data: unknown): Value {
-  if (Array.isArray(data)) return data.map(fromPlain);
-  if (data instanceof NotKnown) return data;
-  if (isTable(data)) return new Map(Object.entries(data).map(([key, item]) => [key, fromPlain(item)]));
+  if (data instanceof NotKnown || data instanceof Approximate) return data;
+  const member = (key: string, item: unknown): Value =>
+    typeof item === 'number' && String(item).length > 15
+      ? parseNumber(stringifyMember(data as object, key))
+      : fromPlain(item);
+  if (Array.isArray(data)) return data.map((item, index) => member(String(index), item));
+  if (isTable(data)) return new Map(Object.entries(data).map(([key, item]) => [key, member(key, item)]));
   return (data ?? null) as Value;
 }
 
-/** A text that is the same for equal values. Throws NotKnown. */
+/** The value as JSON, which is the same for equal values. Throws NotKnown. */
 export function identityOf(value: Value | undefined, budget: ExpansionBudget): string {
-  return JSON.stringify(toPlain(value ?? null, budget));
+  const longs: string[] = [];
+  const plain = toPlain(value ?? null, budget, (digits) => {
+    longs.push(digits);
+    return { [NUMBER_TEXT]: digits };
+  });
+  return longs.length > 0 ? stringifyExactJson(plain) : JSON.stringify(plain);
 }
 
 export function distinct(items: readonly Value[], budget: ExpansionBudget): Value[] {

@@ -2,6 +2,7 @@ import { ContentError } from '../../../input/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import { closestName, didYouMean } from '../../../input/files/suggest.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
+import { otherResourcesNote } from '../../kit/import-notes.js';
 import { FIFO_SUFFIX } from '../names.js';
 import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.js';
 import { filterCriteriaOf } from './filters.js';
@@ -16,6 +17,7 @@ import {
   unresolved,
   type Intrinsics,
 } from './intrinsics.js';
+import { missingParameters } from './missing-parameters.js';
 import { nameInArn, type Plan } from './plan.js';
 import { StackReader } from './stack-reader.js';
 import type { Stack } from './stack.js';
@@ -47,7 +49,20 @@ export function importStack(root: Stack, all: readonly Stack[], plan: Plan): voi
       const importer = new Resources(new StackReader(stack, plan));
       for (const [id, resource] of ofTypes(stack, type)) importer.add(id, type, resource);
     });
-  each((stack) => skipOthers(stack, plan));
+  const unrelated: string[] = [];
+  each((stack) => unrelated.push(...skipOthers(stack, plan)));
+  if (unrelated.length > 0) plan.sumUp(otherResourcesNote(unrelated));
+  plan.missingParameters = family.flatMap((stack) => missingParameters(stack, importedParts(stack)));
+}
+
+function importedParts(stack: Stack): unknown[] {
+  return ofTypes(stack, ...TYPES).map(([, resource]) => {
+    if (asText(resource['Type']) !== SAM_FUNCTION) return resource;
+    const events = Object.values(tableOf(tableOf(resource['Properties'])['Events']));
+    return events.filter((event) =>
+      ['SQS', 'SNS', ...SAM_EVENT_TYPES].includes(asText(tableOf(event)['Type']) ?? ''),
+    );
+  });
 }
 
 function ofTypes({ resources }: Stack, ...types: readonly string[]): Stack['resources'] {
@@ -74,7 +89,8 @@ function defineFunctions(stack: Stack, plan: Plan): void {
   }
 }
 
-function skipOthers(stack: Stack, plan: Plan): void {
+/** Returns the type of each resource that has nothing to do with messaging. */
+function skipOthers(stack: Stack, plan: Plan): string[] {
   const idsByType = new Map<string, string[]>();
   for (const [id, { Type }] of stack.resources) {
     const type = asText(Type);
@@ -85,14 +101,19 @@ function skipOthers(stack: Stack, plan: Plan): void {
     else if (idsByType.has(type)) idsByType.get(type)?.push(id);
     else idsByType.set(type, [id]);
   }
-  for (const [type, ids] of idsByType) plan.skip(`${ids.join(', ')} (${type})`, reasonFor(type));
+  return [...idsByType].flatMap(([type, ids]) => {
+    const reason = reasonFor(type);
+    if (reason === undefined) return ids.map(() => type);
+    plan.skip(`${ids.join(', ')} (${type})`, reason);
+    return [];
+  });
 }
 
-function reasonFor(type: string): string {
+function reasonFor(type: string): string | undefined {
   if (/^AWS::(SQS|SNS|Events)::\w+Policy$/.test(type)) return 'Polymq does not evaluate IAM policies';
   if (type.endsWith('::Function')) return 'Polymq does not run functions, but its triggers can call them';
-  const meant = /^AWS::(S[QN]S|Events|Scheduler):/i.test(type) ? closestName(type, TYPES) : undefined;
-  return `not a queue, a topic or a subscription${didYouMean(meant)}`;
+  if (!/^AWS::(S[QN]S|Events|Scheduler|Pipes):|::EventInvokeConfig$/i.test(type)) return undefined;
+  return `not a queue, a topic or a subscription${didYouMean(closestName(type, TYPES))}`;
 }
 
 /** Adds resources to a plan. A property that cannot be computed is skipped with a note, and so is a resource that needs it. */

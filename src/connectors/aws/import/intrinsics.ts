@@ -2,6 +2,7 @@ import { stringifyExactJson } from '../../../base/exact-json.js';
 import { ExpansionBudget } from '../../../input/files/expansion.js';
 import { ContentError } from '../../../input/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
+import { parameterFlag } from '../../kit/import-notes.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
 import { FIFO_SUFFIX } from '../names.js';
@@ -49,14 +50,22 @@ export function shortEventName(name: string): string {
 }
 
 /** A value cannot be computed without AWS. The message says why. */
-export class Unresolved extends Error {}
+export class Unresolved extends Error {
+  /** The name with which `--parameter` could give the value. */
+  readonly parameter: string | undefined;
+
+  constructor(reason: string, parameter?: string) {
+    super(reason);
+    this.parameter = parameter;
+  }
+}
 
 export function tableOf(value: unknown): Table {
   return isTable(value) ? value : {};
 }
 
 /** The function that a value calls, without its `Fn::` or `!`, and the argument. Undefined: it is a literal. */
-function callOf(value: unknown): readonly [name: string, argument: unknown] | undefined {
+export function callOf(value: unknown): readonly [name: string, argument: unknown] | undefined {
   const [entry, second] = Object.entries(tableOf(value));
   const name = /^(?:Fn::|!|(?=Ref$))(.+)/.exec(entry?.[0] ?? '')?.[1];
   return name === undefined || second !== undefined ? undefined : [name, entry?.[1]];
@@ -285,7 +294,7 @@ export class Intrinsics {
   #given(name: string, problem: string): string {
     return (
       this.#stack.parameters.get(name) ??
-      unresolved(`${name} ${problem}. Give it with --parameter ${name}=VALUE`)
+      unresolved(`${name} ${problem}. Give it with ${parameterFlag(name)}`, name)
     );
   }
 
@@ -349,6 +358,6 @@ export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
 }
 
-export function unresolved(reason: string): never {
-  throw new Unresolved(reason);
+export function unresolved(reason: string, parameter?: string): never {
+  throw new Unresolved(reason, parameter);
 }

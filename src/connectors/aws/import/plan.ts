@@ -66,6 +66,7 @@ export class Plan {
   });
   /** Whether the broker accepts what AWS refuses and emulators accept. */
   isLenient = false;
+  missingParameters: readonly string[] = [];
   readonly #notes = new Set<string>();
   readonly #settings = new Map<string, unknown>([['connectors.aws.enable', true]]);
   readonly #queues = new Map<string, Entry>();
@@ -93,6 +94,11 @@ export class Plan {
   /** Another file of the import defines this resource, so naming it needs no note. */
   expect(kind: 'queue' | 'topic' | 'bus', name: string): void {
     this.#expected.add(`${kind} ${name}`);
+  }
+
+  /** A note about the whole file. */
+  sumUp(text: string): void {
+    this.#notes.add(text);
   }
 
   skip(place: string, reason: string): void {
@@ -235,6 +241,7 @@ export class Plan {
     return {
       settings: { ...Object.fromEntries(this.#settings), ...withoutEmpty(lists) },
       notes: [...this.#notes],
+      missingParameters: this.missingParameters,
     };
   }
 

@@ -5,6 +5,7 @@ import { ContentError } from '../../../input/files/problem.js';
 import { readTextFile } from '../../../input/files/read-file.js';
 import { asText } from '../../../input/files/scalars.js';
 import { parseYaml } from '../../../input/files/yaml.js';
+import { parameterFlag } from '../../kit/import-notes.js';
 import type { ImportOptions } from '../../kit/importer.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
 import {
@@ -94,13 +95,28 @@ export class Variables {
     try {
       if (++this.#depth > DEPTH_MAX) unresolved('its variables refer to each other in a cycle');
       const end = closingBrace(text, found.index);
-      const value = this.#variable(text.slice(found.index + found[0].length, end), isShallow);
+      const body = text.slice(found.index + found[0].length, end);
+      const value = this.#variableBefore(text.slice(end + 1), () => this.#variable(body, isShallow));
       if (found.index === 0 && end === text.length - 1) return value;
       const inserted = textOf(value);
       this.#budget.spendChars(inserted.length);
       return text.slice(0, found.index) + inserted + textOf(this.#scalar(text.slice(end + 1)));
     } finally {
       this.#depth--;
+    }
+  }
+
+  /** If a variable has no value, the reason also names those in the `rest` of its text, so that all are asked for at once. */
+  #variableBefore(rest: string, valueOf: () => unknown): unknown {
+    try {
+      return valueOf();
+    } catch (error) {
+      if (!(error instanceof Unresolved) || !error.message.includes('--parameter')) throw error;
+      const later = asText(tableOf(this.resolved(rest))[UNRESOLVED]);
+      this.#budget.spendChars(error.message.length + (later?.length ?? 0));
+      throw later === undefined || error.message.includes(later)
+        ? error
+        : new Unresolved(`${error.message}. ${later}`);
     }
   }
 
@@ -122,7 +138,9 @@ export class Variables {
         reason ??= error.message;
       }
     }
-    return unresolved(reason ?? `\${${body}} has no value`);
+    const [, option] = /^(?:opt|param):([\w.-]+)/.exec(body) ?? [];
+    const hint = option === undefined ? '' : `. Give it with ${parameterFlag(option)}`;
+    return unresolved(reason ?? `\${${body}} has no value${hint}`);
   }
 
   #source(reference: string, isShallow: boolean): unknown {

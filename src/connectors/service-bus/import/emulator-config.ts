@@ -40,6 +40,7 @@ export function importEmulatorConfig(file: Table, plan: Plan): void {
   };
   const config = itemOf('UserConfig', fieldsOf(file).get('userconfig'), ['namespaces', 'logging']);
   for (const namespace of listIn(config, 'Namespaces', 'queues', 'topics')) {
+    plan.namespace = namespace.name || namespace.place;
     for (const queue of listIn(namespace, 'Queues', 'properties'))
       plan.entity(queue.place, 'queue', { name: queue.name }, propertiesOf(queue));
     for (const topic of listIn(namespace, 'Topics', 'properties', 'subscriptions')) {

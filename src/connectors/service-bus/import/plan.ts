@@ -26,10 +26,14 @@ const SETTING_NAMES = new Map(Object.keys(DEFAULT_SETTINGS).map((name) => [name.
 interface Entry {
   readonly place: string;
   readonly kind: EntityKind;
+  readonly namespace: string;
   readonly key: { readonly name: string; readonly topic?: string };
   readonly settings: Record<string, unknown>;
   readonly rules: Map<string, Table>;
 }
+
+/** Azure reads a tilde in the name of a queue or a topic as a slash, because some of its APIs cannot carry one. */
+const withSlashes = (name: string): string => name.replaceAll('~', '/');
 
 /** The reason why `check` refuses, or undefined. */
 function refusalOf(check: () => void): string | undefined {
@@ -47,6 +51,16 @@ export class Plan {
   readonly #notes = new Set<string>();
   /** By path in lower case. */
   readonly #entries = new Map<string, Entry>();
+  /** The namespaces and paths of the entities that were left out because another namespace has their path. */
+  readonly #shadowed = new Set<string>();
+  /** The namespace of the entities and rules that are added next. */
+  namespace = '';
+  missingParameters: readonly string[] = [];
+
+  /** A note about the whole file. */
+  sumUp(text: string): void {
+    this.#notes.add(text);
+  }
 
   note(place: string, text: string): void {
     this.#notes.add(`${place}: ${text}`);
@@ -57,12 +71,14 @@ export class Plan {
   }
 
   /** `properties` have the names of Azure's APIs, in any case. */
-  entity(place: string, kind: EntityKind, key: Entry['key'], properties: Table): void {
+  entity(place: string, kind: EntityKind, given: Entry['key'], properties: Table): void {
+    const key: Entry['key'] =
+      given.topic === undefined
+        ? { name: withSlashes(given.name) }
+        : { ...given, topic: withSlashes(given.topic) };
     const { name, topic } = key;
     const path = topic === undefined ? name : subscriptionPath(topic, name);
-    const reason = this.#entries.has(path.toLowerCase())
-      ? `'${path}' is already defined`
-      : refusalOf(() => checkPath(kind, path));
+    const reason = this.#conflictOf(path) ?? refusalOf(() => checkPath(kind, path));
     if (reason !== undefined) {
       this.skip(place, reason);
       return;
@@ -72,10 +88,10 @@ export class Plan {
       return;
     }
     const settings: Record<string, unknown> = {};
-    for (const [written, given] of Object.entries(properties)) {
-      if (given === undefined || given === null || given === '') continue;
+    for (const [written, raw] of Object.entries(properties)) {
+      if (raw === undefined || raw === null || raw === '') continue;
       const field = SETTING_NAMES.get(written.toLowerCase()) ?? written;
-      const value = typed(field, given);
+      const value = typed(field, raw);
       const read = readShape(SCHEMAS[kind], { ...key, [field]: value });
       const isSetting =
         SETTING_NAMES.has(written.toLowerCase()) &&
@@ -90,13 +106,24 @@ export class Plan {
       if (problem === undefined) settings[field] = value;
       else if (value !== false) this.skip(`${place}.${written}`, problem);
     }
-    this.#entries.set(path.toLowerCase(), { place, kind, key, settings, rules: new Map() });
+    this.#entries.set(path.toLowerCase(), {
+      place,
+      kind,
+      namespace: this.namespace,
+      key,
+      settings,
+      rules: new Map(),
+    });
   }
 
   /** `rule` has the fields of a declared rule. Throws ContentError if it is invalid. */
   rule(place: string, topic: string, subscription: string, rule: Table): void {
     const name = checkedRule(place, subscription, rule).toLowerCase();
-    const key = subscriptionPath(topic, subscription).toLowerCase();
+    const key = subscriptionPath(withSlashes(topic), subscription).toLowerCase();
+    if (this.#shadowed.has(`${this.namespace} ${key}`)) {
+      this.skip(place, 'its subscription is not imported');
+      return;
+    }
     if (!this.#entries.has(key)) {
       this.entity(place, 'subscription', { name: subscription, topic }, {});
       if (this.#entries.has(key))
@@ -133,7 +160,15 @@ export class Plan {
       'connectors.serviceBus.topics': listOf('topic'),
       'connectors.serviceBus.subscriptions': listOf('subscription'),
     });
-    return { settings, notes: [...this.#notes] };
+    return { settings, notes: [...this.#notes], missingParameters: this.missingParameters };
+  }
+
+  #conflictOf(path: string): string | undefined {
+    const first = this.#entries.get(path.toLowerCase())?.namespace;
+    if (first === undefined) return undefined;
+    if (first.toLowerCase() === this.namespace.toLowerCase()) return `'${path}' is already defined`;
+    this.#shadowed.add(`${this.namespace} ${path.toLowerCase()}`);
+    return `the namespaces '${first}' and '${this.namespace}' both have '${path}'. Polymq has one namespace, so it imports only that of '${first}'`;
   }
 
   #checkForwarding(entry: Entry): void {
@@ -167,7 +202,7 @@ function typed(field: string, value: unknown): unknown {
   if (text === undefined) return value;
   if (field === 'status')
     return STATUSES.find((status) => status.toLowerCase() === text.toLowerCase()) ?? text;
-  if (field.startsWith('forward')) return text.replace(/^\w+:\/\/[^/]*\//, '');
+  if (field.startsWith('forward')) return withSlashes(text.replace(/^\w+:\/\/[^/]*\//, ''));
   // .NET counts a year as 365 days and a month as 30.
   return text.replace(
     /^P(?=\d+[YM])(?:(\d+)Y)?(?:(\d+)M)?(?:(\d+)D)?/,

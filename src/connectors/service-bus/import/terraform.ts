@@ -1,6 +1,6 @@
 import type { Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
-import { NotKnown, notKnown } from '../../kit/not-known.js';
+import { NotKnown, notKnown, orElse } from '../../kit/not-known.js';
 import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';
 import { subscriptionPath, type EntityKind } from '../entities/entity.js';
 import { Plan } from './plan.js';
@@ -36,9 +36,19 @@ const CORRELATION = {
 const WITHOUT_EFFECT =
   /^(namespace_id|namespace_name|resource_group_name|location|sql_filter_compatibility_level)$/;
 
-/** Polymq has one namespace, so an id need not name the real one. */
-const NAMESPACE_ID =
-  '/subscriptions/0/resourceGroups/polymq/providers/Microsoft.ServiceBus/namespaces/polymq';
+/** Polymq has one namespace, so an id needs only what tells namespaces apart. */
+const NAMESPACES = '/subscriptions/0/resourceGroups/polymq/providers/Microsoft.ServiceBus/namespaces';
+
+/** The name of the namespace that a resource is in. It need not be known. */
+function namespaceOf(resource: TerraformResource): string {
+  const nameIn = (link: string): string | undefined =>
+    /\/namespaces\/([^/]+)/i.exec(orElse(() => resource.text(link)) ?? '')?.[1];
+  const linked = ['subscription_id', 'topic_id', 'namespace_id'].map(nameIn).find(Boolean);
+  return linked ?? orElse(() => resource.text('namespace_name')) ?? 'unknown';
+}
+
+const idIn = (resource: TerraformResource, path: string): string =>
+  `${NAMESPACES}/${namespaceOf(resource)}/${path}`;
 
 /** The names after `/topics/` in an id. Before version 3 of the provider, the names were arguments. */
 function parentOf(
@@ -48,7 +58,7 @@ function parentOf(
   const id = resource.text(link);
   if (id === undefined)
     return {
-      topic: resource.required('topic_name'),
+      topic: resource.required('topic_name').replaceAll('~', '/'),
       subscription: link === 'topic_id' ? '' : resource.required('subscription_name'),
     };
   resource.optional('topic_name');
@@ -59,16 +69,21 @@ function parentOf(
   return { topic: topic.replaceAll('~', '/'), subscription };
 }
 
-const queueId = { id: (queue: TerraformResource) => `${NAMESPACE_ID}/queues/${queue.required('name')}` };
-const topicId = { id: (topic: TerraformResource) => `${NAMESPACE_ID}/topics/${topic.required('name')}` };
+const namespaceId = {
+  id: (one: TerraformResource) => `${NAMESPACES}/${orElse(() => one.text('name')) ?? one.label}`,
+};
+const queueId = { id: (queue: TerraformResource) => idIn(queue, `queues/${queue.required('name')}`) };
+const topicId = { id: (topic: TerraformResource) => idIn(topic, `topics/${topic.required('name')}`) };
 const subscriptionId = {
   id: (one: TerraformResource) =>
-    `${NAMESPACE_ID}/topics/${parentOf(one, 'topic_id').topic}/subscriptions/${one.required('name')}`,
+    idIn(one, `topics/${parentOf(one, 'topic_id').topic}/subscriptions/${one.required('name')}`),
 };
 
 export const terraform: TerraformMapping = {
   types: [...KINDS.map((kind) => `azurerm_servicebus_${kind}`), RULE],
   computed: {
+    azurerm_servicebus_namespace: namespaceId,
+    'data.azurerm_servicebus_namespace': namespaceId,
     azurerm_servicebus_queue: queueId,
     'data.azurerm_servicebus_queue': queueId,
     azurerm_servicebus_topic: topicId,
@@ -83,6 +98,7 @@ export const terraform: TerraformMapping = {
     const incomplete = new Set<string>();
     const arePlaced = project.each(RULE, (resource) => {
       const { topic, subscription } = parentOf(resource, 'subscription_id');
+      plan.namespace = namespaceOf(resource);
       try {
         plan.rule(resource.place, topic, subscription, ruleOf(resource));
       } catch (error) {
@@ -100,16 +116,14 @@ export const terraform: TerraformMapping = {
 
 function addEntity(resource: TerraformResource, kind: EntityKind, plan: Plan): void {
   const name = resource.required('name');
-  const key =
-    kind === 'subscription'
-      ? { name, topic: parentOf(resource, 'topic_id').topic }
-      : { name: name.replaceAll('~', '/') };
+  const key = kind === 'subscription' ? { name, topic: parentOf(resource, 'topic_id').topic } : { name };
   // A state has 0 for a size that does not apply.
   const values = Object.entries(SETTINGS).map(
     ([argument, setting]) => [setting, resource.optional(argument)] as const,
   );
   const settings = Object.fromEntries(values.filter(([, value]) => value !== undefined && value !== 0));
   resource.skipRest(WITHOUT_EFFECT);
+  plan.namespace = namespaceOf(resource);
   plan.entity(resource.place, kind, key, settings);
 }
 

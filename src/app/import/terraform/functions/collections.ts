@@ -1,4 +1,7 @@
 import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.js';
+import { unified } from '../collection-kinds.js';
+import { calculate, type Numeric } from '../numbers.js';
+import { isDeployed } from '../unknowns.js';
 import {
   Deferred,
   distinct,
@@ -11,6 +14,7 @@ import {
   listOf,
   mapOf,
   numberOf,
+  numericOf,
   sortedEntries,
   textOf,
   ValueSet,
@@ -31,16 +35,19 @@ export const COLLECTION_FUNCTIONS: Functions = {
       items.slice(at * step, (at + 1) * step),
     );
   },
-  coalesce: (values) =>
-    values.find((value) => known(value) !== null && value !== '') ??
+  coalesce: (values, { budget }) =>
+    unified(values, budget).find((value) => known(value) !== null && value !== '') ??
     fail('every argument of coalesce is empty'),
   coalescelist: (lists) =>
     lists.find((list) => list !== null && listOf(list).length > 0) ??
     fail('every argument of coalescelist is empty'),
-  compact: ([list]) => listOf(list).filter((item) => known(item) !== null && item !== ''),
+  compact: ([list]) =>
+    listOf(list)
+      .filter((item) => known(item) !== null && item !== '')
+      .map(textOf),
   concat: (lists) => lists.flatMap(listOf),
   contains: ([list, value], { budget }) => indexOf(list, value, budget) >= 0,
-  distinct: ([list], { budget }) => distinct(listOf(list), budget),
+  distinct: ([list], { budget }) => distinct(unified(listOf(list), budget), budget),
   element: ([list, index]) => {
     const items = listOf(list);
     return items.length === 0
@@ -66,6 +73,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
       values.flatMap((key, at) => (at % 2 === 0 ? [[textOf(key), values[at + 1] ?? null] as const] : [])),
     ),
   lookup: ([map, key, fallback]) => {
+    if (isDeployed(map)) return map.at(textOf(key));
     if (map instanceof Deferred && fallback === undefined) return map.get(textOf(key));
     const value = mapOf(map).get(textOf(key));
     if (value !== undefined) return value;
@@ -81,7 +89,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
     const step = given ?? (end < start ? -1 : 1);
     const length = Math.ceil((end - start) / step);
     if (!(length >= 0 && length <= RANGE_ITEMS_MAX)) fail(`range must give 0 to ${RANGE_ITEMS_MAX} numbers`);
-    return Array.from({ length }, (_, at) => start + at * step);
+    return Array.from({ length }, (_, at) => calculate('add', start, calculate('multiply', at, step)));
   },
   reverse: ([list]) => [...listOf(list)].reverse(),
   setintersection: ([first, ...others], { budget }) =>
@@ -106,7 +114,7 @@ export const COLLECTION_FUNCTIONS: Functions = {
       budget,
     );
   },
-  setunion: (lists, { budget }) => new ValueSet(lists.flatMap(listOf), budget),
+  setunion: (lists, { budget }) => new ValueSet(unified(lists.flatMap(listOf), budget), budget),
   slice: ([list, start, end]) => {
     const [from, to] = [numberOf(start), numberOf(end)];
     return from < 0 || from > to || to > listOf(list).length
@@ -114,10 +122,10 @@ export const COLLECTION_FUNCTIONS: Functions = {
       : listOf(list).slice(from, to);
   },
   sort: ([list]) => listOf(list).map(textOf).sort(),
-  sum: ([list]) => listOf(list).reduce((sum: number, item) => sum + numberOf(item), 0),
+  sum: ([list]) => listOf(list).reduce((sum: Numeric, item) => calculate('add', sum, numericOf(item)), 0),
   tolist: ([list]) => (list === null ? null : listOf(list)),
   tomap: ([map]) => (map === null ? null : mapOf(map)),
-  toset: ([list], { budget }) => (list === null ? null : new ValueSet(listOf(list), budget)),
+  toset: ([list], { budget }) => (list === null ? null : new ValueSet(unified(listOf(list), budget), budget)),
   transpose: ([map], { budget }) => {
     const result = new Map<string, string[]>();
     for (const [key, list] of sortedEntries(map))

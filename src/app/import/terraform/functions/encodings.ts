@@ -123,7 +123,12 @@ function readFile(path: string, evaluator: Evaluator): string {
   }
 }
 
-function render(file: string, text: string, variables: Value | undefined, evaluator: Evaluator): Value {
+export function render(
+  file: string,
+  text: string,
+  variables: Value | undefined,
+  evaluator: Evaluator,
+): Value {
   const values = mapOf(variables);
   evaluator.budget.spendChars(text.length);
   return evaluator.evaluate(evaluator.syntax.template(text, { file, line: 1 }), (name) =>

@@ -1,6 +1,7 @@
 import { notKnown } from '../../../../connectors/kit/not-known.js';
+import { allStructural, asUniform, kindOf, withKind } from '../collection-kinds.js';
 import type { Evaluator } from '../evaluator.js';
-import { isList, listOf, type Value } from '../values.js';
+import { isList, listOf, type Value, type ValueMap } from '../values.js';
 import { COLLECTION_FUNCTIONS } from './collections.js';
 import { ENCODING_FUNCTIONS } from './encodings.js';
 import { SCALAR_FUNCTIONS } from './scalars.js';
@@ -14,6 +15,27 @@ const FUNCTIONS = new Map(
 /** Their work does not grow with the size of a collection. */
 const CONSTANT_TIME = /^(lookup|element|length)$/;
 const CHANGING = /^(timestamp|plantimestamp|uuid|bcrypt)$/;
+/** These return a list or a map. */
+const UNIFORM =
+  /^(chunklist|compact|csvdecode|distinct|formatlist|list|map|matchkeys|range|regexall|sort|split|tolist|tomap|transpose)$/;
+/** These return a tuple or an object if all their arguments are such. */
+const KEEPING_KIND = /^(concat|keys|merge|reverse|slice|values)$/;
+
+/** Notes whether a function's result is a list or a tuple, where that is certain. */
+function typed(name: string, values: readonly Value[], result: Value, { budget }: Evaluator): Value {
+  if (!Array.isArray(result) && !(result instanceof Map)) return result;
+  const collection = result as readonly Value[] | ValueMap;
+  if (UNIFORM.test(name)) return asUniform(collection, budget);
+  if (/^(json|yaml)decode$/.test(name)) return allStructural(collection);
+  if (name === 'flatten') return withKind('structural', collection);
+  if (!KEEPING_KIND.test(name)) return collection;
+  const kinds = new Set(values.filter((value) => typeof value === 'object').map(kindOf));
+  if (kinds.size > 1)
+    return name === 'concat' && kinds.has('structural') ? withKind('structural', collection) : collection;
+  // Maps whose items have different types are merged into an object.
+  if (kinds.has('uniform')) return name === 'merge' ? collection : asUniform(collection, budget);
+  return withKind([...kinds][0], collection);
+}
 
 export function callFunction(name: string, values: readonly Value[], evaluator: Evaluator): Value {
   const call =
@@ -29,5 +51,5 @@ export function callFunction(name: string, values: readonly Value[], evaluator: 
   values.forEach(spendOn);
   const result = call(values, evaluator);
   spendOn(result);
-  return result;
+  return typed(name, values, result, evaluator);
 }

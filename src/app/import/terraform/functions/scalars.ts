@@ -1,7 +1,19 @@
 import { posix } from 'node:path';
 import type { ExpansionBudget } from '../../../../input/files/expansion.js';
 import { notKnown } from '../../../../connectors/kit/not-known.js';
-import { fail, flagOf, identityOf, isList, isMap, listOf, numberOf, textOf, type Value } from '../values.js';
+import { compare, rounded, type Numeric } from '../numbers.js';
+import {
+  fail,
+  flagOf,
+  identityOf,
+  isList,
+  isMap,
+  listOf,
+  numberOf,
+  numericOf,
+  textOf,
+  type Value,
+} from '../values.js';
 import type { Functions } from './index.js';
 import { matchesOf, replaceMatches } from './patterns.js';
 
@@ -11,11 +23,11 @@ const RADIXES: Readonly<Record<string, number>> = { d: 10, b: 2, o: 8, x: 16, X:
 /** The functions of strings and numbers, and the conversions between them. */
 export const SCALAR_FUNCTIONS: Functions = {
   abs: ([value]) => Math.abs(numberOf(value)),
-  ceil: ([value]) => Math.ceil(numberOf(value)),
-  floor: ([value]) => Math.floor(numberOf(value)),
+  ceil: ([value]) => rounded(numericOf(value), Math.ceil),
+  floor: ([value]) => rounded(numericOf(value), Math.floor),
   log: ([value, base]) => Math.log(numberOf(value)) / Math.log(numberOf(base)),
-  max: (values) => values.map(numberOf).reduce((a, b) => Math.max(a, b), numberOf(values[0])),
-  min: (values) => values.map(numberOf).reduce((a, b) => Math.min(a, b), numberOf(values[0])),
+  max: (values) => extreme(values, 1),
+  min: (values) => extreme(values, -1),
   parseint: ([text, base]) => {
     const isDigit = (char: string): boolean => Number.parseInt(char, 36) < numberOf(base);
     const digits = Array.from(textOf(text).replace(/^[+-]/, ''));
@@ -81,9 +93,13 @@ export const SCALAR_FUNCTIONS: Functions = {
   nonsensitive: ([value = null]) => value,
   sensitive: ([value = null]) => value,
   tobool: ([value]) => (value === null ? null : flagOf(value)),
-  tonumber: ([value]) => (value === null ? null : numberOf(value)),
+  tonumber: ([value]) => (value === null ? null : numericOf(value)),
   tostring: ([value]) => (value === null ? null : textOf(value)),
 };
+
+function extreme([first, ...others]: readonly Value[], sign: 1 | -1): Numeric {
+  return others.map(numericOf).reduce((a, b) => (sign * compare(a, b) >= 0 ? a : b), numericOf(first));
+}
 
 /** The steps are spent before the text is built. */
 function joined(parts: readonly string[], separator: string, budget: ExpansionBudget): string {
@@ -128,6 +144,7 @@ function formatted(value: Value | undefined, verb: string, precision: number | u
   if (verb === 'q') return JSON.stringify(textOf(value));
   if (verb === 't') return String(flagOf(value));
   if (verb === 'f') return numberOf(value).toFixed(Math.min(precision ?? 6, 100));
+  if (verb === 'd' && /^-?[1-9]\d*$/.test(textOf(value))) return textOf(value);
   const radix = RADIXES[verb] ?? notKnown(`the verb %${verb} of format is not supported`);
   const digits = Number.isInteger(numberOf(value))
     ? numberOf(value).toString(radix)

@@ -72,6 +72,12 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' };
 
 export const literal = (value: string | number | boolean | null): Expression => ({ kind: 'literal', value });
 
+/** A number that may have more digits than a double holds is converted when it is evaluated. */
+export function numberLiteral(text: string): Expression {
+  if (text.length <= 15 && !/e/i.test(text)) return literal(Number(text));
+  return { kind: 'call', name: 'tonumber', items: [literal(text)], expands: false };
+}
+
 /** Converts the library's tree, whose texts are as they stand in the source: with escapes, indentation and the space that `~` removes. */
 export class TreeReader {
   readonly #source: Buffer;
@@ -87,7 +93,9 @@ export class TreeReader {
     const items = (): Expression[] => children.map((child) => this.read(child));
     switch (node.type) {
       case 'literalValue':
-        return literal(scalarOf(this.#text(node)));
+        return /^\d/.test(this.#text(node))
+          ? numberLiteral(this.#text(node))
+          : literal(scalarOf(this.#text(node)));
       case 'scopeTraversal':
         return this.#traversal({ kind: 'name', name: meta.traversal?.[0]?.segment ?? '' }, node, 1);
       case 'relativeTraversal':
@@ -215,8 +223,7 @@ function scalarOf(source: string): string | number | boolean | null {
   if (source.startsWith('"')) return unescaped(source.slice(1, -1));
   if (source === 'true' || source === 'false') return source === 'true';
   if (source === 'null') return null;
-  // Digits that a number would lose stay text, which is converted where a number is needed.
-  return /^[1-9]\d+$/.test(source) && !Number.isSafeInteger(Number(source)) ? source : Number(source);
+  return Number(source);
 }
 
 function unescaped(text: string): string {

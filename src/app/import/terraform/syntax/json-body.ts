@@ -1,7 +1,8 @@
+import { stringifyMember } from '../../../../base/exact-json.js';
 import { parseJson } from '../../../../input/files/json.js';
 import { ContentError } from '../../../../input/files/problem.js';
 import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { literal, type Expression } from './expression.js';
+import { literal, numberLiteral, type Expression } from './expression.js';
 import type { Attribute, Block, Body, Position } from './outline.js';
 import { inFile, type Syntax } from './syntax.js';
 
@@ -83,23 +84,29 @@ export class JsonBody {
         const parse = (): Expression =>
           isBare && typeof value === 'string'
             ? this.#syntax.expression(value, at)
-            : this.#expression(value, type === 'variable' ? undefined : at);
+            : this.#member(table, name, type === 'variable' ? undefined : at);
         attributes.set(name, { ...at, expression: () => (parsed ??= parse()) });
       }
     }
     return { file, line, attributes, blocks };
   }
 
+  /** Only its holder knows all digits of a long number. */
+  #member(holder: object, key: string, at: Position | undefined): Expression {
+    const value = (holder as Table)[key];
+    return typeof value === 'number'
+      ? numberLiteral(stringifyMember(holder, key))
+      : this.#expression(value, at);
+  }
+
   /** Without a position, strings are not templates. */
   #expression(value: unknown, at: Position | undefined): Expression {
-    if (Array.isArray(value)) return { kind: 'list', items: value.map((item) => this.#expression(item, at)) };
+    if (Array.isArray(value))
+      return { kind: 'list', items: value.map((_, index) => this.#member(value, String(index), at)) };
     if (isTable(value))
       return {
         kind: 'object',
-        entries: Object.entries(value).map(([key, item]) => [
-          this.#expression(key, at),
-          this.#expression(item, at),
-        ]),
+        entries: Object.keys(value).map((key) => [this.#expression(key, at), this.#member(value, key, at)]),
       };
     if (typeof value === 'string' && at !== undefined) return this.#syntax.template(value, at);
     return literal(value as string | number | boolean | null);

@@ -4,7 +4,18 @@ import { tryJson } from '../../../../input/files/json.js';
 import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown } from '../../../kit/not-known.js';
 import { INDEX } from './expression.js';
-import { allKnown, field, flagOf, gapFor, known, listOf, numberOf, tableOf, textOf } from './values.js';
+import {
+  allKnown,
+  field,
+  flagOf,
+  gapFor,
+  known,
+  listOf,
+  mergedTableOf,
+  numberOf,
+  tableOf,
+  textOf,
+} from './values.js';
 
 /** ARM's own limit. */
 const RANGE_ITEMS_MAX = 10_000;
@@ -164,9 +175,9 @@ export const FUNCTIONS: ReadonlyMap<string, Call> = new Map(
     union: (values) =>
       values.some(Array.isArray)
         ? [...new Map(values.flatMap(listOf).map((item) => [identityOf(item), item])).values()]
-        : values.map(tableOf).reduce(union, {}),
+        : values.map(mergedTableOf).reduce(union, {}),
     shallowmerge: ([tables]) =>
-      Object.fromEntries(listOf(tables).flatMap((table) => Object.entries(tableOf(table)))),
+      Object.fromEntries(listOf(tables).flatMap((table) => Object.entries(mergedTableOf(table)))),
     objectkeys: ([table]) => Object.keys(tableOf(table)).sort(compared),
     items: ([table]) =>
       Object.entries(tableOf(table))

@@ -3,7 +3,7 @@ import { isTable, type Table } from '../../../../input/schemas/read.js';
 import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
 import { INDEX, parseExpression, type Expression } from './expression.js';
 import { FUNCTIONS } from './functions.js';
-import { field, flagOf, listOf, numberOf, textOf } from './values.js';
+import { EitherObject, field, flagOf, listOf, numberOf, textOf } from './values.js';
 
 /** ARM's own limit. */
 const COPIES_MAX = 800;
@@ -86,7 +86,9 @@ export class Scope {
       const { name, items } = expression;
       const argument = (at: number): unknown =>
         items[at] === undefined ? undefined : this.#evaluate(items[at], bindings);
-      if (name === 'if') return argument(flagOf(argument(0)) ? 1 : 2);
+      if (name === 'if') return choose(argument);
+      const referenced = name === 'reference' ? this.#written(argument(0), argument(2)) : undefined;
+      if (referenced !== undefined) return referenced;
       if (name === 'parameters' || name === 'variables') return this.#named(name, textOf(argument(0)));
       if (name === 'lambdavariables') return bindings.get(`lambda ${textOf(argument(0)).toLowerCase()}`);
       if (/^(map|filter|toobject)$/.test(name))
@@ -111,6 +113,20 @@ export class Scope {
       if (name === 'range') this.budget.spendOn(result);
       return result;
     });
+  }
+
+  /** What `reference(NAME, VERSION, 'full')` returns for a resource that the template creates, as far as it is written there. */
+  #written(symbolicName: unknown, form: unknown): Table | undefined {
+    if (typeof symbolicName !== 'string' || typeof form !== 'string' || !/^full$/i.test(form))
+      return undefined;
+    const resource = field(field(this.template, 'resources'), symbolicName);
+    if (!isTable(resource) || field(resource, 'existing') === true || field(resource, 'copy') !== undefined)
+      return undefined;
+    const fromAzure = new NotKnown('the result of reference() is known only in Azure');
+    const written = ['sku', 'location', 'tags', 'kind'].map(
+      (key) => [key, this.value(field(resource, key), new Map()) ?? fromAzure] as const,
+    );
+    return { ...Object.fromEntries(written), properties: fromAzure, identity: fromAzure };
   }
 
   #withLambdas(
@@ -166,4 +182,13 @@ export class Scope {
       loop === undefined ? this.value(field(variables, name), new Map()) : this.#loop(loop, new Map());
     return value === undefined ? notKnown(`the variable ${name} is not declared`) : value;
   }
+}
+
+/** The function `if`. */
+function choose(argument: (at: number) => unknown): unknown {
+  const flag = orUnknown(() => flagOf(argument(0)));
+  if (!(flag instanceof NotKnown)) return argument(flag ? 1 : 2);
+  const results = [argument(1), argument(2)];
+  const objects = results.filter((one): one is Table => isTable(one) && !(one instanceof NotKnown));
+  return objects.length === results.length ? new EitherObject(flag, objects) : flag;
 }

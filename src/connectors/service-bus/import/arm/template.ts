@@ -2,12 +2,13 @@ import { ExpansionBudget } from '../../../../input/files/expansion.js';
 import { tryJson } from '../../../../input/files/json.js';
 import { ContentError } from '../../../../input/files/problem.js';
 import { isTable, type Table } from '../../../../input/schemas/read.js';
+import { missingParametersNote, otherResourcesNote } from '../../../kit/import-notes.js';
 import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
 import type { EntityKind } from '../../entities/entity.js';
 import type { Plan } from '../plan.js';
 import { refuseMisplacedRule, declaredRule } from '../rules.js';
 import { Scope, type Bindings } from './scope.js';
-import { allKnown, field, flagOf, gapFor, known, tableOf, textOf } from './values.js';
+import { allKnown, field, flagOf, gapFor, known, tableOf, textOf, withoutGaps } from './values.js';
 
 const NAMESPACES = 'microsoft.servicebus/namespaces';
 const DEPLOYMENTS = 'microsoft.resources/deployments';
@@ -22,6 +23,7 @@ const KINDS: ReadonlyMap<string, EntityKind | 'rule'> = new Map([
 const READ_ONLY =
   /^(path|name|createdAt|updatedAt|accessedAt|countDetails|\w+Count|sizeInBytes|entityAvailabilityStatus|isClientAffine|clientAffineProperties)$/i;
 const RESOURCE_STEPS = 20;
+const MENTION = /\b(parameters|variables)\(\s*'([^']+)'/gi;
 
 export interface GivenParameters {
   /** The `parameters` of parameters files. A later file wins. */
@@ -41,6 +43,7 @@ interface Site {
 interface Found {
   readonly kind: EntityKind | 'rule';
   readonly place: string;
+  readonly namespace: string;
   /** Without the namespace. */
   readonly names: readonly string[];
   readonly properties: unknown;
@@ -55,7 +58,35 @@ export function importTemplate(template: Table, given: GivenParameters, plan: Pl
   );
   const reader = new TemplateReader(plan);
   reader.resources(template, { scope, bindings: new Map(), parentType: '', parentName: '' });
-  reader.finish();
+  plan.missingParameters = missingParameters(template, given);
+  try {
+    reader.finish();
+  } catch (error) {
+    if (!(error instanceof ContentError)) throw error;
+    const all = missingParametersNote([error.message], plan.missingParameters);
+    throw all === undefined ? error : new ContentError(`${error.message}. ${all}`);
+  }
+}
+
+/** The parameters without a value that the Service Bus resources mention, themselves or through variables. */
+function missingParameters(template: Table, given: GivenParameters): string[] {
+  const mentioned = new Set<string>();
+  const parts = new Set(
+    Object.values(field(template, 'resources') ?? []).filter((one) =>
+      /Microsoft\.ServiceBus\//i.test(JSON.stringify(one)),
+    ),
+  );
+  for (const part of parts)
+    for (const [, section = '', name = ''] of JSON.stringify(part ?? null).matchAll(MENTION)) {
+      const definition = field(field(template, section), name);
+      parts.add(definition);
+      if (section.toLowerCase() === 'parameters') mentioned.add(name.toLowerCase());
+    }
+  const declared = field(template, 'parameters');
+  return Object.entries(isTable(declared) ? declared : {})
+    .filter(([name]) => mentioned.has(name.toLowerCase()))
+    .filter(([, one]) => field(one, 'defaultValue') === undefined && field(one, 'nullable') !== true)
+    .flatMap(([name, one]) => (parameterOf(name, one, given) === undefined ? name : []));
 }
 
 function parameterOf(name: string, declaration: unknown, { files, texts }: GivenParameters): unknown {
@@ -74,7 +105,7 @@ function parameterOf(name: string, declaration: unknown, { files, texts }: Given
 class TemplateReader {
   readonly #plan: Plan;
   readonly #found: Found[] = [];
-  readonly #others = new Set<string>();
+  readonly #others: string[] = [];
 
   constructor(plan: Plan) {
     this.#plan = plan;
@@ -92,7 +123,7 @@ class TemplateReader {
       if (type !== DEPLOYMENTS && type !== NAMESPACES && !KINDS.has(type)) {
         if (type.startsWith(`${NAMESPACES}/topics/subscriptions/`))
           throw new ContentError(`${own}: the rule cannot be understood: its type must end with rules`);
-        this.#others.add(own);
+        this.#others.push(own);
         continue;
       }
       const result = orUnknown(() => this.#resource(resource, type, site));
@@ -102,7 +133,7 @@ class TemplateReader {
         type.endsWith('/rules') ||
         (/"type":"([^"]*\/)?rules"/i.test(JSON.stringify(resource)) && type === DEPLOYMENTS)
       )
-        this.#found.push({ kind: 'rule', place, names: [], properties: result });
+        this.#found.push({ kind: 'rule', place, namespace: '', names: [], properties: result });
       else this.#plan.skip(place, result.message);
     }
   }
@@ -110,12 +141,14 @@ class TemplateReader {
   finish(): void {
     const subscriptions = new Set<string>();
     for (const kind of KINDS.values())
-      for (const { place, names, properties } of this.#found.filter((one) => one.kind === kind)) {
+      for (const found of this.#found.filter((one) => one.kind === kind)) {
+        const { place, namespace, names, properties } = found;
+        this.#plan.namespace = namespace;
         const [first = '', second = '', third = ''] = names;
         const unknown = orUnknown(() => names.slice(0, 2).map(known));
         if (kind === 'rule')
           this.#rule(
-            { kind, place, names, properties },
+            found,
             unknown instanceof NotKnown || names.length === 0 ? subscriptions.size > 0 : true,
             third,
           );
@@ -127,7 +160,11 @@ class TemplateReader {
           this.#plan.entity(place, kind, { name: second, topic: first }, this.#settings(place, properties));
         }
       }
-    for (const type of this.#others) this.#plan.skip(type, 'not a queue, a topic, a subscription or a rule');
+    const isMessaging = (type: string): boolean => /ServiceBus|EventGrid|EventHub|^[^.]*$/i.test(type);
+    for (const type of this.#others.filter(isMessaging))
+      this.#plan.skip(type, 'not a queue, a topic, a subscription or a rule');
+    const unrelated = this.#others.filter((type) => !isMessaging(type));
+    if (unrelated.length > 0) this.#plan.sumUp(otherResourcesNote(unrelated));
   }
 
   #resource(resource: Table, type: string, site: Site): void {
@@ -168,7 +205,13 @@ class TemplateReader {
         const properties = value('properties') ?? {};
         scope.budget.spendOn(properties);
         const place = `${kind} ${names.map((part) => (orUnknown(() => known(part)) instanceof NotKnown ? '?' : part)).join('/')}`;
-        this.#found.push({ kind, place, names, properties });
+        this.#found.push({
+          kind,
+          place,
+          namespace: withoutGaps(name.split('/')[0] ?? ''),
+          names,
+          properties,
+        });
       }
       this.resources(resource, { scope, bindings, parentType: type, parentName: name });
     }

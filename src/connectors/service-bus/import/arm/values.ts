@@ -13,6 +13,28 @@ export function gapFor({ message }: NotKnown): string {
   return OPEN + Buffer.from(message).toString('hex') + CLOSE;
 }
 
+/** The text with a question mark for each unknown part. */
+export function withoutGaps(text: string): string {
+  return text.replace(new RegExp(GAP, 'g'), '?');
+}
+
+/** One of two objects. Only the keys that it may have are known. */
+export class EitherObject extends NotKnown {
+  readonly keys: readonly string[];
+
+  constructor({ message }: NotKnown, objects: readonly Table[]) {
+    super(message);
+    this.keys = objects.flatMap((one) => Object.keys(one));
+  }
+}
+
+/** Like `tableOf`, for an object that is merged with others. It makes only its own keys unknown. */
+export function mergedTableOf(value: unknown): Table {
+  return value instanceof EitherObject
+    ? Object.fromEntries(value.keys.map((key) => [key, value]))
+    : tableOf(value);
+}
+
 /** Throws NotKnown if the value itself is unknown, or is a text with an unknown part. */
 export function known<T>(value: T): Exclude<T, NotKnown> {
   if (value instanceof NotKnown) throw value;

@@ -1,0 +1,34 @@
+import { callFunction } from './functions/index.js';
+import { render } from './functions/encodings.js';
+import type { Instance } from './block.js';
+import type { Evaluator } from './evaluator.js';
+import { isList, listOf, mapOf, textOf, type Value } from './values.js';
+
+type Attribute = (argument: (name: string) => Value, evaluator: Evaluator, address: string) => Value;
+
+/** The attributes that Terraform's utility providers compute from their arguments and from local files. */
+const ATTRIBUTES: ReadonlyMap<string, Attribute> = new Map(
+  Object.entries<Attribute>({
+    'data.template_file.rendered': (argument, evaluator, address) => {
+      const variables = argument('vars') ?? [];
+      // Terraform 0.11 wrote a map as a block. The provider makes every value a string.
+      const entries = (isList(variables) ? listOf(variables) : [variables])
+        .flatMap((one) => [...mapOf(one)])
+        .map(([name, value]) => [name, callFunction('tostring', [value], evaluator)] as const);
+      return textOf(render(address, textOf(argument('template')), new Map(entries), evaluator));
+    },
+    'data.local_file.content': (argument, evaluator) =>
+      callFunction('file', [argument('filename')], evaluator),
+    'data.null_data_source.outputs': (argument) => argument('inputs'),
+    'terraform_data.output': (argument) => argument('input'),
+  }),
+);
+
+/** Null if it is no such attribute. Throws NotKnown or EvaluationError. */
+export function localData(
+  { type, address, arguments: given }: Instance,
+  name: string,
+  evaluator: Evaluator,
+): Value {
+  return ATTRIBUTES.get(`${type}.${name}`)?.((argument) => given.get(argument), evaluator, address) ?? null;
+}
