@@ -53,7 +53,7 @@ describe('the settings', () => {
     for (const setting of SETTINGS) {
       expect(setting.description, setting.key).not.toBe('');
       // An `optionalPortSetting` has no value, and names its default in its description.
-      if (!/If it is not set, port \d+ is used/.test(setting.description))
+      if (!/If it is not set, /.test(setting.description))
         expect(setting.defaultValue, setting.key).toBeDefined();
     }
   });

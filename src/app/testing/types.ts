@@ -172,6 +172,7 @@ export interface TestEnvironment extends Readonly<Record<string, string>> {
   readonly STOMP_URL: string;
   readonly STOMP_WS_URL: string;
   readonly KAFKA_BROKERS: string;
+  readonly SCHEMA_REGISTRY_URL: string;
   readonly SERVICEBUS_CONNECTION_STRING: string;
   readonly MQTT_URL: string;
 }

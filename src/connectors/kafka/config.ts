@@ -9,6 +9,7 @@ import {
   wholeSetting,
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
+import { registrySettings } from './schema-registry/config.js';
 import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;
@@ -162,6 +163,7 @@ const kafka = v.object({
     'How long an unused transactional id is remembered.',
   ),
   topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
+  ...registrySettings,
 });
 
 export const settings = v.object({ connectors: v.object({ kafka }) });

@@ -1,6 +1,8 @@
-import type { ConnectorDescriptor } from '../kit/descriptor.js';
+import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
 import { settings } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
+import { REGISTRY_LISTENER } from './schema-registry/config.js';
+import { registryListener } from './schema-registry/listener.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 
@@ -53,8 +55,8 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   switches: ['connectors.kafka.enable'],
   check: ({ connectors, security: { certFilename, certData, allowPlain } }) =>
     listenerProblems(connectors.kafka, { hasCertificate: certFilename + certData !== '', allowPlain }),
-  listeners: ({ connectors }) =>
-    listenersOf(connectors.kafka).map(
+  listeners: ({ connectors }) => [
+    ...listenersOf(connectors.kafka).map(
       ({ name, title, port, yieldsPort = false, variable, hasTls, ...rest }) => ({
         ...LISTENER,
         name,
@@ -62,16 +64,22 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
         port,
         yieldsPort,
         variable,
-        tls: hasTls ? 'only' : 'never',
+        tls: hasTls ? ('only' as const) : ('never' as const),
         advertised:
           rest.advertisedHost === '' ? undefined : { host: rest.advertisedHost, port: rest.advertisedPort },
       }),
     ),
+    registryListener(connectors.kafka),
+  ],
   clientSetup: ({ connectors }, urlOf) => ({
-    endpoints: Object.fromEntries(
-      listenersOf(connectors.kafka).map(({ name, title }) => [title, urlOf(name, '')]),
-    ),
-    variables: { KAFKA_BROKERS: urlOf('kafka', '') ?? urlOf('kafka-tls', '') },
+    endpoints: {
+      ...Object.fromEntries(listenersOf(connectors.kafka).map(({ name, title }) => [title, urlOf(name, '')])),
+      'Schema registry': urlOf(REGISTRY_LISTENER),
+    },
+    variables: {
+      KAFKA_BROKERS: urlOf('kafka', '') ?? urlOf('kafka-tls', ''),
+      SCHEMA_REGISTRY_URL: urlOf(REGISTRY_LISTENER),
+    },
   }),
   // Testcontainers' modules always set listeners, and wait for one of the longer texts.
   readyLine: ({ connectors: { kafka } }) =>
@@ -94,6 +102,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       Kafka:
         `bootstrap.servers=${urlOf('kafka-tls') ?? urlOf('kafka') ?? ''} security.protocol=${urlOf('kafka-tls') === undefined ? 'SASL_PLAINTEXT' : 'SASL_SSL'} ` +
         `sasl.mechanism=SCRAM-SHA-512 sasl.username=${name} sasl.password=${password} group.id=${name}`,
+      'Schema registry': urlOf(REGISTRY_LISTENER)?.concat(` basic.auth.user.info=${name}:${password}`),
     }),
   },
   rights: {
@@ -116,8 +125,10 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    hasDeclarations: ({ connectors }) => connectors.kafka.topics.length > 0,
-    connections: ({ connectors }) => ({
+    hasDeclarations: ({ connectors }) =>
+      connectors.kafka.topics.length + connectors.kafka.subjects.length > 0,
+    connections: ({ connectors }, listener) => ({
+      ...(listener === REGISTRY_LISTENER ? { ...HTTP_CONNECTIONS, listing: 'none' } : {}),
       max: connectors.kafka.maxConnections,
       variable: 'CONNECTORS_KAFKA_MAX_CONNECTIONS',
     }),

@@ -13,6 +13,9 @@ import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
 import { lagMetrics } from './resources/metrics.js';
 import { runningResources } from './resources/operations.js';
+import { REGISTRY_LISTENER } from './schema-registry/config.js';
+import { RegistryService } from './schema-registry/service.js';
+import { keepingSchemas } from './schema-registry/store/reset.js';
 import { KafkaSession } from './session/session.js';
 import { newCounters, type Shared } from './shared.js';
 import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js';
@@ -33,7 +36,12 @@ const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
 export async function loadProtocol(config: KafkaConfig): Promise<HostedProtocol<Shared>> {
   return {
     createServer: (context) => createServer(config, context),
-    sessionsOf: (_listener, shared) => (context) => new KafkaSession(context, shared, HANDLERS),
+    sessionsOf: (listener, shared, port) =>
+      listener === REGISTRY_LISTENER
+        ? import('./schema-registry/http/server.js').then(({ registrySessions }) =>
+            registrySessions(shared, port),
+          )
+        : (context) => new KafkaSession(context, shared, HANDLERS),
   };
 }
 
@@ -75,6 +83,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
     traces,
     faults: new InjectedFaults(context, groupService.operations, traces.reports),
     resets: new Resets(context, groups),
+    schemaRegistry: new RegistryService(config, context),
     current: () => context.placement?.current(),
     forwardsRequests: context.placement !== undefined,
   };
@@ -86,8 +95,11 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       translators: { [FORMAT]: admittingTranslator(context.ownBroker.registry, config) },
     },
     loadResources: async () => resources,
-    slowMetrics: () => lagMetrics(context),
-    declare: () => applyDeclarations(resources, declaredTopics(config, context)),
+    slowMetrics: async () => [...(await lagMetrics(context)), ...shared.schemaRegistry.metrics()],
+    async declare() {
+      await applyDeclarations(resources, declaredTopics(config, context));
+      await shared.schemaRegistry.declare();
+    },
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {
@@ -95,7 +107,7 @@ function createServer(config: KafkaConfig, context: ServerContext): ProtocolServ
       transactions.lead();
       await shared.topics.applyDefaults();
     },
-    saveResources: () => shared.resets.saveResources(shared.topics),
+    saveResources: () => keepingSchemas(context.ownBroker, shared.resets.saveResources(shared.topics)),
     keptOnReset: [TRANSACTION_KIND],
     async clear() {
       await transactions.clear();

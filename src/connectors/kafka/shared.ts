@@ -6,6 +6,7 @@ import type { Resets } from './testing/resets.js';
 import type { Topics } from './topics/topics.js';
 import type { TransactionOperations } from './transactions/operations.js';
 import type { RecordTraces } from './tracing/record-traces.js';
+import type { RegistryService } from './schema-registry/service.js';
 import type { Logins } from '../kit/access/logins.js';
 import type { Quotas } from '../kit/quotas/quota.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
@@ -24,6 +25,7 @@ export interface Shared {
   readonly traces: RecordTraces;
   readonly faults: InjectedFaults;
   readonly resets: Resets;
+  readonly schemaRegistry: RegistryService;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
   /** Whether a coordinator may be on another node. */

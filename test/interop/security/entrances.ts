@@ -122,6 +122,7 @@ const kubeMq: Entrance['use'] = async ({ port, authority, login }, name) => {
 
 const AMQP = ['amqp', 'amqps'];
 const KAFKA = ['kafka', 'kafka-tls'];
+const SCHEMA = { schema: '"string"' };
 const EVENT = { specversion: '1.0', id: '1', source: 'root', type: 't', subject: 'NAME', data: 'x' };
 
 export const ENTRANCES: readonly Entrance[] = (
@@ -168,6 +169,18 @@ export const ENTRANCES: readonly Entrance[] = (
     ['Kafka SCRAM-256', KAFKA, 'password', kafkaWith('scram-sha-256')],
     ['Kafka SCRAM-512', KAFKA, 'password', kafkaWith('scram-sha-512')],
     ['Kafka OAUTHBEARER', KAFKA, 'token', kafkaWith('oauthbearer')],
+    [
+      'schema registry',
+      ['schema-registry'],
+      'password',
+      http('Basic', 'POST /subjects/NAME-value/versions', SCHEMA),
+    ],
+    [
+      'schema registry, OAUTH',
+      ['schema-registry'],
+      'token',
+      http('Bearer', 'POST /subjects/NAME/versions', SCHEMA),
+    ],
     ['Service Bus', ['service-bus'], 'signingKey', driven(serviceBusDriver)],
     ['MQTT', ['mqtt', 'mqtts'], 'password', driven(mqttDriver)],
     ['MQTT WebSocket', ['mqtt-ws'], 'password', tunnelled(mqttDriver, '/mqtt', 'mqtt')],

@@ -124,7 +124,7 @@ const WAYS: readonly Way[] = [
   { name: 'AWS keys', guards: /aws/, start: configured({ CONNECTORS_AWS_CREDENTIALS: LIST }) },
   {
     name: 'Kafka users',
-    guards: /kafka/,
+    guards: /kafka|schema-registry/,
     closes: /OAUTH/,
     start: configured({ CONNECTORS_KAFKA_USERS: LIST }),
   },

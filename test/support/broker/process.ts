@@ -89,6 +89,7 @@ export const EVERY_LISTENER: Readonly<Record<string, string>> = {
   CONNECTORS_AMQP_MANAGEMENT_PORT: '0',
   CONNECTORS_AMQP_WEB_SOCKET_ENABLE: 'true',
   CONNECTORS_AMQP_WEB_SOCKET_PORT: '0',
+  CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT: '0',
 };
 
 /** Starts the product as a process and waits for its `ready` line; rejects with its output when it ends before that. */

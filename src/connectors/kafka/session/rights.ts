@@ -53,6 +53,11 @@ export function transactionChannelOf(transactionalId: string): ChannelName {
   return `${PREFIX}~transaction.${encoded(transactionalId)}` as ChannelName;
 }
 
+/** The name in access rules of a schema registry's subject that belongs to no topic. */
+export function subjectChannelOf(subject: string): ChannelName {
+  return `${PREFIX}~subject.${encoded(subject)}` as ChannelName;
+}
+
 /** Percent-encodes what a channel name cannot hold. */
 function encoded(id: string): string {
   return id.replace(/[\s\p{Cc}%*>;]|\.$/gu, (character) =>

@@ -1,6 +1,7 @@
+import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.js';
 import { compileAvroNodes } from '../../../../kit/schemas/avro-compile.js';
 import type { AvroNode } from '../../../../kit/schemas/avro-node.js';
-import { parseSchemaJson, reprintJson } from '../json-text.js';
+import { parseSchemaJson } from '../json-text.js';
 import { FORMAT_LIMITS } from '../limits.js';
 import type { Dependencies } from '../references.js';
 import { canonicalAvro, selfContainedAvro } from './canonical.js';
@@ -12,6 +13,8 @@ export interface ParsedAvro {
   readonly json: unknown;
   /** The text to store. Two definitions that differ only in their spelling have the same text. */
   print(normalize: boolean): string;
+  /** The text of a definition that needs no references. */
+  printResolved(): string;
 }
 
 export function parseAvro(text: string, dependencies: Dependencies): ParsedAvro {
@@ -21,6 +24,13 @@ export function parseAvro(text: string, dependencies: Dependencies): ParsedAvro 
     type: 'AVRO',
     root,
     json,
-    print: (normalize) => reprintJson(text, (written) => canonicalAvro(written, normalize)),
+    print: (normalize) => stringifyExactJson(canonicalAvro(parseExactJson(text), normalize)),
+    printResolved: () =>
+      stringifyExactJson(
+        canonicalAvro(
+          selfContainedAvro(parseExactJson(text), [...dependencies.values()].map(parseExactJson)),
+          false,
+        ),
+      ),
   };
 }

@@ -1,5 +1,6 @@
+import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.js';
 import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { parseSchemaJson, reprintJson, withSortedKeys } from '../json-text.js';
+import { parseSchemaJson, withSortedKeys } from '../json-text.js';
 import { FORMAT_LIMITS } from '../limits.js';
 import type { Dependencies } from '../references.js';
 import {
@@ -31,7 +32,8 @@ export function parseJsonSchema(text: string, dependencies: Dependencies): Parse
     type: 'JSON',
     root,
     targets: linker.link(),
-    print: (normalize) => reprintJson(text, normalize ? withSortedKeys : (json) => json),
+    print: (normalize) =>
+      stringifyExactJson(normalize ? withSortedKeys(parseExactJson(text)) : parseExactJson(text)),
   };
 }
 

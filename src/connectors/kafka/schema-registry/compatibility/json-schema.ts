@@ -1,0 +1,150 @@
+import type { JsonSchema, JsonSchemaObject } from '../formats/json-schema/keywords.js';
+import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
+import { containerProblems, PatternMatcher } from './json-containers.js';
+import { flatten, type Choice, type Conjunction } from './json-conjunction.js';
+import { typesOf, valueProblems } from './json-values.js';
+import { PairOutcomes, type Comparison, type Problem } from './problems.js';
+
+/** Why `reader` may refuse a document that `writer` allows. Where it cannot tell, it reports a problem. */
+export function jsonSchemaProblems(
+  reader: ParsedJsonSchema,
+  writer: ParsedJsonSchema,
+  comparison: Comparison,
+): readonly Problem[] {
+  return new Containment(new Map([...reader.targets, ...writer.targets]), comparison).problems(
+    reader.root,
+    writer.root,
+    '#',
+  );
+}
+
+class Containment {
+  readonly #targets: ReadonlyMap<JsonSchemaObject, JsonSchema>;
+  readonly #comparison: Comparison;
+  readonly #outcomes = new PairOutcomes<JsonSchema>();
+  readonly #flattened = new Map<JsonSchema, Conjunction>();
+  readonly #patterns: PatternMatcher;
+
+  constructor(targets: ReadonlyMap<JsonSchemaObject, JsonSchema>, comparison: Comparison) {
+    this.#targets = targets;
+    this.#comparison = comparison;
+    this.#patterns = new PatternMatcher(comparison.budget);
+  }
+
+  problems(reader: JsonSchema, writer: JsonSchema, path: string): readonly Problem[] {
+    this.#comparison.budget.spend(2);
+    if (reader === true || writer === false) return [];
+    return this.#outcomes.of(this.#target(reader), this.#target(writer), () => {
+      const read = this.#flatten(reader);
+      const written = this.#flatten(writer);
+      if (written.isFalse) return [];
+      const names = this.#comparison;
+      if (read.isFalse)
+        return [
+          {
+            path,
+            rule: 'VALUE_FORBIDDEN',
+            text: `${names.writer} allows a value here, and ${names.reader} allows none`,
+          },
+        ];
+      return [
+        ...read.parts.flatMap((part) => this.#partProblems(part, written, path)),
+        ...read.choices.flatMap((choice) => this.#choiceProblems(choice, writer, path, 0)),
+      ];
+    });
+  }
+
+  /** What a schema that is only a `$ref` stands for. */
+  #target(schema: JsonSchema): JsonSchema {
+    const target = typeof schema === 'object' ? this.#targets.get(schema) : undefined;
+    return target !== undefined && Object.keys(schema).length === 1 ? target : schema;
+  }
+
+  #flatten(schema: JsonSchema): Conjunction {
+    const flat = this.#flattened.get(schema) ?? flatten(schema, this.#targets, this.#comparison.budget);
+    this.#flattened.set(schema, flat);
+    return flat;
+  }
+
+  /** A part of the reader is satisfied by the writer's keywords together, by one of its parts, or by every branch of one of its choices. */
+  #partProblems(part: JsonSchemaObject, written: Conjunction, path: string): readonly Problem[] {
+    const { merged, parts, choices } = written;
+    let problems = this.#keywordProblems(part, merged, path);
+    if (problems.length === 0) return [];
+    if (parts.length > 1 && parts.some((one) => this.#keywordProblems(part, one, path).length === 0))
+      return [];
+    for (const { branches } of choices) {
+      problems = branches.flatMap((branch) => this.problems(part, narrowed(written, branch), path));
+      if (problems.length === 0) return [];
+    }
+    return problems;
+  }
+
+  /** Branches usually keep their order, so the reader's branch at `position` is tried first. */
+  #choiceProblems(choice: Choice, writer: JsonSchema, path: string, position: number): readonly Problem[] {
+    const names = this.#comparison;
+    const written = this.#flatten(writer);
+    if (written.isFalse) return [];
+    let problems: readonly Problem[] | undefined;
+    for (const { keyword, branches } of choice.keyword === 'oneOf'
+      ? written.choices.toSorted((a) => (a.keyword === 'oneOf' ? -1 : 0))
+      : written.choices) {
+      const mayOverlap =
+        keyword === 'anyOf' &&
+        choice.keyword === 'oneOf' &&
+        branches.length > 1 &&
+        choice.branches.length > 1;
+      const found = mayOverlap
+        ? [
+            {
+              path,
+              rule: 'COMBINED_TYPE_CHANGED',
+              text: `${names.writer} has anyOf, and ${names.reader} has oneOf, which refuses a value that matches twice`,
+            },
+          ]
+        : branches.flatMap((branch, index) =>
+            this.#outcomes.nested(() => this.#choiceProblems(choice, narrowed(written, branch), path, index)),
+          );
+      if (found.length === 0) return [];
+      problems ??= found;
+    }
+    if (problems?.[0]?.rule === 'COMBINED_TYPE_CHANGED') return problems;
+    const { branches, keyword } = choice;
+    for (let tried = 0; tried < branches.length; tried++) {
+      const index = (position + tried) % branches.length;
+      if (this.problems(branches[index] ?? false, writer, `${path}/${keyword}/${index}`).length === 0)
+        return [];
+    }
+    return problems ?? this.#byType(choice, written, path, position);
+  }
+
+  /** No single branch reads the writer. Several may do so together if it has several types. Otherwise the likeliest one explains why. */
+  #byType(choice: Choice, { merged }: Conjunction, path: string, position: number): readonly Problem[] {
+    const types = typesOf(merged);
+    if (Array.isArray(merged['type']) && types.size > 1)
+      return [...types].flatMap((type) => this.#choiceProblems(choice, { ...merged, type }, path, position));
+    const { reader, writer } = this.#comparison;
+    const { branches, keyword } = choice;
+    const sharesType = (branch: JsonSchema | undefined): boolean =>
+      branch !== undefined && [...typesOf(this.#flatten(branch).merged)].some((type) => types.has(type));
+    const index = sharesType(branches[position]) ? position : branches.findIndex(sharesType);
+    const text = `${writer} allows ${[...types].join(', ')}, but no branch of the ${keyword} in ${reader} accepts all such values`;
+    return [
+      { path, rule: 'SUM_TYPE_NARROWED', text },
+      ...this.problems(branches[index] ?? true, merged, `${path}/${keyword}/${index}`),
+    ];
+  }
+
+  #keywordProblems(reader: JsonSchemaObject, writer: JsonSchemaObject, path: string): readonly Problem[] {
+    const pair = { reader, writer, path, names: this.#comparison };
+    this.#comparison.budget.spend(10);
+    const compare = (inner: JsonSchema, other: JsonSchema, place: string): readonly Problem[] =>
+      this.problems(inner, other, place);
+    return [...valueProblems(pair), ...containerProblems(pair, { compare, patterns: this.#patterns })];
+  }
+}
+
+/** One branch of a choice, together with the keywords around it. */
+function narrowed({ parts }: Conjunction, branch: JsonSchema): JsonSchema {
+  return parts.length === 0 ? branch : { allOf: [...parts, branch] };
+}

@@ -1,0 +1,55 @@
+import * as v from 'valibot';
+import { declarationsSetting, inDev, wholeSetting } from '../../../input/schemas/settings.js';
+import { filledText, oneOf, structure, textLike, whole } from '../../../input/schemas/shapes.js';
+
+export const REGISTRY_LISTENER = 'schema-registry';
+export const DEFAULT_REGISTRY_PORT = 8081;
+
+export const COMPATIBILITY_LEVELS = [
+  'NONE',
+  'BACKWARD',
+  'BACKWARD_TRANSITIVE',
+  'FORWARD',
+  'FORWARD_TRANSITIVE',
+  'FULL',
+  'FULL_TRANSITIVE',
+] as const;
+export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number];
+
+const subjectDefinition = structure({
+  name: filledText,
+  file: textLike(/\.(avsc|proto|json)$/i, 'a file whose name ends with .avsc, .proto or .json'),
+  compatibility: v.optional(oneOf(COMPATIBILITY_LEVELS)),
+  references: v.optional(
+    v.array(structure({ name: filledText, subject: filledText, version: v.optional(whole(1, 2 ** 31 - 1)) })),
+  ),
+});
+export type SubjectDefinition = v.InferOutput<typeof subjectDefinition>;
+
+/** The Kafka connector's settings for the built-in schema registry. */
+export const registrySettings = {
+  schemaRegistryEnable: v.pipe(
+    v.optional(v.boolean()),
+    v.description(
+      "Serve the API of Confluent's Schema Registry. If it is not set, the API is served when its port is set, as it is in the `dev` profile.",
+    ),
+  ),
+  schemaRegistryPort: inDev(
+    v.pipe(
+      v.optional(whole(0, 65_535)),
+      v.description(
+        `Port of the schema registry. Setting it turns the registry on. If it is not set, an enabled registry uses port ${DEFAULT_REGISTRY_PORT}, or stays closed if that port is taken.`,
+      ),
+    ),
+    0,
+  ),
+  maxSchemas: wholeSetting(
+    [1],
+    100_000,
+    'Schemas in the schema registry, and versions of all its subjects together.',
+  ),
+  subjects: declarationsSetting(
+    subjectDefinition,
+    'Subjects of the schema registry, each with its `name` and the `file` of its schema, and optionally `compatibility` and `references`. At every start, a changed file becomes a new version.',
+  ),
+};

@@ -1,0 +1,35 @@
+import { parseSchema } from '../formats/parse-schema.js';
+import type { StoredSchema, VersionRecord } from '../store/records.js';
+import type { Call } from './call.js';
+
+/** The schema's text in the `format` that the request asks for. A format that the type does not have is ignored. */
+export async function formattedText({ query, schemas }: Call, schema: StoredSchema): Promise<string> {
+  const format = query.get('format')?.toLowerCase();
+  if (
+    !(schema.type === 'PROTOBUF' && format === 'serialized') &&
+    !(schema.type === 'AVRO' && format === 'resolved')
+  )
+    return schema.text;
+  const parsed = await parseSchema(schema, schemas);
+  if (parsed.type === 'PROTOBUF') return parsed.serialize();
+  return parsed.type === 'AVRO' ? parsed.printResolved() : schema.text;
+}
+
+export async function schemaJson(call: Call, schema: StoredSchema): Promise<object> {
+  const { guid, type, references, metadata } = schema;
+  return {
+    guid,
+    schemaType: type,
+    references: references.length === 0 ? undefined : references,
+    metadata,
+    schema: await formattedText(call, schema),
+  };
+}
+
+export async function versionJson(
+  call: Call,
+  { subject, version, id, deleted }: VersionRecord,
+  schema: StoredSchema,
+): Promise<object> {
+  return { subject, version, id, ...(await schemaJson(call, schema)), deleted };
+}

@@ -1,0 +1,90 @@
+import type { Client } from '../../../../core/access/gatekeeper.js';
+import type { Access } from '../../../../core/access/resource.js';
+import { cut } from '../../../kit/refusals/excerpt.js';
+import { channelOfSubject } from '../access.js';
+import { RegistryCode, RegistryError } from '../errors.js';
+import { NUMBER_MAX } from '../store/records.js';
+import type { SchemaStore } from '../store/schema-store.js';
+import type { StoredSchemas } from '../store/stored-schemas.js';
+import { checkSubject } from '../subject-names.js';
+
+/** An answer that is sent as it is, and not as a JSON string. */
+export class BareText {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** Returns the answer's JSON value, or `BareText`. Throws RegistryError and BrokerError. */
+export type Handler = (call: Call) => unknown;
+
+interface CallParts {
+  readonly client: Client;
+  readonly store: SchemaStore;
+  readonly clusterId: string;
+  /** The decoded path segments that the route's `*` stand for. */
+  readonly segments: readonly string[];
+  readonly query: URLSearchParams;
+  readonly body: Buffer;
+}
+
+/** One request of a client that has logged in. The store checks no access rules, so a handler does that first. */
+export class Call {
+  readonly client: Client;
+  readonly store: SchemaStore;
+  readonly schemas: StoredSchemas;
+  readonly clusterId: string;
+  readonly segments: readonly string[];
+  readonly query: URLSearchParams;
+  readonly body: Buffer;
+
+  constructor(parts: CallParts) {
+    this.client = parts.client;
+    this.store = parts.store;
+    this.schemas = parts.store.schemas;
+    this.clusterId = parts.clusterId;
+    this.segments = parts.segments;
+    this.query = parts.query;
+    this.body = parts.body;
+  }
+
+  /** The subject in the path, if the client has the right to it. `see` is allowed with any right. */
+  subject(right: Access | 'see'): string {
+    const subject = checkSubject(this.segments[0] ?? '');
+    if (right === 'see') this.client.requireSight('log', channelOfSubject(subject));
+    else this.client.require('log', right, channelOfSubject(subject));
+    return subject;
+  }
+
+  /** The version in the path. */
+  version(): number | 'latest' {
+    const text = this.segments[1] ?? '';
+    if (text.toLowerCase() === 'latest' || text === '-1') return 'latest';
+    if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= NUMBER_MAX) return Number(text);
+    throw new RegistryError(
+      RegistryCode.INVALID_VERSION,
+      `The specified version '${cut(text)}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string "latest"`,
+    );
+  }
+
+  /** Python's client writes `True`. */
+  flag(name: string): boolean {
+    return this.query.get(name)?.toLowerCase() === 'true';
+  }
+
+  /** The part of a list that `offset` and `limit` ask for. A negative limit is none. */
+  page<T>(items: readonly T[]): readonly T[] {
+    const offset = Math.max(0, this.#integer('offset') ?? 0);
+    const limit = this.#integer('limit') ?? -1;
+    return items.slice(offset, limit < 0 ? undefined : offset + limit);
+  }
+
+  #integer(name: string): number | undefined {
+    const text = this.query.get(name) ?? '';
+    if (text === '') return undefined;
+    if (/^-?\d+$/.test(text)) return Number(text);
+    throw new RegistryError(RegistryCode.BAD_REQUEST, `The parameter ${name} must be a whole number.`);
+  }
+}

@@ -1,0 +1,72 @@
+import { cut } from '../../../../kit/refusals/excerpt.js';
+import { RegistryCode, RegistryError, unsupported } from '../../errors.js';
+import { otherContext } from '../../subject-names.js';
+import type { Handler } from '../call.js';
+import { SCHEMA_ROUTES } from './schemas.js';
+import { SETTINGS_ROUTES } from './settings.js';
+import { SUBJECT_ROUTES } from './subjects.js';
+
+/** The release of Confluent's server whose API this one follows. Tools choose their requests by it. */
+const API_VERSION = '8.0.0';
+/** The first segments of the APIs that are left out. */
+const UNSUPPORTED = new Set(['exporters', 'associations', 'dek-registry', 'catalog']);
+
+const ROUTES = Object.entries<Handler>({
+  'GET ': () => ({}),
+  'POST ': () => ({}),
+  'GET contexts': () => ['.'],
+  'GET exporters': () => [],
+  // Confluent's serializers ask this first, and name the subject after the topic if there is no association.
+  'GET associations/resources/*/*': () => [],
+  'GET v1/metadata/id': ({ clusterId }) => ({
+    scope: {
+      path: [],
+      clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' },
+    },
+  }),
+  'GET v1/metadata/version': () => ({ version: API_VERSION, commitId: 'polymq' }),
+  ...SUBJECT_ROUTES,
+  ...SCHEMA_ROUTES,
+  ...SETTINGS_ROUTES,
+}).map(([route, handler]) => {
+  const [method, path = ''] = route.split(' ');
+  return { method, pattern: path.split('/').filter((segment) => segment !== ''), handler };
+});
+
+/** The handler of a request, and the segments that its route's `*` stand for. Throws RegistryError. */
+export function findRoute(
+  method: string,
+  path: string,
+): { readonly handler: Handler; readonly segments: readonly string[] } {
+  const parts = segmentsOf(path);
+  const matching = ROUTES.filter(
+    ({ pattern }) =>
+      pattern.length === parts.length && pattern.every((one, index) => one === '*' || one === parts[index]),
+  );
+  const route = matching.find((one) => one.method === (method === 'HEAD' ? 'GET' : method));
+  if (route !== undefined)
+    return { handler: route.handler, segments: parts.filter((_, index) => route.pattern[index] === '*') };
+  if (UNSUPPORTED.has(parts[0] ?? '')) throw unsupported(`the API at /${parts[0] ?? ''}`);
+  if (matching.length === 0)
+    throw new RegistryError(RegistryCode.NO_ROUTE, `The schema registry has no path ${cut(path)}.`);
+  throw new RegistryError(
+    RegistryCode.METHOD_NOT_ALLOWED,
+    `This path takes ${matching.map((one) => one.method).join(', ')} and not ${cut(method)}.`,
+  );
+}
+
+function segmentsOf(path: string): readonly string[] {
+  let parts: string[];
+  try {
+    parts = path
+      .split('/')
+      .filter((segment) => segment !== '')
+      .map(decodeURIComponent);
+  } catch {
+    throw new RegistryError(RegistryCode.BAD_REQUEST, "The request's path has an invalid percent-encoding.");
+  }
+  const [first, context] = parts;
+  if (first !== 'contexts' || context === undefined) return parts;
+  if (context === '.' || context === ':.:') return parts.slice(2);
+  throw otherContext(context);
+}

@@ -1,0 +1,142 @@
+import { REGISTRY_CHANNEL } from '../../access.js';
+import { COMPATIBILITY_LEVELS } from '../../config.js';
+import { RegistryCode, RegistryError, subjectNotFound, unsupported } from '../../errors.js';
+import { GLOBAL, MODES, type SubjectSettings } from '../../store/records.js';
+import { changeSettings, requireWritable, setMode } from '../../store/settings.js';
+import { withoutContext } from '../../subject-names.js';
+import { isSet, jsonBody } from '../bodies.js';
+import type { Call, Handler } from '../call.js';
+
+/** The fields of Confluent's configuration that would change what the registry does, and that this one lacks. */
+const UNSUPPORTED_FIELDS =
+  'alias aliasForDeks compatibilityGroup validateFields validateRules defaultMetadata overrideMetadata defaultRuleSet overrideRuleSet'.split(
+    ' ',
+  );
+
+const HANDLERS: Readonly<Record<string, Handler>> = {
+  'GET config': getConfig,
+  'PUT config': putConfig,
+  'DELETE config': deleteConfig,
+  'GET mode': getMode,
+  'PUT mode': putMode,
+  'DELETE mode': deleteMode,
+};
+
+export const SETTINGS_ROUTES: Readonly<Record<string, Handler>> = Object.fromEntries(
+  Object.entries(HANDLERS).flatMap(([route, handler]) => [
+    [route, handler],
+    [`${route}/*`, handler],
+  ]),
+);
+
+/** The subject in the path, or `GLOBAL`. Every client may read the global settings. */
+function scopeOf(call: Call, right: 'see' | 'manage'): string {
+  if (withoutContext(call.segments[0] ?? '') !== '') return call.subject(right);
+  if (right === 'manage') call.client.require('log', right, REGISTRY_CHANNEL);
+  return GLOBAL;
+}
+
+function hasConfig({ compatibility, normalize }: SubjectSettings): boolean {
+  return compatibility !== undefined || normalize !== undefined;
+}
+
+function configJson({ schemas }: Call, scope: string): object {
+  const { compatibility, normalize } = schemas.settings(scope);
+  return {
+    compatibilityLevel: compatibility,
+    normalize: normalize ? true : schemas.ownSettings(scope).normalize,
+  };
+}
+
+function getConfig(call: Call): object {
+  const scope = scopeOf(call, 'see');
+  if (scope !== GLOBAL && !hasConfig(call.schemas.ownSettings(scope)) && !call.flag('defaultToGlobal'))
+    throw new RegistryError(
+      RegistryCode.NO_SUBJECT_CONFIG,
+      `Subject '${scope}' does not have subject-level compatibility configured`,
+    );
+  return configJson(call, scope);
+}
+
+async function putConfig(call: Call): Promise<object> {
+  const scope = scopeOf(call, 'manage');
+  const changed = configBody(call);
+  await call.store.transact((transaction) => {
+    requireWritable(call.schemas, scope);
+    changeSettings(call.store, transaction, scope, changed);
+  });
+  call.client.noteChange('configure-subject', scope);
+  return changed;
+}
+
+function configBody(call: Call): SubjectSettings {
+  const json = jsonBody(call);
+  const field = UNSUPPORTED_FIELDS.find((name) => isSet(json[name]));
+  if (field !== undefined) throw unsupported(`the configuration field "${field}"`);
+  if ((json['compatibilityPolicy'] ?? 'STRICT') !== 'STRICT')
+    throw unsupported('a "compatibilityPolicy" other than STRICT');
+  const level = json['compatibility'] ?? json['compatibilityLevel'] ?? undefined;
+  const normalize = json['normalize'] ?? undefined;
+  if (normalize !== undefined && typeof normalize !== 'boolean')
+    throw new RegistryError(RegistryCode.BAD_REQUEST, '"normalize" must be true or false.');
+  const compatibility = named(COMPATIBILITY_LEVELS, level);
+  if (compatibility === undefined && (level !== undefined || normalize === undefined))
+    throw new RegistryError(
+      RegistryCode.INVALID_LEVEL,
+      `Invalid compatibility level. Valid values are ${COMPATIBILITY_LEVELS.join(', ')}.`,
+    );
+  return {
+    ...(compatibility === undefined ? {} : { compatibility }),
+    ...(normalize === undefined ? {} : { normalize }),
+  };
+}
+
+/** Answers with what the configuration was. */
+async function deleteConfig(call: Call): Promise<object> {
+  const scope = scopeOf(call, 'manage');
+  const before = await call.store.transact((transaction) => {
+    if (scope !== GLOBAL && !hasConfig(call.schemas.ownSettings(scope))) throw subjectNotFound(scope);
+    requireWritable(call.schemas, scope);
+    changeSettings(call.store, transaction, scope, { compatibility: undefined, normalize: undefined });
+    return configJson(call, scope);
+  });
+  call.client.noteChange('configure-subject', scope);
+  return before;
+}
+
+function getMode(call: Call): object {
+  const scope = scopeOf(call, 'see');
+  if (scope !== GLOBAL && call.schemas.ownSettings(scope).mode === undefined && !call.flag('defaultToGlobal'))
+    throw new RegistryError(
+      RegistryCode.NO_SUBJECT_MODE,
+      `Subject '${scope}' does not have subject-level mode configured`,
+    );
+  return { mode: call.schemas.settings(scope).mode };
+}
+
+async function putMode(call: Call): Promise<object> {
+  const scope = scopeOf(call, 'manage');
+  const mode = named(MODES, jsonBody(call)['mode']);
+  if (mode === undefined)
+    throw new RegistryError(RegistryCode.INVALID_MODE, `Invalid mode. Valid values are ${MODES.join(', ')}.`);
+  await setMode(call.store, scope, mode, call.flag('force'));
+  call.client.noteChange('set-subject-mode', `${scope} ${mode}`);
+  return { mode };
+}
+
+/** Answers with what the mode was. */
+async function deleteMode(call: Call): Promise<object> {
+  const scope = scopeOf(call, 'manage');
+  const mode = await call.store.transact((transaction) => {
+    const own = call.schemas.ownSettings(scope).mode;
+    if (scope !== GLOBAL && own === undefined) throw subjectNotFound(scope);
+    changeSettings(call.store, transaction, scope, { mode: undefined });
+    return own ?? 'READWRITE';
+  });
+  call.client.noteChange('set-subject-mode', scope);
+  return { mode };
+}
+
+function named<Name extends string>(names: readonly Name[], value: unknown): Name | undefined {
+  return typeof value === 'string' ? names.find((name) => name === value.toUpperCase()) : undefined;
+}

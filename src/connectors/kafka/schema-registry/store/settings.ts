@@ -1,0 +1,38 @@
+import { notPermitted } from '../errors.js';
+import { GLOBAL, isLive, SETTINGS_KIND, type Mode, type SubjectSettings } from './records.js';
+import type { SchemaStore, Transaction } from './schema-store.js';
+import type { StoredSchemas } from './stored-schemas.js';
+
+export function requireWritable(schemas: StoredSchemas, subject: string): void {
+  if (!schemas.settings(subject).mode.startsWith('READONLY')) return;
+  throw notPermitted(`${subject === GLOBAL ? 'The registry' : `Subject '${subject}'`} is in read-only mode.`);
+}
+
+/** Changes the settings of a subject, or of `GLOBAL`. A value of undefined removes that setting. */
+export function changeSettings(
+  store: SchemaStore,
+  transaction: Transaction,
+  subject: string,
+  changed: SubjectSettings,
+): void {
+  const before = store.schemas.ownSettings(subject);
+  const after = JSON.stringify({ ...before, ...changed });
+  if (after === JSON.stringify(before)) return;
+  if (subject !== GLOBAL && Object.keys(before).length === 0) store.requireRoom(SETTINGS_KIND);
+  if (after === '{}') transaction.remove(SETTINGS_KIND, subject);
+  else transaction.put(SETTINGS_KIND, subject, JSON.parse(after));
+}
+
+/** Without `force`, an import begins only where no subject has a live version. */
+export function setMode(store: SchemaStore, subject: string, mode: Mode, force: boolean): Promise<void> {
+  const { schemas } = store;
+  return store.transact(async (transaction) => {
+    if (mode === 'IMPORT' && !force && schemas.settings(subject).mode !== mode) {
+      const hasVersions =
+        subject === GLOBAL ? (await schemas.subjects()).length > 0 : schemas.recordsOf(subject).some(isLive);
+      if (hasVersions)
+        throw notPermitted('Cannot import since found existing subjects. Delete them, or add force=true.');
+    }
+    changeSettings(store, transaction, subject, { mode });
+  });
+}
