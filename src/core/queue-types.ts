@@ -471,7 +471,11 @@ export interface DeadLetter {
 }
 
 /** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
-export type DeadLetterRouter = (rest: string, letter: DeadLetter) => readonly DeadLetterCopy[];
+export interface DeadLetterRouter {
+  (rest: string, letter: DeadLetter): readonly DeadLetterCopy[];
+  /** Asked when a message of a group expires before other ready ones, in a queue with this route. True expires those too. It must not throw. */
+  readonly expiresGroup?: (rest: string) => boolean;
+}
 
 /** Whether a queue holds the broker's own state in place of users' messages. Totals, metrics and lists leave out such a queue. */
 export type StateQueueTest = (queue: Pick<QueueStats, 'channel' | 'settings'>) => boolean;

@@ -15,6 +15,7 @@ import { Sandbox } from './transforms/sandbox.js';
 import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
 import { unaryHandlers } from './requests/unary.js';
+import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.js';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
@@ -32,8 +33,13 @@ export class Features {
     extensions.topicChecks.push(
       checkTopicSchema(this.#schemas, catalog.projects),
       checkTransforms(this.#sandbox),
+      (topic, before) => checkTopicStrictly(services, topic, before),
     );
-    extensions.subscriptionChecks.push(checkPush(config.pushAllowHttp), checkTransforms(this.#sandbox));
+    extensions.subscriptionChecks.push(
+      checkPush(config.pushAllowHttp),
+      checkTransforms(this.#sandbox),
+      (subscription, before) => checkSubscriptionStrictly(services, subscription, before),
+    );
     // Transforms run first, so that the schema validates what subscribers will get.
     extensions.publishSteps.push(
       transformPublished(this.#sandbox, config.maxMessageBytes),

@@ -56,6 +56,7 @@ import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosti
 import { flowingSession } from '../kit/hosting/sessions.js';
 import { ACTIVITY_KIND } from './registry/records.js';
 import { refusingUndecodable } from './requests/undecodable.js';
+import { checkProjectStrictly } from './strict/resource-rules.js';
 
 export function loadProtocol(
   config: GcpConfig,
@@ -84,9 +85,11 @@ function createServer(
 }
 
 function createServices(context: ServerContext, config: GcpConfig, hasNamespaces: boolean): GcpServices {
-  const { ownBroker: broker, clock, ids, log, placement } = context;
+  const { ownBroker: broker, clock, ids, log, placement, strict } = context;
   const projects = new Projects(broker.registry, hasNamespaces ? config.defaultProject : undefined);
-  const catalog = new Catalog(broker, projects);
+  const catalog = new Catalog(broker, projects, (name, ownName) =>
+    checkProjectStrictly(strict, config.defaultProject, name, ownName),
+  );
   const subscriptions = new Subscriptions({ broker, clock, catalog, config });
   return {
     broker,
@@ -98,6 +101,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     clock,
     ids,
     log,
+    strict,
     config,
     catalog,
     snapshots: new Snapshots(broker, clock, projects),

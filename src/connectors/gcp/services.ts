@@ -5,6 +5,7 @@ import type { Client } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { Faults } from '../../core/faults/faults.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { GcpConfig } from './config.js';
 import type { Extensions } from './extensions.js';
 import type { MessageIdSource } from './messages/message-ids.js';
@@ -38,6 +39,7 @@ export interface GcpServices {
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;
+  readonly strict: StrictMode;
   readonly config: GcpConfig;
   readonly catalog: Catalog;
   readonly snapshots: Snapshots;

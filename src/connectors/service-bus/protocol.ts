@@ -11,7 +11,7 @@ import { HttpServer } from './http/http-server.js';
 import { openSession } from './http/open-session.js';
 import { EntityWatch } from './links/entity-watch.js';
 import { DeadLetterNumbers } from './management/dead-letter-numbers.js';
-import { routeDeadLetter } from './messages/dead-letters.js';
+import { deadLetterRouter } from './messages/dead-letters.js';
 import { TRANSLATORS } from './messages/translator.js';
 import { Forwarder } from './publishing/forwarder.js';
 import { ForwardingLoops } from './publishing/forwarding-loops.js';
@@ -57,6 +57,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     entityWatch: new EntityWatch(context.ownBroker.registry),
     deadLetterNumbers: new DeadLetterNumbers(),
     promisedSequences: new PromisedSequences(context.ownBroker),
+    strict: context.strict,
     isClustered: context.placement !== undefined,
     current: () => context.placement?.current(),
   };
@@ -68,7 +69,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
       },
       registryRules: {},
       translators: TRANSLATORS,
-      routers: { [DEAD_LETTER_SCHEME]: routeDeadLetter },
+      routers: { [DEAD_LETTER_SCHEME]: deadLetterRouter(context.strict) },
     },
     loadResources: async () => resources,
     declare: () => applyDeclarations(resources, declarationsOf(config)),

@@ -1,3 +1,4 @@
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { Keys } from './access/keys.js';
 import type { ServiceBusConfig } from './config.js';
 import type { Entities } from './entities/entities.js';
@@ -20,6 +21,7 @@ export interface Shared {
   readonly entityWatch: EntityWatch;
   readonly deadLetterNumbers: DeadLetterNumbers;
   readonly promisedSequences: PromisedSequences;
+  readonly strict: StrictMode;
   readonly isClustered: boolean;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;

@@ -20,6 +20,7 @@ interface Message {
 export interface Selector {
   /** For the answer, which tells the client that the selector is in effect. */
   readonly filter: Fields;
+  readonly expression: string;
   matches(message: Message, now: number): boolean;
 }
 
@@ -48,6 +49,7 @@ export function selectorOf({ source }: AttachRequest): Selector | undefined {
     const test = compileSelector(expression ?? '');
     return {
       filter: new Map([[key, value]]),
+      expression: expression ?? '',
       matches: (message, now) =>
         test({
           field: (name) => JMS_HEADERS.get(name)?.(message) ?? message.applicationProperties.get(name),

@@ -28,6 +28,7 @@ import {
   type MemoryJournal,
 } from '../../../src/journal/memory/index.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
+import { StrictMode } from '../../../src/core/strict/strict-mode.js';
 
 export const topicName = (id: string): string => `projects/p/topics/${id}`;
 export const subscriptionName = (id: string): string => `projects/p/subscriptions/${id}`;
@@ -90,6 +91,7 @@ export class World {
       clock,
       ids,
       log: silentLog,
+      strict: new StrictMode(false, silentLog),
       config,
       catalog,
       snapshots: new Snapshots(broker, clock),

@@ -3,7 +3,7 @@ import type { ResourceCheck } from '../extensions.js';
 import type { PushConfig, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 
 /** The attribute that selects the envelope's version. All versions get the same envelope. */
-const VERSION_ATTRIBUTE = 'x-goog-version';
+export const VERSION_ATTRIBUTE = 'x-goog-version';
 const VERSIONS: ReadonlySet<string> = new Set(['v1', 'v1beta1', 'v1beta2']);
 
 /** Whether a subscription delivers by push. */

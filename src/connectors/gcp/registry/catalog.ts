@@ -31,6 +31,9 @@ import { createGrants, ownBrokerOf } from '../../../core/access/own-authority.js
 import type { Grants } from '../../../core/access/grants.js';
 import type { OwnBroker } from '../../../core/own-broker.js';
 
+/** Called when a resource is found under another project's name than the one that it was created with. It may throw. */
+type ProjectCheck = (name: string, ownName: string) => void;
+
 /**
  * Caches the registry's topics and subscriptions in decoded form, and maintains the fan-out between
  * them. It follows every committed change, including those of other nodes.
@@ -46,8 +49,12 @@ export class Catalog {
   readonly #byTopic = new Map<string, TopicSubscriptions>();
   readonly #changed = new Set<(id: string, info: SubscriptionInfo | undefined) => void>();
   readonly #unwatch: (() => void)[] = [];
+  /** The number of topics or subscriptions by the part of their names before the id. */
+  readonly #counts = new Map<string, number>();
+  readonly #checkProject: ProjectCheck | undefined;
 
-  constructor(broker: OwnBroker, projects = new Projects(broker.registry)) {
+  constructor(broker: OwnBroker, projects = new Projects(broker.registry), checkProject?: ProjectCheck) {
+    this.#checkProject = checkProject;
     this.projects = projects;
     this.broker = broker;
     this.grants = createGrants(broker);
@@ -76,6 +83,19 @@ export class Catalog {
     return this.#subscriptions.size;
   }
 
+  /** How many topics or subscriptions were created in the project and collection of this name. */
+  countBeside(name: string): number {
+    return this.#counts.get(collectionOf(name)) ?? 0;
+  }
+
+  #count(info: TopicInfo | SubscriptionInfo | undefined, change: 1 | -1): void {
+    if (info === undefined) return;
+    const { name } = info.resource;
+    const count = this.countBeside(name) + change;
+    if (count === 0) this.#counts.delete(collectionOf(name));
+    else this.#counts.set(collectionOf(name), count);
+  }
+
   /** The number of leased messages in the subscriptions that this node leads. */
   async leased(placement: Placement | undefined): Promise<number> {
     let count = 0;
@@ -99,6 +119,7 @@ export class Catalog {
     const id = this.projects.keyOf(name, 'topics');
     const info = this.#topics.get(id);
     if (info === undefined) throw missingResource(name, 'topics', id);
+    if (name !== info.resource.name) this.#checkProject?.(name, info.resource.name);
     return info;
   }
 
@@ -107,6 +128,7 @@ export class Catalog {
     const id = this.projects.keyOf(name, 'subscriptions');
     const info = this.#subscriptions.get(id);
     if (info === undefined) throw missingResource(name, 'subscriptions', id);
+    if (name !== info.resource.name) this.#checkProject?.(name, info.resource.name);
     return info;
   }
 
@@ -141,6 +163,7 @@ export class Catalog {
   }
 
   #topicSeen(id: string, entry: RegistryEntry | undefined): void {
+    this.#count(this.#topics.get(id), -1);
     if (entry === undefined) {
       this.#topics.delete(id);
       // The log may remain for other protocols' readers, but it no longer feeds any subscription.
@@ -148,6 +171,7 @@ export class Catalog {
       return;
     }
     this.#topics.set(id, topicInfo(entry));
+    this.#count(this.#topics.get(id), 1);
     this.#setFanOut(id);
   }
 
@@ -164,6 +188,7 @@ export class Catalog {
 
   #remember(info: SubscriptionInfo): void {
     this.#subscriptions.set(info.id, info);
+    this.#count(info, 1);
     const { topicId } = info.record;
     // Its topic was deleted.
     if (topicId === '') return;
@@ -174,6 +199,7 @@ export class Catalog {
 
   #forget(info: SubscriptionInfo): void {
     this.#subscriptions.delete(info.id);
+    this.#count(info, -1);
     const ofTopic = this.#byTopic.get(info.record.topicId);
     ofTopic?.remove(info.id, retentionMs(info.resource));
     if (ofTopic?.ids.isEmpty === true) this.#byTopic.delete(info.record.topicId);
@@ -197,6 +223,10 @@ export class Catalog {
     // Another protocol may have deleted the log; then there is nothing to fan out, and publishing says so.
     if (this.broker.logStats(channel) !== undefined) ownBrokerOf(this).setFanOut(channel, targets);
   }
+}
+
+function collectionOf(name: string): string {
+  return name.slice(0, name.lastIndexOf('/'));
 }
 
 type Route = NonNullable<FanOutTarget['route']>;

@@ -7,6 +7,7 @@ import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { ServiceBusConfig } from '../config.js';
 import { entityNotFound, ServiceBusError } from '../errors.js';
 import { defaultRule, type Rule } from '../rules/rule.js';
+import { checkEntityStrictly } from '../strict/entity-rules.js';
 import { checkPath, checkSettings } from './checks.js';
 import { countMessages, type MessageCounts } from './counts.js';
 import { creationOf, deletionOf } from './changes.js';
@@ -159,6 +160,7 @@ export class Entities {
     checkSettings(entity, before?.settings);
     checkRules(entity.path, entity.rules, before?.rules);
     this.#checkForwarding(client, entity, before?.settings ?? DEFAULT_SETTINGS);
+    checkEntityStrictly(this.#context.strict, this.#context.ownBroker.registry, entity, before);
   }
 
   /**

@@ -118,6 +118,7 @@ export function bindLink(peer: Peer, link: Link, endpoint: Endpoint, right: 'Sen
   const end = (caught: unknown): void => link.detach(peer.refusalOf(caught, endpoint.address.path));
   check();
   const { client, channel, entity } = endpoint;
+  peer.transactions.noteEntityUse(link, entity);
   link.onEnd(
     client.whileAllowed({ kind: 'queue', access: right === 'Send' ? 'write' : 'read', channel }, end),
   );

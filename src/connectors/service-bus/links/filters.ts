@@ -5,6 +5,7 @@ import { splitMessage } from '../../../transport/amqp10/message/sections.js';
 import type { Fields } from '../../../transport/amqp10/types/value.js';
 import { ServiceBusMessage } from '../messages/message.js';
 import type { Peer } from '../session/peer.js';
+import { checkSelectorStrictly } from '../strict/receiver-rules.js';
 import type { Endpoint } from './endpoint.js';
 
 export const SESSION_FILTER = 'com.microsoft:session-filter';
@@ -27,6 +28,7 @@ export function readSelector(
       filter: ignored.slice(0, 100),
     });
   if (jms === undefined) return {};
+  checkSelectorStrictly(peer.shared.strict, address.path, jms.expression);
   const selector: MessageSelector = ({ message, channel, sequence, enqueuedAt, expiresAt, receiveCount }) => {
     const place = { sequence, enqueuedAt, expiresAt, deliveryCount: receiveCount, state: 'active' } as const;
     const pieces = ServiceBusMessage.fromStored(message, channel).encode({ ...place, omitsBody: true });

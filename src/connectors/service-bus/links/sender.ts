@@ -16,13 +16,12 @@ import { ServiceBusMessage } from '../messages/message.js';
 import type { SendOptions } from '../publishing/publisher.js';
 import type { Peer } from '../session/peer.js';
 import { clientErrorOf, notAllowed } from '../session/refusals.js';
+import { BATCH_BYTES_MAX, checkSendStrictly } from '../strict/message-rules.js';
 import { parseAddress, type Address } from './address.js';
 import { bindLink, Endpoint, holdGrant } from './endpoint.js';
 import type { Pause } from '../../kit/quotas/quota.js';
 
 const BATCH_FORMAT = 0x8001_3700;
-/** The size to which the SDKs fill a batch where single messages may be larger. */
-const BATCH_BYTES = 1024 * 1024;
 
 /** Leaves a trace of a send that is refused before the publisher has seen it. */
 export function reportRefused(
@@ -66,7 +65,7 @@ export async function attachSender(peer: Peer, link: IncomingLink, address: Addr
   const sender = new EntitySender(peer, endpoint, destination);
   const messageBytesMax = destination.messageBytesMax(peer.shared);
   const properties = {
-    'com.microsoft:max-message-batch-size': of.ulong(Math.min(messageBytesMax, BATCH_BYTES)),
+    'com.microsoft:max-message-batch-size': of.ulong(Math.min(messageBytesMax, BATCH_BYTES_MAX)),
   };
   link.accept(
     { messageBytesMax, properties },
@@ -209,6 +208,7 @@ class EntitySender {
   #read(payload: Buffer, format: number): { readonly messages: ServiceBusMessage[]; readonly pause: Pause } {
     try {
       const messages = messagesOf(payload, format, this.#peer.context.ids);
+      checkSendStrictly(this.#peer.shared.strict, this.#destination.entity, messages, payload.length);
       const pause = this.#destination.client.quota?.admit({
         messages: messages.length,
         bytes: payload.length,

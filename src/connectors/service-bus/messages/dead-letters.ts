@@ -1,6 +1,8 @@
 import type { DeadLetter, DeadLetterRouter } from '../../../core/queue-types.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import { of } from '../../../transport/amqp10/types/value.js';
 import { channelOf, DEAD_LETTERS } from '../entities/names.js';
+import { expiresSession } from '../strict/receiver-rules.js';
 import { ServiceBusMessage, type MessageChanges } from './message.js';
 
 export const DEAD_LETTER_REASON = 'DeadLetterReason';
@@ -35,7 +37,14 @@ function explanationOf({ reason, receiveCount }: DeadLetter): MessageChanges {
   );
 }
 
-/** Sends a dead letter to the dead-letter queue of the entity whose key is the route. */
+/** The rest of each route is the key of an entity. */
+export function deadLetterRouter(strict: StrictMode): DeadLetterRouter {
+  return Object.assign((key: string, letter: DeadLetter) => routeDeadLetter(key, letter), {
+    expiresGroup: (key: string) => expiresSession(strict, key),
+  });
+}
+
+/** Sends a dead letter to the dead-letter queue of its entity. */
 export const routeDeadLetter: DeadLetterRouter = (key, letter) => {
   // The delivery in which a receiver dead-letters a message has not failed, so it does not count.
   const deliveries = Math.max(0, letter.receiveCount - (letter.reason === 'rejected' ? 1 : 0));

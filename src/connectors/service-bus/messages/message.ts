@@ -115,6 +115,11 @@ export class ServiceBusMessage {
     return this.#parts.id;
   }
 
+  /** False if the broker has given it its id. */
+  get hasSendersId(): boolean {
+    return this.#decoded().properties.messageId !== undefined;
+  }
+
   get sessionId(): string | undefined {
     return this.system.sessionId;
   }

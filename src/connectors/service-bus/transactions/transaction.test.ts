@@ -18,7 +18,11 @@ function setUp() {
   const started = deferred<Commit>();
   const stored = deferred<[]>();
   const commit = (...[, , rest]: [unknown, unknown, Commit]) => (started.resolve(rest), stored.promise);
-  const transaction = new Transaction({ spansEntities: () => true, reserve: () => undefined });
+  const transaction = new Transaction({
+    spansEntities: () => true,
+    reserve: () => undefined,
+    checkSends: () => undefined,
+  });
   return { transaction, started, stored, shared: { publisher: { commit } } as unknown as Shared };
 }
 

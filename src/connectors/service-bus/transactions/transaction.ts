@@ -26,6 +26,8 @@ export interface TransactionRules {
   readonly spansEntities: () => boolean;
   /** Throws if the connection's open transactions would hold too many bytes. */
   readonly reserve: (bytes: number) => void;
+  /** Throws if the last of the sends may not join the others. It is not asked in a transaction across entities. */
+  readonly checkSends: (sends: readonly Prepared[]) => void;
 }
 
 function bytesOf({ send, settlements = [], states = [] }: Work): number {
@@ -140,6 +142,8 @@ export class Transaction {
         'amqp:resource-limit-exceeded',
         `Cannot ${sent > MESSAGES_MAX ? 'send' : 'settle or cancel'} more than ${MESSAGES_MAX} messages in a single transaction.`,
       );
+    if (send !== undefined && !this.#rules.spansEntities())
+      this.#rules.checkSends([...this.#work, work].flatMap((one) => one.send?.prepared ?? []));
     const bytes = bytesOf(work);
     this.#rules.reserve(bytes);
     this.bytes += bytes;

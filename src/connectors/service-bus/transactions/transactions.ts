@@ -4,8 +4,12 @@ import { ACCEPTED, type Outcome } from '../../../transport/amqp10/delivery-state
 import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../../transport/amqp10/dialect.js';
 import { readCoordinatorRequest } from '../../../transport/amqp10/transactions.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
+import { ownerOf } from '../access/scopes.js';
+import type { Entity } from '../entities/entity.js';
 import { ServiceBusError } from '../errors.js';
 import type { Peer } from '../session/peer.js';
+import { checkTransactionStrictly } from '../strict/message-rules.js';
+import { checkCrossEntityReceiver } from '../strict/receiver-rules.js';
 import { Transaction } from './transaction.js';
 
 /** The limits of one connection. A transaction's time is real time, which the test clock does not move. */
@@ -25,6 +29,8 @@ export class Transactions {
   /** By id in hex. */
   readonly #open = new Map<string, Open>();
   readonly #entitySessions = new WeakSet<LinkSession>();
+  /** For each AMQP session that began with a coordinator, the queue or topic that it has used first, or '' before that. */
+  readonly #firstEntities = new WeakMap<LinkSession, string>();
   /** The ids of those whose commit waits for their parts. It goes ahead even if the client leaves. */
   readonly #committing = new Set<string>();
   #bytes = 0;
@@ -38,8 +44,19 @@ export class Transactions {
     this.#entitySessions.add(session);
   }
 
+  /** Call it for a sender or receiver that is about to be accepted. Azure ties a client with cross-entity transactions to its first entity. */
+  noteEntityUse({ session, direction }: Link, { key }: Entity): void {
+    const first = this.#firstEntities.get(session);
+    if (first === '') this.#firstEntities.set(session, ownerOf(key));
+    else if (first !== undefined && direction === 'outgoing')
+      checkCrossEntityReceiver(this.#peer.shared.strict, first, ownerOf(key));
+  }
+
   /** It needs no token, because .NET may attach it first. Each operation of a transaction needs one. */
   attachCoordinator(link: IncomingLink): void {
+    // Every transacted JMS session has a coordinator, and a pool hands it to the listeners of different queues.
+    if (!this.#peer.usesJms && !this.#entitySessions.has(link.session))
+      this.#firstEntities.set(link.session, '');
     link.accept(
       { coordinator: { capabilities: CAPABILITIES }, messageBytesMax: REQUEST_BYTES_MAX },
       { message: (delivery) => this.#answer(link, delivery) },
@@ -93,6 +110,7 @@ export class Transactions {
     const transaction = new Transaction({
       spansEntities: () => this.#entitySessions.has(coordinator.session),
       reserve: (more) => this.#reserve(more),
+      checkSends: (sends) => checkTransactionStrictly(this.#peer.shared.strict, sends),
     });
     // An idle JMS session always has an empty transaction open, so its time starts with the first operation.
     const timer = this.#peer.usesJms ? undefined : this.#timeOut(id);

@@ -25,6 +25,7 @@ import {
   reportTtlEnded,
 } from '../reports/departures.js';
 import { isReporting } from '../reports/reporting.js';
+import { expireGroupWith } from './group-expiry.js';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
@@ -134,7 +135,10 @@ export class DeadLetters {
    */
   moveToDeadLetter(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     const { groupedQueue } = queue;
-    if (reason === 'expired') groupedQueue.expired++;
+    if (reason === 'expired') {
+      groupedQueue.expired++;
+      expireGroupWith(this.#core, queue, slot);
+    }
     const target = this.#targetOf(queue, slot, reason);
     if (target === undefined) {
       this.#dropWithoutTarget(queue, slot, reason);

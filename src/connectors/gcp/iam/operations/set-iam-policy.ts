@@ -2,6 +2,7 @@ import { status } from '../../../../transport/grpc/status-codes.js';
 import { invalidArgument, StatusError } from '../../errors.js';
 import { masked } from '../../requests/field-mask.js';
 import type { GcpServices } from '../../services.js';
+import { checkPolicyStrictly } from '../../strict/request-rules.js';
 import type { SetIamPolicyRequest } from '../../wire/gen/google/iam/v1/iam_policy_pb.js';
 import { PolicySchema, type Policy } from '../../wire/gen/google/iam/v1/policy_pb.js';
 import { policyKey, policyOf, storePolicy } from '../policies.js';
@@ -17,7 +18,7 @@ const RULE = {
  * allowed. A policy with a stale etag is refused with ABORTED.
  */
 export async function setIamPolicy(
-  { broker, catalog }: GcpServices,
+  { broker, catalog, strict }: GcpServices,
   { resource, policy, updateMask }: SetIamPolicyRequest,
 ): Promise<Policy> {
   const key = policyKey(catalog, resource);
@@ -36,5 +37,6 @@ export async function setIamPolicy(
     updateMask === undefined
       ? policy
       : masked(PolicySchema, { current: present.policy, patch: policy }, updateMask, RULE);
+  checkPolicyStrictly(strict, resource, { ...wanted, version: policy.version });
   return storePolicy(broker, key, { policy: wanted, version: present.version });
 }

@@ -3,6 +3,7 @@ import { outgoingMessages, type PublishBatch } from '../../messages/message-mapp
 import type { TopicInfo } from '../../registry/records.js';
 import { topicChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
+import { checkPublishStrictly } from '../../strict/request-rules.js';
 import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.js';
 import { checkRequest, hasPublishSteps } from '../publish-checks.js';
 import { Slice } from '../../../../base/slices.js';
@@ -19,6 +20,7 @@ export async function publish(services: GcpServices, request: PublishRequestView
   const { catalog, clock, config, counters, messageIds: ids } = services;
   const topic = catalog.requireTopic(request.topic);
   checkRequest(request, config.maxMessageBytes);
+  checkPublishStrictly(services.strict, request.topic, request.bytes);
   const idsReady = ids.ready?.(request.messages.length);
   if (idsReady !== undefined) await idsReady;
   if (hasPublishSteps(topic)) return publishStepwise(services, topic, request.messages);

@@ -22,6 +22,7 @@ import {
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { saveDirectMessages } from '../direct-messages.js';
 import type { ReplayGrant } from '../../../../core/access/grants.js';
+import { checkNewSnapshotStrictly } from '../../strict/resource-rules.js';
 
 const HOUR_MS = 3600 * 1000;
 
@@ -54,6 +55,7 @@ async function storeSnapshot(services: GcpServices, request: CreateSnapshotReque
   const topic = catalog.topic(info.record.topicId);
   if (topic === undefined) throw precondition('The topic of the subscription was deleted.');
   if (snapshots.find(id) !== undefined) throw resourceExists(id);
+  checkNewSnapshotStrictly(services, name);
   const log = topicChannel(topic.id);
   const now = clock.now();
   const grant = catalog.grants.toReplay(client, 'queue', subscriptionChannel(info.id));

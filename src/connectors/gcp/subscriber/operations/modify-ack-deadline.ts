@@ -1,6 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
 import type { GcpServices } from '../../services.js';
+import { checkAckRequestStrictly } from '../../strict/request-rules.js';
 import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.js';
 import { ackFailure, modifyAckDeadlines, namedMax, requireAckIds } from '../settle.js';
 
@@ -10,6 +11,7 @@ export async function modifyAckDeadline(
 ): Promise<Empty> {
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
+  checkAckRequestStrictly(services.strict, subscription, ackIds);
   const outcome = await modifyAckDeadlines(services, live, { ackIds, seconds, room: namedMax(ackIds) });
   if (outcome.invalid.length > 0) throw ackFailure(ackIds, outcome);
   return create(EmptySchema);

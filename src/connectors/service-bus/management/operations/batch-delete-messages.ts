@@ -1,6 +1,7 @@
 import type { MessageRef } from '../../../../core/browse-types.js';
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../../errors.js';
+import { checkBatchDeletionStrictly } from '../../strict/receiver-rules.js';
 import { browse } from '../browse.js';
 import { heldSession, sessionIdIn, type ManagementOperation } from '../request.js';
 
@@ -14,7 +15,9 @@ export const batchDeleteMessages: ManagementOperation = {
     const { endpoint } = context;
     const { client, channel } = endpoint;
     endpoint.requireReceivable();
-    const max = Math.min(request.count('message-count', 1), MESSAGES_MAX);
+    const count = request.count('message-count', 1);
+    checkBatchDeletionStrictly(context.peer.shared.strict, endpoint.address.path, count);
+    const max = Math.min(count, MESSAGES_MAX);
     const before = request.optional('enqueued-time-utc', as.timestamp) ?? Infinity;
     const sessionId =
       sessionIdIn(context, request) === undefined ? undefined : heldSession(context, request).sessionId;

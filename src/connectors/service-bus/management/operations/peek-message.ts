@@ -1,6 +1,7 @@
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { requireEnabled } from '../../entities/entity.js';
 import { present } from '../../links/present.js';
+import { mayPeekMore } from '../../strict/receiver-rules.js';
 import { browse } from '../browse.js';
 import { asSequence, sessionIdIn, type ManagementOperation } from '../request.js';
 
@@ -22,6 +23,7 @@ export const peekMessage: ManagementOperation = {
       ? peer.shared.deadLetterNumbers.browse(endpoint, after, max)
       : browse(endpoint, sessionIdIn(context, request), { state: 'any', after }, max);
     for await (const held of found) {
+      if (!mayPeekMore(peer.shared.strict, endpoint.address.path, entries.length)) break;
       const message = Buffer.concat(present(endpoint, held, { omitsBody }));
       entries.push(of.stringMap({ message: of.binary(message) }));
       bytes += message.length;

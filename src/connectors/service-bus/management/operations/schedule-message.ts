@@ -1,6 +1,7 @@
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { reportRefused } from '../../links/sender.js';
 import { ServiceBusMessage } from '../../messages/message.js';
+import { checkMessageStrictly } from '../../strict/message-rules.js';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';
 import { sentOf, type Pause } from '../../../kit/quotas/quota.js';
 
@@ -15,6 +16,7 @@ function messagesIn(
       .items('messages', as.fields)
       .map((entry) => new Arguments(entry).required('message', as.binary));
     const messages = encoded.map((bytes) => ServiceBusMessage.fromWire(Buffer.from(bytes), peer.context.ids));
+    for (const message of messages) checkMessageStrictly(peer.shared.strict, endpoint.entity, message);
     return { messages, pause: endpoint.client.quota?.admit(sentOf(encoded, ({ length }) => length)) };
   } catch (caught) {
     reportRefused(endpoint.client, endpoint.address, caught);

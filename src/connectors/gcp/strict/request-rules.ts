@@ -1,0 +1,65 @@
+/** What Google refuses of a request. */
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import type { AckIdList } from '../wire/acknowledge.js';
+import type { Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
+import { PUBSUB_POINTS as POINTS } from './strict-points.js';
+
+const PUBLISH_BYTES_MAX = 10_000_000;
+const ACK_REQUEST_BYTES_MAX = 512 * 1024;
+const POLICY_LIMITS = { membersMax: 1_500, groupsMax: 250 } as const;
+const CONDITIONAL_POLICY_VERSION = 3;
+const MEMBER = /^(?:allUsers$|allAuthenticatedUsers$|[A-Za-z]+:.)/;
+
+export function checkPublishStrictly(strict: StrictMode, topic: string, bytes: number): void {
+  if (bytes > PUBLISH_BYTES_MAX)
+    strict.hit(
+      POINTS['pubsub-publish-size'],
+      topic,
+      `The value for request_size is too large. You passed ${bytes} in the request, but the maximum value is ${PUBLISH_BYTES_MAX}. The topic is ${topic}.`,
+    );
+}
+
+/** `bytes` is the whole request. */
+export function checkAckRequestStrictly(
+  strict: StrictMode,
+  subscription: string,
+  { bytes }: AckIdList,
+): void {
+  if (bytes.length > ACK_REQUEST_BYTES_MAX)
+    strict.hit(
+      POINTS['pubsub-ack-request-size'],
+      subscription,
+      `Request payload size exceeds the limit: ${ACK_REQUEST_BYTES_MAX} bytes. Send fewer ack ids of ${subscription} at once.`,
+    );
+}
+
+export function checkPolicyStrictly(
+  strict: StrictMode,
+  resource: string,
+  { version, bindings }: Policy,
+): void {
+  const members = bindings.flatMap((binding) => binding.members);
+  const untyped = members.find((member) => !MEMBER.test(member));
+  if (untyped !== undefined)
+    strict.hit(
+      POINTS['pubsub-iam-member'],
+      resource,
+      `The member ${untyped.slice(0, 200)} in the policy of ${resource} is of an unknown type. Give it a prefix such as user: or serviceAccount:.`,
+    );
+  const { membersMax, groupsMax } = POLICY_LIMITS;
+  if (
+    members.length > membersMax ||
+    members.filter((member) => member.startsWith('group:')).length > groupsMax
+  )
+    strict.hit(
+      POINTS['pubsub-iam-size'],
+      resource,
+      `The policy of ${resource} has more than ${membersMax} members or ${groupsMax} groups.`,
+    );
+  if (version !== CONDITIONAL_POLICY_VERSION && bindings.some(({ condition }) => condition !== undefined))
+    strict.hit(
+      POINTS['pubsub-iam-condition'],
+      resource,
+      `The policy of ${resource} has a condition, so its version must be ${CONDITIONAL_POLICY_VERSION}, not ${version}.`,
+    );
+}

@@ -1,0 +1,59 @@
+import { strictPoints } from '../../../core/strict/points.js';
+
+const QUOTAS = '[Quotas](https://cloud.google.com/pubsub/quotas#resource_limits)';
+const PROTOS = 'https://github.com/googleapis/googleapis/blob/master/google';
+const PUBSUB_PROTO = `[pubsub.proto](${PROTOS}/pubsub/v1/pubsub.proto)`;
+const POLICY_PROTO = `[policy.proto](${PROTOS}/iam/v1/policy.proto)`;
+
+export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
+  'pubsub-publish-size': {
+    rule: 'A publish request can have 10,000,000 bytes.',
+    otherwise: 'It can have 10 MiB, or `CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES`.',
+    source: QUOTAS,
+  },
+  'pubsub-ack-request-size': {
+    rule: 'An `Acknowledge` or `ModifyAckDeadline` request can have 512 KiB.',
+    otherwise: 'It can be as large as a publish request.',
+    source: QUOTAS,
+  },
+  'pubsub-resource-count': {
+    rule: 'A project can have 10,000 topics, 10,000 subscriptions and 5,000 snapshots, and a topic 10,000 subscriptions.',
+    otherwise: "Only the broker's own limits apply.",
+    source: QUOTAS,
+  },
+  'pubsub-other-project': {
+    rule: 'A topic or subscription is not found under the name of another project than its own. The default project matches every project.',
+    otherwise: 'Without [namespaces](namespaces.md), the project in a name is ignored.',
+    source: PUBSUB_PROTO,
+  },
+  'pubsub-storage-policy': {
+    rule: "A new topic's `message_storage_policy` must name at least one region.",
+    otherwise: 'Only an update is checked.',
+    source: PUBSUB_PROTO,
+  },
+  'pubsub-kms-key': {
+    rule: '`kms_key_name` must have the form `projects/*/locations/*/keyRings/*/cryptoKeys/*`.',
+    otherwise: 'Any text is stored.',
+    source: PUBSUB_PROTO,
+  },
+  'pubsub-push-attribute': {
+    rule: 'The only attribute of a `push_config` is `x-goog-version`.',
+    otherwise: 'Other attributes are stored and have no effect.',
+    source: PUBSUB_PROTO,
+  },
+  'pubsub-iam-member': {
+    rule: 'A member of an IAM policy needs a type, as in `serviceAccount:name@example.com`, unless it is `allUsers` or `allAuthenticatedUsers`.',
+    otherwise: 'Any text is stored.',
+    source: POLICY_PROTO,
+  },
+  'pubsub-iam-size': {
+    rule: 'An IAM policy can have 1,500 members, of which 250 are groups.',
+    otherwise: 'It can have 1 MiB.',
+    source: POLICY_PROTO,
+  },
+  'pubsub-iam-condition': {
+    rule: 'An IAM policy with a condition must have version 3.',
+    otherwise: 'It is stored with any version.',
+    source: POLICY_PROTO,
+  },
+});
