@@ -129,6 +129,20 @@ export function canPin(): boolean {
   return pinning;
 }
 
+function pinThread(id: number | string, core: number): void {
+  spawnSync('taskset', ['-p', '-c', String(core), String(id)]);
+}
+
+/**
+ * Gives a server's main thread a core of its own. Its other threads and the clients share the other. Without this, a latency measures the
+ * kernel, which may keep processes that wake each other on one core.
+ */
+export function reserveCoreForEventLoop(server: number, clients: readonly number[]): void {
+  for (const pid of [server, ...clients])
+    spawnSync('taskset', ['-a', '-p', '-c', String(GENERATOR_CORE), String(pid)]);
+  pinThread(server, SERVER_CORE);
+}
+
 /**
  * Runs a warm-up with the server's compiler threads on the generator's core. If they share one core with a saturated
  * server, a JVM stays at a fraction of its speed for minutes, and Node.js for several seconds.
@@ -136,7 +150,7 @@ export function canPin(): boolean {
 export async function withSpareCoreForCompiler<T>(pid: number, warmUp: () => Promise<T>): Promise<T> {
   const threads = compilerThreads(pid);
   const pin = (core: number): void => {
-    for (const id of threads) spawnSync('taskset', ['-p', '-c', String(core), id]);
+    for (const id of threads) pinThread(id, core);
   };
   pin(GENERATOR_CORE);
   try {

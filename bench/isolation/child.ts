@@ -21,6 +21,10 @@ export class AnsweringChild {
       });
   }
 
+  get pid(): number {
+    return this.#process.pid ?? 0;
+  }
+
   async ask<T>(question: object): Promise<T> {
     this.#process.send(question, () => undefined);
     const [answer]: unknown[] = await this.whileAlive(once(this.#process, 'message'));

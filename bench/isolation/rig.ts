@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
-import { tmpdir } from 'node:os';
+import { setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { PRODUCT_FLAGS, productMain, REPOSITORY } from '../harness/paths.js';
+import { reserveCoreForEventLoop } from '../harness/process.js';
 import {
   KAFKA_SETTINGS,
   LOOPBACK_SETTINGS,
@@ -19,6 +20,7 @@ import { AnsweringChild } from './child.js';
 import { MIB, RSS_BYTES_MAX } from './limits.js';
 
 const POLL_MS = 20;
+const BYSTANDER_NICENESS = -10;
 
 export interface RigOptions {
   readonly bystanders: readonly Protocol[];
@@ -87,6 +89,10 @@ export class Rig {
     });
     const { errors } = await this.askBystander();
     if (errors.length > 0) throw new Error(`The bystander fails on its own: ${errors.join('; ')}`);
+    if (isSmall) return;
+    reserveCoreForEventLoop(this.broker.pid, [process.pid, this.#bystander.pid]);
+    // A real bystander does not share a core with the misbehaving clients.
+    if (process.getuid?.() === 0) setPriority(this.#bystander.pid, BYSTANDER_NICENESS);
   }
 
   port(listener: string): number {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { productMain, RESULTS } from '../harness/paths.js';
+import { reserveCoreForEventLoop } from '../harness/process.js';
 import { DURABLE, polymqLaunch, readyPorts, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Ports, type Server } from '../server/server.js';
 import { Load } from './load.js';
@@ -123,7 +124,6 @@ async function main(): Promise<boolean> {
   const how = polymqLaunch(productMain(options.build), SERVE_ALL, SETTINGS);
   const broker = await launch({
     ...how,
-    // Not pinned, so that `taskset` can confine the whole test.
     core: undefined,
     ready: async (child) => {
       const ports = await readyPorts(child);
@@ -131,6 +131,7 @@ async function main(): Promise<boolean> {
       return ports;
     },
   });
+  reserveCoreForEventLoop(broker.pid, [process.pid]);
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => abort(new Error(`Stopped by ${signal}`)));
   process.on('uncaughtException', abort);
