@@ -1,11 +1,13 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { runInSlices, Slice, type Steps } from './slices.js';
+import { isAfterLongStep, runInSlices, Slice, type Steps } from './slices.js';
 import { nextTurn } from './turn.js';
 
 let now = 0;
 beforeEach(async () => {
+  await new Slice().next();
   await nextTurn();
-  now = Math.max(now, Math.ceil(performance.now()));
+  // No light slice of an earlier test counts as recent.
+  now = Math.max(now, Math.ceil(performance.now())) + 60_000;
   vi.spyOn(performance, 'now').mockImplementation(() => now);
   return nextTurn;
 });
@@ -16,6 +18,16 @@ function* work(count: number, stepMs: number): Steps<string> {
     yield;
   }
   return 'done';
+}
+
+async function lightSlice(): Promise<Slice> {
+  const slice = new Slice();
+  for (let i = 0; i < 2; i++) {
+    slice.isSpent();
+    now += 0.1;
+    await nextTurn();
+  }
+  return slice;
 }
 
 describe('slices', () => {
@@ -73,6 +85,37 @@ describe('slices', () => {
     const jobs = Array.from({ length: 20 }, () => runInSlices(work(2, 20)));
     expect([new Slice().isSpent(), light.isSpent()]).toEqual([true, false]);
     await Promise.all(jobs);
+  });
+
+  it('let only light users run after a long step', async () => {
+    const light = await lightSlice();
+    const heavy = new Slice();
+    heavy.isSpent();
+    now += 20;
+    expect(heavy.isSpent()).toBe(true);
+    expect(isAfterLongStep()).toBe(true);
+    let hasResumed = false;
+    const resumed = heavy.next().then(() => (hasResumed = true));
+    while (isAfterLongStep()) {
+      expect([light.isSpent(), hasResumed]).toEqual([false, false]);
+      await nextTurn();
+    }
+    await resumed;
+  });
+
+  it('do not pause after a long step while there is no light user', async () => {
+    const job = runInSlices(work(2, 20));
+    expect(isAfterLongStep()).toBe(false);
+    await job;
+  });
+
+  it('do not charge a user for what the event loop does after its step', async () => {
+    const light = await lightSlice();
+    await new Promise((resolve) => {
+      setImmediate(() => light.isSpent());
+      setImmediate(() => (now += 10));
+      setImmediate(() => resolve(light.isSpent()));
+    }).then((isSpent) => expect(isSpent).toBe(false));
   });
 
   it('keep the order of the steps that queue for one slice', async () => {

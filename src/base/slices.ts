@@ -1,6 +1,7 @@
 // Shares the time of the event loop among clients and jobs (ADR-0065). The state is the thread's, as the event loop is.
 import { performance } from 'node:perf_hooks';
-import { setImmediate } from 'node:timers';
+import { nextTick } from 'node:process';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import { Timeouts } from './scheduler.js';
 
 /** What one slice may use of a turn. */
@@ -11,6 +12,11 @@ const SHORT_SLICE_MS = 2;
 const TURN_MS = 15;
 /** Only light slices are woken in this many short turns after a round of the others. An answer to a client takes several. */
 const REST_TURNS = 3;
+/** After a longer step, only light slices run for as long as it took. An answer to a client may have to wait for the disk. */
+const LONG_STEP_MS = 12;
+const PAUSE_MS_MAX = 100;
+/** There is no such pause unless a light slice has run this recently. */
+const LIGHT_RECENT_MS = 1000;
 const WAKES_PER_TURN_MAX = 256;
 /** A slice is light if it usually needs less of a turn. A new one has yet to show that. */
 const LIGHT_MS = 1.5;
@@ -22,6 +28,7 @@ const HEAVY_TURNS = 3;
 const HANDICAP = 3;
 /** Reading the time costs as much as a cheap item. */
 const ITEMS_PER_STEP = 16;
+const RESOLVED = Promise.resolve();
 
 interface Use {
   turn: number;
@@ -41,9 +48,12 @@ let lightMs = 0;
 const round = { turn: -Infinity, endsAt: -Infinity, isHeavyFirst: false };
 const woken = { turn: -Infinity, at: -Infinity };
 let acceptTurn = -Infinity;
-/** Whoever began the last step pays for the time until the next check, which covers the promise callbacks of that step. */
+/** Whoever began the last step pays for the time until the next check, or until the promise callbacks of that step have run. */
 let running: Use | undefined;
 let checkedAt = 0;
+let isEndAwaited = false;
+let lightRanAt = -Infinity;
+let pause: NodeJS.Timeout | undefined;
 
 function chargeRunning(): void {
   const now = performance.now();
@@ -51,8 +61,43 @@ function chargeRunning(): void {
     running.turnMs += now - checkedAt;
     if (running.usualMs < LIGHT_MS) lightMs += now - checkedAt;
   }
+  if (
+    turnStartedAt !== undefined &&
+    now - checkedAt > LONG_STEP_MS &&
+    checkedAt - lightRanAt < LIGHT_RECENT_MS
+  )
+    pauseOthers(now - checkedAt);
   running = undefined;
   checkedAt = now;
+}
+
+function beginStep(use: Use): void {
+  running = use;
+  if (isEndAwaited) return;
+  isEndAwaited = true;
+  void RESOLVED.then(afterPromiseCallbacks);
+}
+
+/** A tick that is queued by a promise callback runs when no such callback is left. */
+function afterPromiseCallbacks(): void {
+  nextTick(endStep);
+}
+
+/** Without this, a light slice would pay for whatever the event loop does next, such as another client's commit. */
+function endStep(): void {
+  isEndAwaited = false;
+  chargeRunning();
+}
+
+function pauseOthers(stepMs: number): void {
+  clearTimeout(pause);
+  pause = setTimeout(
+    () => {
+      pause = undefined;
+      scheduleWakes();
+    },
+    Math.min(stepMs, PAUSE_MS_MAX),
+  );
 }
 
 /** Returns how long this turn has lasted. The pending immediate keeps the event loop from sleeping, so none of that was idle. */
@@ -74,9 +119,13 @@ function endTurn(): void {
   wakeFirst();
 }
 
+function countWakeable(): number {
+  return pause === undefined ? waitingCount : waiting.light.deadlines.size;
+}
+
 /** Light slices and the others have separate budgets, and medium and heavy ones go first in turn, so no kind can starve another. */
 function wakeFirst(): void {
-  if (waitingCount === 0) return;
+  if (countWakeable() === 0) return;
   const { light, medium, heavy } = waiting;
   checkTime();
   if (turn - acceptTurn <= 1 && turn !== woken.turn && checkedAt - woken.at < TURN_MS) return;
@@ -96,6 +145,7 @@ function wake(queue: Timeouts): void {
 
 /** A round lasts as long as the gap before it, within bounds. So it is short beside a few light slices, and gets its half beside many. */
 function hasTimeForOthers(): boolean {
+  if (pause !== undefined) return false;
   if (turn === round.turn) return checkedAt < round.endsAt;
   const gapMs = checkedAt - round.endsAt;
   if (turn <= round.turn + REST_TURNS && gapMs < SLICE_MS) return false;
@@ -107,7 +157,7 @@ function hasTimeForOthers(): boolean {
 
 /** Each has an immediate of its own, because the work that it resumes runs in the promise callbacks after it. */
 function scheduleWakes(): void {
-  for (; scheduledWakes < Math.min(waitingCount, WAKES_PER_TURN_MAX); scheduledWakes++)
+  for (; scheduledWakes < Math.min(countWakeable(), WAKES_PER_TURN_MAX); scheduledWakes++)
     setImmediate(() => {
       scheduledWakes--;
       wakeFirst();
@@ -130,6 +180,7 @@ function hasTime({ usualMs, turnMs }: Use, elapsedMs: number): boolean {
   if (turnMs >= (waitingCount > 0 ? SHORT_SLICE_MS : SLICE_MS)) return false;
   if (usualMs < LIGHT_MS)
     return lightMs < (turnMs === 0 && waiting.light.deadlines.size > 0 ? SLICE_MS : TURN_MS);
+  if (pause !== undefined) return false;
   if (waitingCount === 0) return elapsedMs < TURN_MS;
   return turnMs > 0 || elapsedMs - lightMs < SHORT_SLICE_MS;
 }
@@ -142,6 +193,11 @@ export function noteNewConnection(): void {
 /** Whether at least `count` slices are paused until a later turn. */
 export function hasWaitingSlices(count = 1): boolean {
   return waitingCount >= count;
+}
+
+/** Whether only light slices may run now, because a long step has just kept them waiting. */
+export function isAfterLongStep(): boolean {
+  return pause !== undefined;
 }
 
 /** Work that may be paused at each `yield`. */
@@ -158,7 +214,8 @@ export class Slice {
     const use = this.#use;
     if (use.turn !== turn) renew(use);
     if (!hasTime(use, elapsedMs)) return true;
-    running = use;
+    beginStep(use);
+    if (use.usualMs < LIGHT_MS) lightRanAt = checkedAt;
     return false;
   }
 
@@ -205,7 +262,7 @@ export class Slice {
       if (waiters.length > 0) this.#queue();
       else this.#waiters = undefined;
       renew(use);
-      running = use;
+      beginStep(use);
     };
     const rank = checkedAt + Math.min(Math.max(usualMs, use.turnMs), 2 * TURN_MS) * HANDICAP * waitingCount;
     waitingCount++;
@@ -229,6 +286,19 @@ export function runAtOnce<T>(steps: Steps<T>): T {
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+/** Like `map`, with one step for each item. */
+export function* mapInSteps<Item, Result>(
+  items: Iterable<Item>,
+  resultOf: (item: Item) => Result,
+): Steps<Result[]> {
+  const results: Result[] = [];
+  for (const item of items) {
+    results.push(resultOf(item));
+    yield;
+  }
+  return results;
 }
 
 /** Calls `each` for every item, and lets other work run in between. The iterable must tolerate changes while it is paused. */
