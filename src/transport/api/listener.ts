@@ -91,6 +91,7 @@ export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyIn
       .then(async (built) => {
         await nextTurn();
         await built.app.ready();
+        await nextTurn();
         return built;
       });
     loading.then(

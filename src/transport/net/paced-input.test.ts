@@ -45,6 +45,23 @@ describe('while the journal is behind', () => {
     expect((await flooded).equals(LARGE)).toBe(true);
   });
 
+  it('a steady sender can catch up after a delay, and a flood loses that right', async () => {
+    const { socket } = await open();
+    const push = (bytes: number) => {
+      const before = socket.readableLength;
+      socket.push(LARGE.subarray(0, bytes));
+      return socket.readableLength > before;
+    };
+    for (let i = 0; i < 100; i++, now += 20) push(10_000);
+    now += 1000;
+    expect(push(500_000)).toBe(true);
+    unwrittenBytes = 0;
+    push(LARGE.length);
+    unwrittenBytes = BULK_LIMITS.unwrittenBytesMax;
+    now += 1000;
+    expect(push(500_000)).toBe(false);
+  });
+
   it("a socket keeps its order when Node's HTTP server takes it over", async () => {
     const { client, socket } = await open();
     const head = Buffer.from(`PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: ${2 * LARGE.length}\r\n\r\n`);

@@ -4,6 +4,8 @@ import type { BulkInput } from '../../base/memory/bulk-input.js';
 
 /** Input within this burst and rate never waits. The burst is less than one full read of a socket. */
 const BURST_BYTES = 48 * 1024;
+/** The burst grows to this size with each byte that keeps to the rate, so that a steady sender can catch up after a delay. */
+const EARNED_BURST_BYTES_MAX = 1024 * 1024;
 const BYTES_PER_MS = 1024;
 /** What a connection may send after it has waited. */
 const GRANT_BYTES = 256 * 1024;
@@ -16,6 +18,7 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
   const push = socket.push.bind(socket);
   /** `null` is the end of the input. */
   const held: (Buffer | null)[] = [];
+  let burstBytes = BURST_BYTES;
   let freeBytes = BURST_BYTES;
   let grantedBytes = 0;
   let readAt = 0;
@@ -26,9 +29,13 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
       return true;
     }
     const now = performance.now();
-    freeBytes = Math.min(BURST_BYTES, freeBytes + (now - readAt) * BYTES_PER_MS);
+    freeBytes = Math.min(burstBytes, freeBytes + (now - readAt) * BYTES_PER_MS);
     readAt = now;
-    if (bytes > freeBytes) return !bulk.mustWait;
+    if (bytes > freeBytes) {
+      burstBytes = BURST_BYTES;
+      return !bulk.mustWait;
+    }
+    burstBytes = Math.min(EARNED_BURST_BYTES_MAX, burstBytes + bytes);
     freeBytes -= bytes;
     return true;
   };
