@@ -375,6 +375,47 @@ describe('commits', () => {
 });
 
 describe('reading', () => {
+  async function writeLarge(count: number): Promise<{ open: OpenStore; positions: number[] }> {
+    const open = await store.open();
+    const positions = Array.from({ length: count }, () =>
+      open.journal.append(entryOf('b'.repeat(200_000)), true),
+    );
+    await open.journal.flush();
+    return { open, positions };
+  }
+
+  it("leaves a thread of Node's pool for commits, however many reads there are", async () => {
+    let running = 0;
+    let most = 0;
+    const openCounting: typeof nodeFiles.open = async (path, mode) => {
+      const file = await nodeFiles.open(path, mode);
+      const read = file.read.bind(file);
+      file.read = (target, offset) => {
+        most = Math.max(most, ++running);
+        return read(target, offset).finally(() => running--);
+      };
+      return file;
+    };
+    store = new TestStore({
+      files: { ...nodeFiles, open: openCounting },
+      extentBytes: 16 << 20,
+      freshBytesMax: 1,
+    });
+    const { open, positions } = await writeLarge(40);
+    await Promise.all(positions.map((position) => open.journal.read(position, 200_000)));
+    expect(most).toBe(3);
+  });
+
+  it('keeps few of the newest entries in memory once writing has stopped', async () => {
+    store = new TestStore({ extentBytes: 16 << 20, freshBytesMax: 16 << 20 });
+    const { open, positions } = await writeLarge(20);
+    const isInMemory = (index: number) => open.journal.peek(positions[index]!, 1000) !== undefined;
+    expect(isInMemory(0)).toBe(true);
+    await expect.poll(() => (open.clock.advance(10_000), isInMemory(0))).toBe(false);
+    expect(isInMemory(19)).toBe(true);
+    expect(Buffer.from(await open.journal.read(positions[0]!, 3)).toString()).toBe('bbb');
+  });
+
   it('loads old entries in blocks, and then finds the adjacent ones in memory', async () => {
     store = new TestStore({ extentBytes: 4 << 20, freshBytesMax: 1 << 20 });
     const open = await store.open();

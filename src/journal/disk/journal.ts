@@ -35,6 +35,8 @@ const SPARES_AT_REST = 1;
 const REST_MS = 10_000;
 /** A cached block is freed when it was not read for one or two such periods. */
 const CACHE_PERIOD_MS = 10_000;
+/** After a period with fewer new bytes, only so many of the newest stay in memory. */
+const RECENT_BYTES_AT_REST = 1 << 20;
 /** The share of an extent that the recovery reserve holds for preallocation and compaction, beyond the listener's estimate. */
 const RESERVE_MARGIN_SHARE = 1 / 16;
 
@@ -81,7 +83,8 @@ export class DiskJournal implements Journal {
   #usesReserve = false;
   /** When the journal last grew by half a segment, and how many bytes had been written by then. */
   #busy = { at: 0, bytes: 0 };
-  #cacheReleasedAt = 0;
+  /** When unused caches were last released, and how many bytes had been written by then. */
+  #cachesReleased = { at: 0, bytes: 0 };
   /** A backlog can grow much within one poll interval, so the reserve is also checked when the journal passes this position. */
   #reserveDueAt: Position = 0;
   #closing: Promise<void> | undefined;
@@ -337,15 +340,21 @@ export class DiskJournal implements Journal {
     const bytes = this.#writer?.bytes ?? 0;
     if (bytes - this.#busy.bytes >= this.extentBytes / 2) this.#busy = { at: now, bytes };
     if (now - this.#busy.at >= REST_MS) this.#segments.trimSpares(SPARES_AT_REST);
-    if (now - this.#cacheReleasedAt >= CACHE_PERIOD_MS) {
-      this.#cacheReleasedAt = now;
-      this.#reader.releaseUnused();
-    }
+    if (now - this.#cachesReleased.at >= CACHE_PERIOD_MS) this.#releaseCaches(now, bytes);
     this.#growReserve();
     if (this.#space.low) return;
     // Without a free-space threshold, a full disk never counts as low.
     if (this.#isFull(this.extentBytes * RESERVE_MARGIN_SHARE)) this.#listener.lacksSpace?.();
     else this.#listener.tick?.();
+  }
+
+  #releaseCaches(now: number, writtenBytes: number): void {
+    this.#reader.releaseUnused();
+    if (writtenBytes - this.#cachesReleased.bytes < RECENT_BYTES_AT_REST) {
+      this.#recent.trim(this.#writer?.synced ?? 0, RECENT_BYTES_AT_REST);
+      this.#arenas.releaseSpares();
+    }
+    this.#cachesReleased = { at: now, bytes: writtenBytes };
   }
 
   /** Whether a write has just failed, or `bytes` would not fit. */

@@ -7,6 +7,13 @@ import { parseSpareName, segmentName, spareName } from './layout.js';
 
 /** How many segment files are kept open for reading. */
 const READERS_MAX = 128;
+/**
+ * Reads in progress. Further ones would wait in Node's pool of four threads, in front of every commit, and then all end in one turn of the
+ * event loop.
+ */
+const READS_MAX = 3;
+/** Smaller and larger reads take turns, so that a few small messages do not wait behind another client's large ones. */
+const SMALL_READ_BYTES = 128 * 1024;
 
 /** One file of the log. It covers the extent in its name, and later ones if its only entry is larger. */
 export interface Segment {
@@ -57,6 +64,8 @@ export class SegmentStore {
   readonly #byExtent = new Map<number, Segment>();
   readonly #segments = new Set<Segment>();
   readonly #open = new Set<Segment>();
+  #reads = 0;
+  readonly #waitingReads: Record<'small' | 'large', (() => void)[]> = { small: [], large: [] };
   #spares: string[] = [];
   #spareNumber = 0;
   #keepsSpares = true;
@@ -162,6 +171,9 @@ export class SegmentStore {
   /** Reads from a segment; rejects with `internal` when it is shorter than it should be. */
   async read(segment: Segment, target: Uint8Array, offset: number): Promise<void> {
     segment.readers += 1;
+    const { small, large } = this.#waitingReads;
+    const [own, other] = target.byteLength <= SMALL_READ_BYTES ? [small, large] : [large, small];
+    if (++this.#reads > READS_MAX) await new Promise<void>((resolve) => own.push(resolve));
     try {
       const file = await this.#readerOf(segment);
       const count = await file.read(target, offset);
@@ -171,6 +183,8 @@ export class SegmentStore {
         cause: error,
       });
     } finally {
+      this.#reads--;
+      (other.shift() ?? own.shift())?.();
       segment.readers -= 1;
       if (segment.readers === 0) segment.whenUnread?.();
     }

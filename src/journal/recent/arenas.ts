@@ -58,6 +58,10 @@ export class Arenas {
     this.#reuse(use);
   }
 
+  releaseSpares(): void {
+    this.#spares.length = 0;
+  }
+
   #reuse({ arena, runs, open, shared }: ArenaUse): void {
     if (runs > 0 || open || shared) return;
     this.#uses.delete(arena.buffer);

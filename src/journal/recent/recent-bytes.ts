@@ -48,9 +48,9 @@ export class RecentBytes {
   }
 
   /** Evicts the oldest runs that exceed the size limit, but only those that end at or before `written`. */
-  trim(written: Position): void {
+  trim(written: Position, bytesMax = this.#bytesMax): void {
     const runs = this.#runs;
-    const keptFrom = endOf(this.#newest) - this.#bytesMax;
+    const keptFrom = endOf(this.#newest) - bytesMax;
     while (this.#first < runs.length) {
       const oldest = runs[this.#first] as Run;
       if (oldest.start >= keptFrom || endOf(oldest) > written) break;
