@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { event, Inbox, listen, service } from '../../../test/support/core/live.js';
+import { quietTurns } from '../../../test/support/harness/turns.js';
 import { silentLog } from '../../base/log.js';
 import type { ChannelName } from '../channel-name.js';
 import { LIVE_LIMITS } from './limits.js';
@@ -14,6 +15,21 @@ describe('events', () => {
     expect(live.publish(event('z'))).toBe(0);
     expect([exact?.bodies, one?.bodies, rest?.bodies, other?.bodies]).toEqual([['1'], ['1'], ['1', '2'], []]);
     expect(exact?.messages[0]).toMatchObject({ channel: 'a.b', sentAt: clock.now() });
+  });
+
+  it('reach many subscribers in several turns when they are large, in order and without a drop', async () => {
+    const { live } = service();
+    let now = performance.now();
+    vi.spyOn(performance, 'now').mockImplementation(() => (now += 1));
+    const inboxes = Array.from({ length: 40 }, () => listen(live, 'a'));
+    const large = (id: number, bytes: number) => ({ ...event('a'), id: `${id}`, body: Buffer.alloc(bytes) });
+    live.publish(large(0, 200_000));
+    expect(inboxes.at(-1)?.messages).toEqual([]);
+    // Together they exceed a subscriber's buffer.
+    for (const id of [1, 2, 3]) live.publish(large(id, LIVE_LIMITS.waitingBytesMax / 2));
+    await quietTurns(2);
+    for (const { messages } of inboxes) expect(messages.map(({ id }) => id)).toEqual(['0', '1', '2', '3']);
+    expect(live.stats().dropped).toBe(0);
   });
 
   it('reach one member of each group', () => {

@@ -3,6 +3,7 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../errors.js';
 import { Activities, type Activity } from './activities.js';
 import type { BufferedMessages } from './buffered-messages.js';
+import { DeliveryTime } from './delivery-time.js';
 import { Interest } from './interest.js';
 import { LIVE_LIMITS } from './limits.js';
 import type { LiveReports } from './live-reports.js';
@@ -52,6 +53,7 @@ export class LiveRouter implements SubscriberHost<Message> {
   readonly #trie = new SubjectTrie<Interest<Message>>();
   /** Caches the trie's matches by kind and channel. Cleared when a pattern is added or removed. */
   readonly #routes = new Map<string, Route>();
+  readonly #time = new DeliveryTime();
   #lastRoute: Route | undefined;
   link: RouterLink | undefined;
   subscribers = 0;
@@ -76,6 +78,10 @@ export class LiveRouter implements SubscriberHost<Message> {
 
   isWanted(message: Message): boolean {
     return this.#isWanted(message);
+  }
+
+  hasTimeFor(message: Message, subscriber: { resume(): void }): boolean {
+    return this.#time.hasTimeFor(message.body.byteLength, subscriber);
   }
 
   delivered(message: Message, consumer: string | undefined): void {
@@ -110,7 +116,10 @@ export class LiveRouter implements SubscriberHost<Message> {
     if (!isWild(pattern)) this.activities.of(kind, pattern).subscribers++;
     this.link?.changed(interest);
     return {
-      resume: () => subscriber.resume(),
+      resume: () => {
+        this.#time.begin();
+        subscriber.resume();
+      },
       cancel: () => this.#cancel(interest, subscriber),
     };
   }
@@ -141,6 +150,7 @@ export class LiveRouter implements SubscriberHost<Message> {
   /** Routes a message that was published on this node. Returns the number of recipients. */
   route(kind: LiveKind, message: Message): number {
     const { interests, activity } = this.#routeOf(kind, message.channel);
+    this.#time.begin();
     this.published++;
     this.reports.published(message);
     activity.lastAt = message.sentAt;
@@ -175,6 +185,7 @@ export class LiveRouter implements SubscriberHost<Message> {
 
   /** Delivers a message from another node to the subscribers without a group, and to one member of each listed group. */
   arrive({ kind, message, groups, isRerouted }: Forwarded): void {
+    this.#time.begin();
     for (const interest of this.#routeOf(kind, message.channel).interests) {
       if (interest.group === '') {
         if (!isRerouted) for (const subscriber of interest.locals) subscriber.offer(message);

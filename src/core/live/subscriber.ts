@@ -9,6 +9,8 @@ export interface SubscriberHost<T> {
   readonly buffered: BufferedMessages;
   /** False for a request whose caller no longer waits. */
   isWanted(message: T): boolean;
+  /** Whether there is time to deliver this message now. If not, the host calls `resume` in a later turn of the event loop. */
+  hasTimeFor(message: T, subscriber: { resume(): void }): boolean;
   delivered(message: T, consumer: string | undefined): void;
   /** `isFirst` is true for the first of a run of dropped messages. */
   dropped(message: T, isFirst: boolean, consumer: string | undefined): void;
@@ -46,13 +48,19 @@ export class Subscriber<T extends LiveMessage> {
 
   offer(message: T): void {
     if (this.backlog === 0) {
-      if (this.#sink.open) {
+      if (this.#sink.open && this.#host.hasTimeFor(message, this)) {
         this.#deliver(message);
         return;
       }
       this.#lastReadAt = realTime(this.#host.clock).now();
     }
+    // A lack of time must not cost a message.
+    while (this.#sink.open && this.backlog > 0 && this.#isFull(message)) this.#deliverNext();
     if (this.#isFull(message)) {
+      if (this.#sink.open) {
+        this.#deliver(message);
+        return;
+      }
       this.#host.dropped(message, !this.#isDropping, this.#sink.consumer);
       this.#isDropping = true;
       return;
@@ -65,12 +73,17 @@ export class Subscriber<T extends LiveMessage> {
   /** Delivers buffered messages while the sink has room. */
   resume(): void {
     while (this.#sink.open) {
-      const message = this.#next();
-      if (message === undefined) return;
-      this.#lastReadAt = realTime(this.#host.clock).now();
-      this.#isDropping = false;
-      if (this.#host.isWanted(message)) this.#deliver(message);
+      const message = this.#waiting[this.#head];
+      if (message === undefined || !this.#host.hasTimeFor(message, this)) return;
+      this.#deliverNext();
     }
+  }
+
+  #deliverNext(): void {
+    const message = this.#next();
+    this.#lastReadAt = realTime(this.#host.clock).now();
+    this.#isDropping = false;
+    if (message !== undefined && this.#host.isWanted(message)) this.#deliver(message);
   }
 
   /** Empties the buffer and returns its messages. */
