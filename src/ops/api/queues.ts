@@ -12,6 +12,9 @@ import type { ApiClients } from './clients.js';
 import { DECODE_QUERY, decodeStored, requestedDecoders } from './decoding.js';
 import { deleteQueue } from './delete-queue.js';
 import { leaseMs, receiptOf, settleRoute } from './leases.js';
+import { holderOf } from '../../base/memory/holder.js';
+import { mapInSteps, runInSlices } from '../../base/slices.js';
+import { connectionOf } from '../../transport/net/consumer-connection.js';
 import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from './limits.js';
 import {
   messageJson,
@@ -187,6 +190,7 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
     const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
     const channel = await existing(context, request, request.params.channel);
     const gone = new AbortController();
+    const { socket } = request.raw;
     const wanted = {
       channel,
       max,
@@ -194,13 +198,17 @@ function removalRoutes(app: FastifyInstance, context: Context): void {
       maxBytes: ANSWER_BYTES_MAX,
       signal: gone.signal,
       consumer: clients.senderOf(request),
+      connection: connectionOf(socket, () => ({ library: request.headers['user-agent'] })),
     };
     const deliveries = await clients.wait(
       request,
       () => gone.abort(),
       () => clients.brokerOf(request).receive({ ...wanted, dispatchMode }),
     );
-    return { messages: deliveries.map(deliveryJson) };
+    const bytes = deliveries.reduce((sum, { message }) => sum + message.body.length, 0);
+    return {
+      messages: await holderOf(socket).whileLoading(bytes, runInSlices(mapInSteps(deliveries, deliveryJson))),
+    };
   });
 
   app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'RemovedMessages'>> => {
