@@ -11,7 +11,7 @@ import { STORE_FEATURE_KIND } from '../ports/store-features.js';
 /** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;
 /** No further batch joins a round that has this many changes, because a round is checked and applied without a pause. */
-const ROUND_CHANGES_MAX = 2000;
+const ROUND_CHANGES_MAX = 1000;
 
 /** A batch that waits for its round. */
 interface Waiting {
@@ -81,7 +81,11 @@ export class Changes {
       this.#beginSoon();
       return;
     }
-    this.#pause.resolve(undefined);
+    this.#holdForOneTurn();
+  }
+
+  #holdForOneTurn(): void {
+    (this.#pause ??= deferred()).resolve(undefined);
     void nextTurn().then(() => {
       this.#pause = undefined;
       this.#beginSoon();
@@ -110,6 +114,8 @@ export class Changes {
       this.#run(batch);
     }
     this.#waiting.splice(0, count);
+    // A round that writes nothing has ended already, and the next would follow in the same turn of the event loop.
+    if (changes >= ROUND_CHANGES_MAX && this.pending === 0) this.#holdForOneTurn();
     // Needed when every batch was rejected, since no commit will start the next round.
     this.#beginSoon();
   }

@@ -1,5 +1,6 @@
 import { toJson, type DescMessage } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
+import { runAtOnce } from '../../../src/base/slices.js';
 import { readRestRequest } from '../../../src/connectors/gcp/rest/request-reader.js';
 import {
   PublishRequestSchema as Publish,
@@ -14,7 +15,9 @@ function read(message: DescMessage, text: string): unknown {
   const [query, body] = text.startsWith('?') ? [text.slice(1), ''] : ['', text];
   return toJson(
     message,
-    readRestRequest(message, { field: [], value: '', query, bodyField: '*', body: Buffer.from(body) }),
+    runAtOnce(
+      readRestRequest(message, { field: [], value: '', query, bodyField: '*', body: Buffer.from(body) }),
+    ),
   );
 }
 

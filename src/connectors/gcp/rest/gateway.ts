@@ -6,7 +6,8 @@ import {
   type DescService,
   type Message,
 } from '@bufbuild/protobuf';
-import { Slice } from '../../../base/slices.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import { Slice, type Steps } from '../../../base/slices.js';
 import type { ServiceHandlers, UnaryHandler } from '../../../transport/grpc/service-calls.js';
 import { defineService, type AnyMessageCodec } from '../../../transport/grpc/service-definition.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
@@ -112,7 +113,10 @@ export class RestGateway {
     let request: unknown;
     try {
       const body = isEncoded(exchange) ? await decodedBody(exchange, this.#options) : exchange.body;
-      const message = readRestRequest(input, { field, value, query, bodyField: target.route.body, body });
+      const reading = slice.run(
+        readRestRequest(input, { field, value, query, bodyField: target.route.body, body }),
+      );
+      const message = reading instanceof Promise ? await reading : reading;
       if (slice.mustQueue()) await slice.next();
       const bytes = target.request && toBinary(input, message);
       if (slice.mustQueue()) await slice.next();
@@ -171,12 +175,19 @@ export class RestGateway {
     { target: { output, response }, handler }: RoutedCall,
     { request, peerName }: { readonly request: unknown; readonly peerName: string | undefined },
   ): void {
-    const reply = (answer: unknown): void => {
-      const message =
-        response === undefined
-          ? (answer as Message)
-          : fromBinary(output, (response as { encode(value: unknown): Uint8Array }).encode(answer));
-      replyJson(exchange, toJson(output, message, { registry: DETAIL_TYPES }));
+    const { slice = new Slice() } = exchange;
+    function* write(answer: unknown, bytes: Uint8Array | undefined): Steps {
+      yield;
+      const message = bytes === undefined ? (answer as Message) : fromBinary(output, bytes);
+      yield;
+      const json = toJson(output, message, { registry: DETAIL_TYPES });
+      yield;
+      replyJson(exchange, json);
+    }
+    const reply = async (answer: unknown): Promise<void> => {
+      const bytes = (response as { encode(value: unknown): Uint8Array } | undefined)?.encode(answer);
+      const paused = slice.run(write(answer, bytes));
+      if (paused instanceof Promise) await holderOf(exchange.socket).whileLoading(bytes?.length ?? 0, paused);
     };
     handler(new RestCall({ exchange, request, peerName, reply }));
   }

@@ -11,6 +11,7 @@ import {
   UpdateSubscriptionRequestSchema,
 } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { GetIamPolicyRequestSchema } from '../wire/gen/google/iam/v1/iam_policy_pb.js';
+import { runAtOnce } from '../../../base/slices.js';
 import { readRestRequest } from './request-reader.js';
 
 interface Parts {
@@ -22,7 +23,7 @@ interface Parts {
 function read(message: DescMessage, { field = ['none'], query = '', body }: Parts): unknown {
   const text = typeof body === 'string' ? body : body === undefined ? '' : JSON.stringify(body);
   const parts = { field, value: 'from/path', query, bodyField: '*', body: Buffer.from(text) };
-  return toJson(message, readRestRequest(message, parts));
+  return toJson(message, runAtOnce(readRestRequest(message, parts)));
 }
 
 function refusalOf(message: DescMessage, parts: Parts): string {

@@ -8,6 +8,7 @@ import {
 } from '@bufbuild/protobuf';
 import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
 import { isObject } from '../../../base/json.js';
+import type { Steps } from '../../../base/slices.js';
 import { invalidArgument } from '../errors.js';
 import { checkMessageJson, fieldNamed } from './json-check.js';
 import { badJson, type FieldViolation } from './json-problem.js';
@@ -54,16 +55,18 @@ const SYSTEM_PARAMETERS: ReadonlySet<string> = new Set([
 ]);
 
 /** The message that a request stands for; throws INVALID_ARGUMENT as Google's front end does. */
-export function readRestRequest(message: DescMessage, request: RestRequest): Message {
+export function* readRestRequest(message: DescMessage, request: RestRequest): Steps<Message> {
   const violations: FieldViolation[] = [];
   const json = bodyOf(message, request);
   for (const [name, value] of new URLSearchParams(request.query)) {
     if (!name.startsWith('$') && !SYSTEM_PARAMETERS.has(name))
       bindQuery({ message, json, name, value, violations });
   }
+  yield;
   const checked = checkMessageJson(message, json, violations);
   if (violations.length > 0) throw badJson(violations);
   bindPath(checked, message, request);
+  yield;
   try {
     return fromJson(message, checked);
   } catch (error) {

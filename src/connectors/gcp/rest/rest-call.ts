@@ -11,14 +11,14 @@ export class RestCall implements UnaryCall<unknown, unknown> {
   readonly request: unknown;
   readonly metadata: CallMetadata;
   readonly #exchange: WholeRequest;
-  readonly #reply: (answer: unknown) => void;
+  readonly #reply: (answer: unknown) => Promise<void>;
   readonly #cancelled = new Set<() => void>();
 
   constructor(parts: {
     readonly exchange: WholeRequest;
     readonly request: unknown;
     readonly peerName: string | undefined;
-    readonly reply: (answer: unknown) => void;
+    readonly reply: (answer: unknown) => Promise<void>;
   }) {
     const { exchange, request, peerName, reply } = parts;
     this.request = request;
@@ -43,11 +43,7 @@ export class RestCall implements UnaryCall<unknown, unknown> {
   }
 
   reply(answer: unknown): void {
-    try {
-      this.#reply(answer);
-    } catch (caught) {
-      this.fail(statusOf(caught));
-    }
+    this.#reply(answer).catch((caught: unknown) => this.fail(statusOf(caught)));
   }
 
   fail(status: GrpcStatus): void {

@@ -86,6 +86,9 @@ export function groupOperations(coordinator: GroupCoordinator): GroupOperations 
   };
 }
 
+/** A commit outside a transaction is stored in parts of this size, because each is one step of the event loop. */
+const COMMIT_PART_OFFSETS = 2000;
+
 function offsetOperations(
   coordinator: GroupCoordinator,
 ): Pick<GroupOperations, 'commitOffsets' | 'fetchOffsets' | 'setOffsets' | 'deleteOffsets'> {
@@ -97,7 +100,13 @@ function offsetOperations(
     if (version >= MEMBER_EPOCH_FROM && generation >= 0) requireGroup(coordinator, groupId);
     coordinator.validateCommit(request, { isTransactional: false });
     const hasRivals = coordinator.pendingOffsets(groupId).length > 0;
-    await coordinator.commit([hasRivals ? coordinator.ordered(request) : request]);
+    const commit = hasRivals ? coordinator.ordered(request) : request;
+    const parts: Promise<void>[] = [];
+    for (let at = 0; at === 0 || at < commit.offsets.length; at += COMMIT_PART_OFFSETS)
+      parts.push(
+        coordinator.commit([{ ...commit, offsets: commit.offsets.slice(at, at + COMMIT_PART_OFFSETS) }]),
+      );
+    await Promise.all(parts);
   };
   return {
     commitOffsets,

@@ -1,7 +1,7 @@
 import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
 
 /** A connection stops reading while this much of its input is being stored. */
-const PENDING_MAX = { count: 4096, bytes: 16 * 1024 * 1024 };
+const PENDING_MAX = { count: 4096, bytes: 16 * 1024 * 1024, extraCopies: 4096 };
 
 export interface Reply {
   readonly bytes: number;
@@ -12,6 +12,7 @@ export interface Reply {
 export class Replies {
   #pending: Reply[] = [];
   #first = 0;
+  #extraCopies = 0;
   #onEmpty: (() => void) | undefined;
   readonly #memory: Holder;
 
@@ -26,6 +27,7 @@ export class Replies {
   get isFull(): boolean {
     return (
       this.#pending.length >= PENDING_MAX.count ||
+      this.#extraCopies >= PENDING_MAX.extraCopies ||
       this.#memory.charges.unstored >= this.#memory.bufferBytes(PENDING_MAX.bytes)
     );
   }
@@ -36,6 +38,11 @@ export class Replies {
     this.#pending.push(reply);
     this.#memory.charge('unstored', bytes + HELD_MESSAGE_BYTES);
     return reply;
+  }
+
+  /** Counts the copies of a message that is being stored. The publishes of all other clients wait behind them. */
+  countCopies(copies: number): void {
+    if (copies > 1 && !this.isEmpty) this.#extraCopies += copies - 1;
   }
 
   /** Calls `send` as soon as all earlier replies have been sent. */
@@ -50,6 +57,7 @@ export class Replies {
     this.#pending = this.#pending.slice(this.#first);
     this.#first = 0;
     if (!this.isEmpty) return;
+    this.#extraCopies = 0;
     const onEmpty = this.#onEmpty;
     this.#onEmpty = undefined;
     onEmpty?.();

@@ -65,6 +65,7 @@ function passOn(peer: Peer, packet: Publish): void {
     message,
     clientId: client.clientId,
     sender: session,
+    backlog: replies,
     state,
     mustFollow,
     done,

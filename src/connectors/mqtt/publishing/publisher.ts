@@ -30,6 +30,8 @@ export interface Publication {
   readonly note?: string | undefined;
   /** Its subscriptions with No Local do not get the message. */
   readonly sender?: Subscriber | undefined;
+  /** Told the number of copies, if the message has to wait for the store. */
+  readonly backlog?: { countCopies(copies: number): void };
   /** Absent: the message gets an id only if it is traced. */
   readonly id?: string | undefined;
   /** A change of the state map that is stored with the copies. */
@@ -127,6 +129,7 @@ export class Publisher {
     for (const copy of bridged?.messages ?? []) messages.push(copy);
     if (change !== undefined) messages.push(change.record);
     if (state !== undefined) messages.push(state);
+    publication.backlog?.countCopies(messages.length + direct.length);
     writer.write({ messages, appends: bridged?.appends, acks: queued && fromInbox && [fromInbox], done });
   }
 

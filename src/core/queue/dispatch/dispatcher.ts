@@ -201,9 +201,10 @@ export class Dispatcher {
 
   /** Tells waiting receives and consumers that the queue was deleted. */
   cancelAll(groupedQueue: GroupedQueue): void {
+    groupedQueue.active = undefined;
+    if (groupedQueue.waiters.size + groupedQueue.consumers.length === 0) return;
     const error = new BrokerError('not-found', `Queue '${groupedQueue.base.name}' was deleted`);
     this.#waits.endAll(groupedQueue, error);
-    groupedQueue.active = undefined;
     for (const consumer of [...groupedQueue.consumers]) {
       this.#consumers.drop(groupedQueue, consumer);
       consumer.request.onCancel(error);

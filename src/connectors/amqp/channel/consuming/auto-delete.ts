@@ -1,11 +1,14 @@
 import type { Queue } from '../../topology/types.js';
 import type { ChannelHost } from '../host.js';
 
+/** Queues in one deletion, which is one step of the event loop. */
+const PART_QUEUES = 250;
+
 /**
  * Deletes the auto-delete queues among `left` that have lost their last consumer, and the exclusive queues of `endedConnection`. Call it in the
  * tick in which the consumers ended: a client that reconnects must not be able to declare a queue that is deleted afterwards.
  */
-export function deleteUnused(
+export async function deleteUnused(
   { topology, vhost }: Pick<ChannelHost, 'topology' | 'vhost'>,
   left: readonly Queue[],
   endedConnection?: number,
@@ -15,5 +18,9 @@ export function deleteUnused(
   const where = (queue: Queue): boolean =>
     (unused.has(queue) && queue.consumers === 0) ||
     (queue.exclusiveTo !== undefined && queue.exclusiveTo === endedConnection);
-  return topology.deleteQueues(vhost, [...[...unused].map(({ name }) => name), ...exclusive], { where });
+  const names = [...[...unused].map(({ name }) => name), ...exclusive];
+  const deletions: Promise<void>[] = [];
+  for (let at = 0; at < names.length; at += PART_QUEUES)
+    deletions.push(topology.deleteQueues(vhost, names.slice(at, at + PART_QUEUES), { where }));
+  await Promise.all(deletions);
 }
