@@ -50,7 +50,7 @@ export const SHORT_RUN = [
     'schemas',
     'streaming-pull',
   ]),
-  ...files('interop/kafka', ['groups', 'records']),
+  ...files('interop/kafka', ['groups', 'records', 'schema-registry/api']),
   ...files('interop/mqtt', ['exchange']),
   ...files('interop/native', [
     'cloud-events',

@@ -1,8 +1,8 @@
-// A part of `npm run test:setup`: installs the vendors' SDKs for Go, Java and Python and Kafka's jars, and compiles the Go programs that use them.
+// A part of `npm run test:setup`: installs the vendors' SDKs for Go, Java, Node.js and Python and Kafka's jars, and compiles the Go programs that use them.
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { devNull } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { BUILD_ENVIRONMENT } from '../test/support/deploy/testing-examples.js';
 import {
   javaWith,
@@ -11,16 +11,19 @@ import {
   javaWithKafka,
   javaWithServiceBus,
   javaWithSpring,
+  nodeWith,
   program,
   pythonWithSdk,
 } from '../test/support/harness/foreign.js';
 import {
   AMQP10_JARS,
+  AVRO_JARS,
   GO_PROGRAMS,
   JAVA_SDK,
   KAFKA_JARS,
   KIT_JARS,
   PYTHON_SDKS,
+  REGISTRY_NODE_CLIENTS,
   SERVICE_BUS_JARS,
   SERVICE_BUS_JMS_JARS,
   SPRING_JARS,
@@ -48,8 +51,8 @@ function installPythonSdk(sdk: PythonSdk): boolean {
 }
 
 function installPython(): boolean {
-  const { kafka, kit, kubemq, mqtt } = PYTHON_SDKS;
-  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kit, kubemq, mqtt])
+  const { kafka, kit, kubemq, mqtt, schemaRegistry } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kit, kubemq, mqtt, schemaRegistry])
     .map(installPythonSdk)
     .every(Boolean);
 }
@@ -76,6 +79,7 @@ function installJava(): boolean {
   return [
     hasKafka,
     hasKit,
+    javaWith(AVRO_JARS) !== undefined || installJars(AVRO_JARS),
     javaWithAwsSdk() !== undefined || installJars(JAVA_SDK),
     javaWithAmqp10() !== undefined || installJars(AMQP10_JARS),
     javaWithServiceBus() !== undefined || installJars(SERVICE_BUS_JARS),
@@ -85,15 +89,29 @@ function installJava(): boolean {
 }
 
 function installGo(): boolean {
-  return (extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka, GO_PROGRAMS.kit])
+  return (
+    extended ? Object.values(GO_PROGRAMS) : [GO_PROGRAMS.kafka, GO_PROGRAMS.kit, GO_PROGRAMS.schemaRegistry]
+  )
     .map((folder) => run(program('go', 'version'), ['build', '-buildvcs=false', '-o', devNull, '.'], folder))
     .every(Boolean);
+}
+
+function installNodeClients(): boolean {
+  if (nodeWith(REGISTRY_NODE_CLIENTS) !== undefined) return true;
+  const { manifest, modules, installed } = REGISTRY_NODE_CLIENTS;
+  const folder = dirname(modules);
+  mkdirSync(folder, { recursive: true });
+  copyFileSync(manifest, join(folder, 'package.json'));
+  if (!run(program('npm'), ['install', '--no-audit', '--no-fund', '--ignore-scripts'], folder)) return false;
+  copyFileSync(manifest, installed);
+  return true;
 }
 
 for (const [language, install] of Object.entries({
   Python: installPython,
   Java: installJava,
   Go: installGo,
+  'Node.js': installNodeClients,
 })) {
   console.log(`Installing the SDKs for ${language}`);
   if (!install()) console.log(`Cannot install the SDKs for ${language}. Their tests will be skipped.`);

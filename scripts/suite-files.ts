@@ -37,6 +37,7 @@ export const HEAVY = files([
   'system/clients/gcp/*',
   'system/clients/h2spec',
   'system/clients/kafka/{admin-tools,connect,console-tools,groups,kafka-go,streams,transactions}',
+  'system/clients/kafka/schema-registry/avro-library',
   'system/clients/service-bus/*',
   'system/clients/stomp/clients',
   'system/examples/testing-examples',

@@ -7,7 +7,9 @@ export interface BrokerRequest {
   readonly open?: string;
 }
 
-export type Ports = Readonly<Record<'api' | 'aws' | 'gcp' | 'amqp' | 'serviceBus', number>>;
+export type Ports = Readonly<
+  Record<'api' | 'aws' | 'gcp' | 'amqp' | 'schemaRegistry' | 'serviceBus', number>
+>;
 
 export interface BrokerReport {
   /** CPU time of the broker's process so far. */

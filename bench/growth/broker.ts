@@ -17,6 +17,7 @@ function start(path: string): Promise<RunningBroker> {
         gcp: { enable: true },
         pubSub: { port: 0 },
         amqp: { enable: true, port: 0, managementEnable: true, managementPort: 0 },
+        kafka: { enable: true, port: 0, tlsPort: 0, schemaRegistryPort: 0 },
         serviceBus: { enable: true, port: 0 },
       },
     },
@@ -35,6 +36,7 @@ async function answer({ open }: BrokerRequest): Promise<BrokerReport> {
     aws: port('aws'),
     gcp: port('gcp'),
     amqp: port('amqp-management'),
+    schemaRegistry: port('schema-registry'),
     serviceBus: port('service-bus'),
   };
   return { cpuMs: (user + system) / 1000, ports };

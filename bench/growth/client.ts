@@ -20,6 +20,7 @@ export class Client {
     aws: [],
     gcp: [],
     amqp: [],
+    schemaRegistry: [],
     serviceBus: [],
   };
 

@@ -47,6 +47,8 @@ listeners:
   stompWebSocket: { enabled: false, port: 15674 }
   # Kafka clients are told to connect to advertisedHost. Default: the Service's name, which works inside the Kubernetes cluster.
   kafka: { enabled: true, port: 9092, tlsPort: 9093, advertisedHost: '' }
+  # Needs the Kafka listener.
+  schemaRegistry: { enabled: false, port: 8081 }
   # Service Bus clients can also use AMQP's ports.
   serviceBus: { enabled: true, port: 5300 }
   mqtt: { enabled: true, port: 1883, tlsPort: 8883, wsPort: 8083 }

@@ -1,8 +1,7 @@
 import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
 import { settings } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
-import { REGISTRY_LISTENER } from './schema-registry/config.js';
-import { registryListener } from './schema-registry/listener.js';
+import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 

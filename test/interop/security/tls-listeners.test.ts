@@ -41,6 +41,7 @@ const EVERYTHING = {
     managementPort: 0,
   },
   stomp: { enable: true },
+  kafka: { schemaRegistryPort: 0 },
 };
 
 type Security = NonNullable<ConfigOverrides['security']>;

@@ -283,6 +283,14 @@ async function amqpManagement(port: number, tls: TlsClient, name = 'guest'): Pro
   accepted(answer.status === 201 || answer.status === 204 ? { ...answer, status: 200 } : answer);
 }
 
+async function schemaRegistry(port: number, tls: TlsClient): Promise<void> {
+  const headers = { 'content-type': 'application/json' };
+  const body = JSON.stringify({ schema: '"string"' });
+  accepted(
+    await ask(port, tls, { method: 'POST', path: `/subjects/${QUEUE}-value/versions`, headers, body }),
+  );
+}
+
 async function kafka(port: number, tls: TlsClient): Promise<void> {
   const socket = tlsConnect({ host: 'localhost', port, ca: tls.ca, ...own(tls) });
   const client = new KafkaWireClient(socket, 'somebody');
@@ -362,6 +370,7 @@ export const TLS_ROWS: readonly TlsRow[] = [
     speak: stompWebSocket,
     identity: 'certificate',
   },
+  { name: 'Schema registry', listener: 'schema-registry', speak: schemaRegistry, identity: 'certificate' },
   { name: 'Kafka', listener: 'kafka-tls', speak: kafka, identity: 'certificate' },
   { name: 'Service Bus', listener: 'service-bus', speak: serviceBus, identity: 'certificate' },
   {

@@ -18,6 +18,7 @@ const PORTS = [
   'mqtt-ws',
   'native-grpc',
   'native-rest',
+  'schema-registry',
   'service-bus',
   'stomp',
   'stomp-websocket',

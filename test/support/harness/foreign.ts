@@ -4,6 +4,7 @@ import { delimiter, join } from 'node:path';
 import { MAVEN_REPOSITORY, TESTING_EXAMPLES } from '../deploy/testing-examples.js';
 import {
   AMQP10_JARS,
+  AVRO_JARS,
   GO_PROGRAMS,
   JAVA_SDK,
   KAFKA_JARS,
@@ -12,6 +13,7 @@ import {
   SERVICE_BUS_JMS_JARS,
   SPRING_JARS,
   PYTHON_SDKS,
+  REGISTRY_NODE_CLIENTS,
   type PythonSdk,
 } from './sdks.js';
 
@@ -106,6 +108,11 @@ function isCopyOf(copy: string, original: string): boolean {
 /** The Python that has the pinned release of an SDK. */
 export function pythonWithSdk({ python, installed, requirements }: PythonSdk): string | undefined {
   return existsSync(python) && isCopyOf(installed, requirements) ? python : undefined;
+}
+
+/** Node.js, if the pinned packages have been installed. */
+export function nodeWith({ installed, manifest }: typeof REGISTRY_NODE_CLIENTS): string | undefined {
+  return isCopyOf(installed, manifest) ? process.execPath : undefined;
 }
 
 /** Java, if the pinned release of Amazon's SDK has been downloaded. */
@@ -216,6 +223,21 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
     { name: 'Apache Kafka', found: javaWithKafka(), debianPackages: [] },
     { name: 'confluent-kafka', found: pythonWithSdk(PYTHON_SDKS.kafka), debianPackages: [] },
     { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
+    {
+      name: "Confluent's serializers for Python",
+      found: pythonWithSdk(PYTHON_SDKS.schemaRegistry),
+      debianPackages: [],
+    },
+    {
+      name: 'Schema registry clients for Node.js',
+      found: nodeWith(REGISTRY_NODE_CLIENTS),
+      debianPackages: [],
+    },
+    {
+      name: "franz-go's registry client",
+      found: goWithModulesOf(GO_PROGRAMS.schemaRegistry),
+      debianPackages: [],
+    },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: "The Python kit's tools", found: pythonWithSdk(PYTHON_SDKS.kit), debianPackages: [] },
     {
@@ -254,6 +276,7 @@ function extendedTools(): readonly ForeignTool[] {
     { name: 'SQS and SNS clients for Go', found: goWithModulesOf(GO_PROGRAMS.aws), debianPackages: [] },
     { name: 'Pub/Sub client for Go', found: goWithModulesOf(GO_PROGRAMS.pubsub), debianPackages: [] },
     { name: 'kafka-go', found: goWithModulesOf(GO_PROGRAMS.kafkaGo), debianPackages: [] },
+    { name: 'Apache Avro', found: javaWith(AVRO_JARS), debianPackages: [] },
     { name: 'AWS SDK for Java', found: javaWithAwsSdk(), debianPackages: [] },
     { name: 'AMQP 1.0 clients for Java', found: javaWithAmqp10(), debianPackages: [] },
     { name: 'AMQP 1.0 client for Python', found: pythonWithSdk(PYTHON_SDKS.amqp10), debianPackages: [] },

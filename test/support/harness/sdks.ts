@@ -30,6 +30,10 @@ export const PYTHON_SDKS = {
   kafka: pythonSdk('python-kafka', 'test/system/clients/kafka/python/requirements.txt'),
   kit: pythonSdk('python-kit', 'test/system/kits/python/requirements.txt'),
   mqtt: pythonSdk('python-mqtt', 'test/system/clients/mqtt/requirements.txt'),
+  schemaRegistry: pythonSdk(
+    'python-schema-registry',
+    'test/system/clients/kafka/schema-registry/python/requirements.txt',
+  ),
   serviceBus: pythonSdk('python-service-bus', 'test/system/clients/service-bus/python/requirements.txt'),
 } as const;
 
@@ -92,6 +96,17 @@ export const KIT_JARS = {
   springBoot: javaLibraries('kit-spring-boot', 'test/system/kits/spring'),
 } as const;
 
+/** Apache Avro's library, with which the schema registry's compatibility check is compared. */
+export const AVRO_JARS = javaLibraries('avro', 'test/system/clients/kafka/schema-registry/java');
+
+/** The schema registry's clients for Node.js. */
+export const REGISTRY_NODE_CLIENTS = {
+  manifest: join(ROOT, 'test/system/clients/kafka/schema-registry/node/package.json'),
+  modules: join(INSTALLED, 'node-schema-registry/node_modules'),
+  /** A copy of the manifest, written when all of its packages have been installed. */
+  installed: join(INSTALLED, 'node-schema-registry/installed.json'),
+} as const;
+
 export const GO_PROGRAMS = {
   kit: join(ROOT, 'test/system/kits/go'),
   amqp10: join(ROOT, 'test/system/clients/amqp10/go'),
@@ -99,5 +114,6 @@ export const GO_PROGRAMS = {
   pubsub: join(ROOT, 'test/interop/gcp/foreign/go'),
   kafka: join(ROOT, 'test/system/clients/kafka/go'),
   kafkaGo: join(ROOT, 'test/system/clients/kafka/kafka-go'),
+  schemaRegistry: join(ROOT, 'test/system/clients/kafka/schema-registry/go'),
   serviceBus: join(ROOT, 'test/system/clients/service-bus/go'),
 } as const;

@@ -43,7 +43,12 @@ afterAll(() => scratch.remove());
 const CLUSTER = { mode: 'cluster', cluster: { nats: { url: 'nats-0.nats:4222,nats-1.nats:4222' } } };
 const TLS = { existingSecret: 'server-tls' };
 const EVERYTHING = {
-  listeners: { api: { port: 8181 }, amqpManagement: { enabled: true }, amqpWebSocket: { enabled: true } },
+  listeners: {
+    api: { port: 8181 },
+    amqpManagement: { enabled: true },
+    amqpWebSocket: { enabled: true },
+    schemaRegistry: { enabled: true },
+  },
   config: { connectors: { aws: { enable: true, queues: [{ name: 'orders' }] } } },
   existingSecrets: ['credentials'],
   secretMounts: [{ secretName: 'policy', mountPath: '/etc/polymq/policy' }],

@@ -42,6 +42,9 @@ kafka: {{ .port }}
 kafka-tls: {{ .tlsPort }}
 {{- end }}
 {{- end }}
+{{- if and (.kafka).enabled (.schemaRegistry).enabled }}
+schema-registry: {{ .schemaRegistry.port }}
+{{- end }}
 {{- if (.serviceBus).enabled }}
 service-bus: {{ .serviceBus.port }}
 {{- end }}
@@ -105,6 +108,9 @@ CONNECTORS_KAFKA_ADVERTISED_HOST:
   key: connectors.kafka.advertisedHost
   from: listeners.kafka.advertisedHost
   value: {{ .advertisedHost | default (printf "%s.%s.svc" (include "polymq.fullname" $) $.Release.Namespace) | quote }}
+{{- end }}
+{{- if (.schemaRegistry).enabled }}
+CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT: { key: connectors.kafka.schemaRegistryPort, from: listeners.schemaRegistry.port, value: {{ .schemaRegistry.port }} }
 {{- end }}
 {{- with .stomp }}
 CONNECTORS_STOMP_ENABLE: { key: connectors.stomp.enable, from: listeners.stomp.enabled, value: {{ .enabled }} }

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { declarationsSetting, inDev, wholeSetting } from '../../../input/schemas/settings.js';
 import { filledText, oneOf, structure, textLike, whole } from '../../../input/schemas/shapes.js';
+import { portOrDefault, type ListenerDescription } from '../../kit/descriptor.js';
 
 export const REGISTRY_LISTENER = 'schema-registry';
 export const DEFAULT_REGISTRY_PORT = 8081;
@@ -53,3 +54,26 @@ export const registrySettings = {
     'Subjects of the schema registry, each with its `name` and the `file` of its schema, and optionally `compatibility` and `references`. At every start, a changed file becomes a new version.',
   ),
 };
+
+/** Applications often use port 8081 themselves, so it is opened only when a setting asks for it. */
+export function registryListener({
+  schemaRegistryEnable,
+  schemaRegistryPort,
+}: {
+  readonly schemaRegistryEnable?: boolean | undefined;
+  readonly schemaRegistryPort?: number | undefined;
+}): ListenerDescription {
+  return {
+    name: REGISTRY_LISTENER,
+    title: 'Schema registry',
+    scheme: 'http',
+    ...portOrDefault(schemaRegistryPort, DEFAULT_REGISTRY_PORT),
+    variable: 'CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT',
+    isEnabled: schemaRegistryEnable ?? schemaRegistryPort !== undefined,
+    alpn: ['http/1.1'],
+    tryAgain: (message) => ({
+      contentType: 'application/json',
+      body: JSON.stringify({ error_code: 503, message }),
+    }),
+  };
+}

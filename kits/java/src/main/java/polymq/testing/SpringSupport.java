@@ -29,6 +29,7 @@ final class SpringSupport implements ContextCustomizerFactory {
       entry("spring.kafka.producer.bootstrap-servers", "KAFKA_BROKERS"),
       entry("spring.kafka.streams.bootstrap-servers", "KAFKA_BROKERS"),
       entry("spring.cloud.stream.kafka.binder.brokers", "KAFKA_BROKERS"),
+      entry("spring.kafka.properties.schema.registry.url", "SCHEMA_REGISTRY_URL"),
       entry("spring.rabbitmq.addresses", "AMQP_URL"),
       entry("spring.cloud.aws.endpoint", "AWS_ENDPOINT_URL"),
       entry("spring.cloud.aws.sqs.endpoint", "AWS_ENDPOINT_URL"),
