@@ -127,7 +127,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     hasDeclarations: ({ connectors }) =>
       connectors.kafka.topics.length + connectors.kafka.subjects.length > 0,
     connections: ({ connectors }, listener) => ({
-      ...(listener === REGISTRY_LISTENER ? { ...HTTP_CONNECTIONS, listing: 'none' } : {}),
+      ...(listener === REGISTRY_LISTENER ? HTTP_CONNECTIONS : {}),
       max: connectors.kafka.maxConnections,
       variable: 'CONNECTORS_KAFKA_MAX_CONNECTIONS',
     }),

@@ -7,13 +7,15 @@ export const FORMAT_LIMITS = {
   referencesMax: 500,
   /** The length of a chain of references. */
   referenceDepthMax: 50,
-  /** Levels of nested types in Avro and Protobuf. */
+  /** Levels of nested Avro types, and of JSON Schemas that apply to one value. */
   depthMax: 100,
   /** 1 for each Avro type, union branch, symbol and alias, and 16 for each named type. */
-  avroSizeMax: 20_000,
+  avroSizeMax: 10_000,
   /** Fields, values, types and options of one `.proto` file. */
   protobufStatementsMax: 5_000,
-  jsonSubschemasMax: 20_000,
+  /** Fields of one message. The parser's time grows with their square, so several large messages share this limit by their squares. */
+  protobufFieldsMax: 1_200,
+  jsonSubschemasMax: 10_000,
   /** Steps to compare two schemas. */
   comparisonSteps: 500_000,
 } as const;

@@ -1,4 +1,5 @@
 import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.js';
+import { isObject } from '../../../../../base/json.js';
 import { SchemaError } from '../../../../kit/schemas/schema-error.js';
 import { parseSchemaJson, withSortedKeys } from '../json-text.js';
 import { FORMAT_LIMITS } from '../limits.js';
@@ -22,6 +23,8 @@ export interface ParsedJsonSchema {
 
 /** The base of a schema without an `$id`. It only lets `URL` resolve relative names. */
 const BASE = 'polymq://schema/';
+/** The keywords whose subschemas apply to the value itself. */
+const SAME_VALUE = ['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else'];
 const META_SCHEMA = /^https?:\/\/json-schema\.org\//;
 
 export function parseJsonSchema(text: string, dependencies: Dependencies): ParsedJsonSchema {
@@ -80,17 +83,25 @@ class Linker {
       const ref = schema['$ref'];
       if (typeof ref === 'string') targets.set(schema, this.#target(ref, place));
     }
-    for (const start of targets.keys()) {
-      let current: JsonSchema | undefined = start;
-      for (let length = 0; typeof current === 'object'; length++) {
-        if (length > FORMAT_LIMITS.referenceDepthMax)
-          throw new SchemaError(
-            `the $ref at ${this.#places.get(start)?.path ?? '#'} is circular, or leads through more than ${FORMAT_LIMITS.referenceDepthMax} others`,
-          );
-        current = targets.get(current);
-      }
-    }
+    this.#refuseLoops(targets);
     return targets;
+  }
+
+  /** A schema may refer to itself for a property or an item, but not for the same value, whose validation would never end. */
+  #refuseLoops(targets: ReadonlyMap<JsonSchemaObject, JsonSchema>): void {
+    const { depthMax } = FORMAT_LIMITS;
+    const finished = new Set<unknown>();
+    const visit = (schema: unknown, depth: number): void => {
+      if (!isObject(schema) || finished.has(schema)) return;
+      if (depth > depthMax)
+        throw new SchemaError(
+          `${this.#places.get(schema)?.path ?? '#'} is circular, or applies more than ${depthMax} levels of schemas to one value`,
+        );
+      for (const inner of [targets.get(schema), ...SAME_VALUE.flatMap((keyword) => schema[keyword])])
+        visit(inner, depth + 1);
+      finished.add(schema);
+    };
+    for (const schema of targets.keys()) visit(schema, 0);
   }
 
   #target(ref: string, { base, path }: Place): JsonSchema {

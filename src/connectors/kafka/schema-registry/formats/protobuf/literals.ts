@@ -35,12 +35,16 @@ export class ProtoSource {
       const isPlain = /^[\w./ -]{0,200}$/.test(token.slice(1, -1));
       return isPlain ? token : `"@${this.#literals.push(token.slice(1, -1)) - 1}@"`;
     });
-    const { protobufStatementsMax } = FORMAT_LIMITS;
+    const { protobufStatementsMax, protobufFieldsMax } = FORMAT_LIMITS;
     if (
       Math.max(this.code.split(/[;,{]/).length - 1, this.code.split(/[=:]/).length / 2) >
       protobufStatementsMax
     )
       throw new SchemaError(`it has more than ${protobufStatementsMax} fields, values, types and options`);
+    if (sumOfSquaredFields(this.code) > protobufFieldsMax ** 2)
+      throw new SchemaError(
+        `it has a message with more than ${protobufFieldsMax} fields, or several with nearly as many`,
+      );
     if (this.code.split(/[^\w.]+/).some((name) => name.length > SCHEMA_LIMITS.nameCharsMax))
       throw new SchemaError(`it has a name of more than ${SCHEMA_LIMITS.nameCharsMax} characters`);
   }
@@ -70,6 +74,20 @@ export class ProtoSource {
   text(value: unknown): string {
     return this.bytes(value).toString();
   }
+}
+
+/** The fields of a oneof count for its message. The values of an enum are cheap, and do not count. */
+function sumOfSquaredFields(code: string): number {
+  const blocks: ({ fields: number } | undefined)[] = [];
+  let sum = 0;
+  for (const [token, keyword] of code.matchAll(/\b(enum|oneof)\s+\w+\s*\{|[{};]/g)) {
+    const current = blocks.at(-1);
+    if (token === '}') blocks.pop();
+    else if (token === '{') blocks.push({ fields: 0 });
+    else if (token !== ';') blocks.push(keyword === 'oneof' ? current : undefined);
+    else if (current !== undefined) sum += 2 * ++current.fields - 1;
+  }
+  return sum;
 }
 
 /** The inside of a string literal. Text keeps its characters beyond ASCII. */
