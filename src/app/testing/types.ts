@@ -101,6 +101,13 @@ export interface FoundMessage<Json = unknown> extends MessageEvent {
     /** What was cut or guessed. */
     readonly notes: readonly string[];
   };
+  /** The key of a record, if it was written with a schema. Match it with `attributes: { key }`, or a field with `{ 'key.id': 7 }`. */
+  readonly decodedKey?: {
+    readonly encoding: string;
+    /** Its JSON, but a string without its quotes. */
+    readonly text: string;
+    readonly json: unknown;
+  };
 }
 
 /** All given conditions must hold. `channel` alone is not enough. */

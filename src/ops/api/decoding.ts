@@ -4,6 +4,7 @@ import { oneOf } from '../../input/schemas/shapes.js';
 import type { StoredMessage } from '../../core/message.js';
 import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
+import { runWaiting } from '../messages/decode/waiting-steps.js';
 import type { ResourceSource } from './resources.js';
 import type { Json } from './responses/json.js';
 
@@ -39,6 +40,13 @@ export async function decodeStored(
   return decodeAll(contents, decoders, Math.max(share, LISTED_BODY_BYTES_MAX));
 }
 
-export function decodeLive({ body, tags }: Stored, decoders: readonly BodyDecoder[] | undefined): Decoded {
-  return decoders && decodedJson({ body, attributes: tags }, decoders, LIVE_BYTES_MAX);
+/** It returns a promise only if a schema has to be loaded. */
+export function decodeLive(
+  { body, tags }: Stored,
+  decoders: readonly BodyDecoder[] | undefined,
+): Decoded | Promise<Decoded> {
+  if (decoders === undefined) return undefined;
+  const steps = decodedJson({ body, attributes: tags }, decoders, LIVE_BYTES_MAX);
+  const first = steps.next();
+  return first.done === true ? first.value : Promise.resolve(first.value).then(() => runWaiting(steps));
 }

@@ -86,6 +86,8 @@ class EventStream implements LiveSink<LiveMessage> {
   readonly #decoders: readonly BodyDecoder[] | undefined;
   #subscription: LiveSubscription | undefined;
   #beat: Timer | undefined;
+  /** The last event waits for its schema, and the core holds the later ones back. */
+  #isDecoding = false;
 
   constructor(response: ServerResponse, clock: Clock, decoders: readonly BodyDecoder[] | undefined) {
     this.#decoders = decoders;
@@ -107,16 +109,25 @@ class EventStream implements LiveSink<LiveMessage> {
   }
 
   get open(): boolean {
-    return !this.#response.writableNeedDrain;
+    return !this.#isDecoding && !this.#response.writableNeedDrain;
   }
 
   take(event: LiveMessage): void {
     const { channel, sentAt } = event;
+    const line = { ...messageJson(event), channel, sentAt };
     const decoded = decodeLive(event, this.#decoders);
     this.begin();
-    this.#response.write(
-      `${JSON.stringify({ ...messageJson(event), decoded, channel, sentAt } satisfies Json<'LiveEvent'>)}\n`,
-    );
+    if (!(decoded instanceof Promise)) {
+      this.#write({ ...line, decoded });
+      return;
+    }
+    this.#isDecoding = true;
+    void decoded.then((loaded) => {
+      this.#isDecoding = false;
+      if (this.#subscription === undefined) return;
+      this.#write({ ...line, decoded: loaded });
+      this.#subscription.resume();
+    });
   }
 
   end(reason: BrokerError): void {
@@ -131,6 +142,10 @@ class EventStream implements LiveSink<LiveMessage> {
     this.#beat?.cancel();
     this.#subscription?.cancel();
     this.#subscription = undefined;
+  }
+
+  #write(line: Json<'LiveEvent'>): void {
+    this.#response.write(`${JSON.stringify(line)}\n`);
   }
 
   #beatLater(): void {

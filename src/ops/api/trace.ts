@@ -27,7 +27,7 @@ import { withWarnings } from './resources.js';
 import type { Json } from './responses/json.js';
 import type { ResourceSource } from './resources.js';
 import { plannedMatches } from '../trace/search/planned.js';
-import { runInSlices } from '../../base/slices.js';
+import { runWaiting } from '../messages/decode/waiting-steps.js';
 import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
 import { addressMatcher, resolveAddress } from '../resources/resolve-address.js';
 
@@ -176,7 +176,7 @@ export async function searchJson(
   const found = all.filter(({ events }) => events.some((event) => isInFilter(event, address)));
   const isMissing = found.length === 0 && !wanted.onlyProblems && resources !== undefined;
   const planned = isMissing
-    ? await runInSlices(plannedMatches(await resources.open(), wanted, client, clock.now()))
+    ? await runWaiting(plannedMatches(await resources.open(), wanted, client, clock.now()))
     : [];
   const only = found.length === 1 && !truncated ? found[0] : undefined;
   return withWarnings(

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Steps } from '../../base/slices.js';
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
+import type { WaitingSteps } from './decode/waiting-steps.js';
 import { matcherOf, type Filter } from './filter.js';
 import { findJsonValue } from './json-scan.js';
 
-function finish<T>(work: Steps<T>): { result: T; pauses: number } {
+function finish<T>(work: WaitingSteps<T>): { result: T; pauses: number } {
   for (let pauses = 0; ; pauses++) {
     const step = work.next();
     if (step.done === true) return { result: step.value, pauses };

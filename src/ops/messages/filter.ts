@@ -8,7 +8,9 @@ import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/bod
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
 import { structure, tableOf } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
-import { decodeBody, type DecodedBody } from './decode/decode-body.js';
+import { decodeBody, isPartlyDecoded, type DecodedBody, type DecodedKey } from './decode/decode-body.js';
+import { keyValue } from './decode/key-values.js';
+import type { WaitingSteps } from './decode/waiting-steps.js';
 import { findJsonValue, isJsonString } from './json-scan.js';
 
 /** Longest search text, field path or value. */
@@ -31,12 +33,12 @@ export const filterShape = structure({
 export type Filter = v.InferOutput<typeof filterShape>;
 
 /** A message as it is stored, or one of its decoded layers. */
-type View = EncodedBody & { readonly isGuess?: boolean };
+type View = EncodedBody & { readonly isGuess?: boolean; readonly decodedKey?: DecodedKey | undefined };
 
 type Test = (view: View, message: ShownMessage) => Steps<boolean>;
 
 /**
- * A message matches when all parts of the filter do. Each part may match the stored message or any of its decoded layers.
+ * A message matches when all parts of the filter do. Each part may match the stored message or any of its decoded layers, or its decoded key.
  * A part takes linear time, and can be paused every few milliseconds. `onCut` is called for a message that might have matched if
  * all of it had been decoded.
  */
@@ -44,7 +46,7 @@ export function matcherOf(
   { text = '', fields, attributes }: Filter,
   decoders: readonly BodyDecoder[] = [],
   onCut?: () => void,
-): (message: ShownMessage) => Steps<boolean> {
+): (message: ShownMessage & Pick<EncodedBody, 'key'>) => WaitingSteps<boolean> {
   const paths = Object.keys(fields);
   if (paths.length > FIELDS_MAX || paths.join('').length > TEXT_LENGTH_MAX)
     throw new BrokerError(
@@ -57,20 +59,31 @@ export function matcherOf(
     ...Object.entries(fields).map(([path, value]) => fieldTest(path, value)),
   ];
   return function* matches(message) {
-    const stored = { body: bufferOf(message.body), attributes: message.attributes };
+    const stored = {
+      body: bufferOf(message.body),
+      attributes: message.attributes,
+      key: message.key,
+      details: message.details,
+    };
     let decoded: DecodedBody | undefined;
     for (const test of tests) {
       if (yield* test(stored, message)) continue;
-      decoded ??= decodeBody(stored, decoders);
+      decoded ??= yield* decodeBody(stored, decoders);
       if (yield* matchesLayer(decoded, test, message)) continue;
-      if (decoded.isCut && !decoded.isGuess) onCut?.();
+      if (isPartlyDecoded(decoded)) onCut?.();
       return false;
     }
     return true;
   };
 }
 
-function* matchesLayer({ layers, isGuess }: DecodedBody, test: Test, message: ShownMessage): Steps<boolean> {
+function* matchesLayer(
+  { layers, isGuess, attributes, decodedKey }: DecodedBody,
+  test: Test,
+  message: ShownMessage,
+): Steps<boolean> {
+  if (decodedKey !== undefined && (yield* test({ body: Buffer.alloc(0), attributes, decodedKey }, message)))
+    return true;
   for (const layer of layers)
     if (yield* test({ ...layer, isGuess: isGuess && layer === layers.at(-1) }, message)) return true;
   return false;
@@ -78,10 +91,13 @@ function* matchesLayer({ layers, isGuess }: DecodedBody, test: Test, message: Sh
 
 /** A name that no attribute has stands for the property of that name. */
 function attributesTest(wanted: readonly (readonly [string, string])[]): Test {
-  return function* hasAttributes({ attributes }, { properties, groupId, routingKey }) {
+  return function* hasAttributes({ attributes, decodedKey }, { properties, groupId, routingKey }) {
     yield;
     const others = new Map(Object.entries({ ...properties, groupId, routingKey }));
-    return wanted.every(([name, value]) => (attributes.get(name) ?? others.get(name)) === value);
+    return wanted.every(
+      ([name, value]) =>
+        (attributes.get(name) ?? others.get(name)) === value || keyValue(name, decodedKey) === value,
+    );
   };
 }
 
@@ -103,10 +119,13 @@ function textTest(text: string): Test {
     }
     return false;
   }
-  return function* hasText({ body, attributes, isGuess }, { messageId, groupId, searchTexts = [] }) {
+  return function* hasText(
+    { body, attributes, isGuess, decodedKey },
+    { messageId, groupId, searchTexts = [] },
+  ) {
     // A guess adds field numbers and digits that the sender never wrote, and `discard` deletes what matches.
     if (isGuess === true) return false;
-    for (const one of [messageId, groupId, ...searchTexts, ...attributes.values()]) {
+    for (const one of [messageId, groupId, decodedKey?.text, ...searchTexts, ...attributes.values()]) {
       if (one === undefined) continue;
       yield;
       if (one.length > PIECE_BYTES ? yield* isIn(Buffer.from(one)) : find(foldCase(one)) >= 0) return true;

@@ -1,4 +1,3 @@
-import { runInSlices, type Steps } from '../../base/slices.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import {
   PLAIN_FORMAT,
@@ -17,6 +16,7 @@ import type {
 } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Resources } from '../api/resources.js';
+import { runWaiting, type WaitingSteps } from './decode/waiting-steps.js';
 import { matcherOf, type Filter } from './filter.js';
 import { cursorText, type Cursor } from './refs.js';
 import type { Json } from '../api/responses/json.js';
@@ -118,7 +118,7 @@ export class QueueReader {
     const messages: ReadMessage[] = [];
     let examined = 0;
     const show = (browsed: BrowsedMessage): ReadMessage => this.#shown(browsed);
-    function* examine(): Steps {
+    function* examine(): WaitingSteps {
       for (const browsed of page.messages) {
         if (messages.length >= max) return;
         examined++;
@@ -128,7 +128,7 @@ export class QueueReader {
         if (yield* matches(message.shown)) messages.push(message);
       }
     }
-    await runInSlices(examine());
+    await runWaiting(examine());
     const last = examined < page.messages.length ? page.messages[examined - 1]?.sequence : page.last;
     return {
       messages,

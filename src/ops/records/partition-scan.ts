@@ -18,7 +18,8 @@ export interface RecordMark {
   readonly valueBytes: number;
   /** Of its key and headers. */
   readonly otherBytes: number;
-  readonly isMatch: boolean;
+  /** Undefined if it did not match, but could not be decoded whole. */
+  readonly isMatch: boolean | undefined;
 }
 
 /** Up to `max` committed records of a partition, with offsets from `from` up to, but not including, `before`. */
@@ -52,7 +53,7 @@ export class PartitionScan {
   position: number;
   readonly #topic: PartitionedTopic;
   readonly #isBackward: boolean;
-  readonly #matches: (record: PlacedRecord) => Promise<boolean>;
+  readonly #matches: (record: PlacedRecord) => Promise<boolean | undefined>;
   /** The next one is last. */
   #marks: RecordMark[] = [];
   #chunk: number = CHUNK_RECORDS.first;
@@ -63,7 +64,7 @@ export class PartitionScan {
     how: {
       readonly position: number;
       readonly isBackward: boolean;
-      readonly matches: (record: PlacedRecord) => Promise<boolean>;
+      readonly matches: (record: PlacedRecord) => Promise<boolean | undefined>;
     },
   ) {
     this.#topic = topic;

@@ -1,11 +1,13 @@
 // Reads the committed records of a topic's partitions as one list. Each partition keeps its order, and timestamps interleave them.
-import { runInSlices } from '../../base/slices.js';
+import { bufferOf } from '../../base/bytes.js';
+import { Slice } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../../core/errors.js';
 import { ANSWER_BYTES_MAX } from '../api/limits.js';
 import type { Json } from '../api/responses/json.js';
-import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
+import { decodeKey, DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
+import { runWaiting } from '../messages/decode/waiting-steps.js';
 import { matcherOf, type Filter } from '../messages/filter.js';
 import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.js';
 import { NO_VALUE, recordJson, textOf } from './record-json.js';
@@ -58,10 +60,11 @@ export async function readRecords(topic: PartitionedTopic, query: RecordQuery): 
     await scan.fill();
     if (scans.push(scan) % RECORDS_PER_TURN === 0) await nextTurn();
   }
-  const { chosen, examined } = await choose(scans, isBackward, query);
+  const { chosen, examined, partlyDecoded } = await choose(scans, isBackward, query);
   return {
     records: await recordsOf(topic, chosen, query.whole),
     examined,
+    partlyDecoded: partlyDecoded || undefined,
     more: scans.some(({ next }) => next !== undefined),
     cursor: cursorOf(scans, ({ position }) => position),
     endCursor: cursorOf(scans, (scan) => scan.partition.end),
@@ -84,21 +87,33 @@ export function waitForRecords(
 function testOf(
   { decoders }: PartitionedTopic,
   { filter, key: wanted }: RecordQuery,
-): (record: PlacedRecord) => Promise<boolean> {
-  const matcher = filter && matcherOf(filter, decoders);
+): (record: PlacedRecord) => Promise<boolean | undefined> {
+  const slice = new Slice();
+  let cuts = 0;
+  const matcher = filter && matcherOf(filter, decoders, () => cuts++);
   return async ({ messageId, key, value, attributes }) => {
     if (wanted === undefined && matcher === undefined) return true;
     const keyText = key === null ? undefined : textOf(key);
-    if (wanted !== undefined && keyText !== wanted) return false;
     const shown = {
       messageId,
-      body: value ?? NO_VALUE,
+      body: bufferOf(value ?? NO_VALUE),
+      key: key ?? undefined,
       attributes,
       properties: {},
       searchTexts: [keyText],
       deadLetter: undefined,
     };
-    return matcher === undefined || runInSlices(matcher(shown));
+    if (wanted !== undefined && keyText !== wanted) {
+      const { decodedKey, keyProblem } = await runWaiting(
+        decodeKey({ ...shown, body: bufferOf(NO_VALUE) }, decoders),
+        slice,
+      );
+      if (keyProblem !== undefined) return undefined;
+      if (decodedKey?.text !== wanted) return false;
+    }
+    const cutsBefore = cuts;
+    if (matcher === undefined || (await runWaiting(matcher(shown), slice))) return true;
+    return cuts === cutsBefore ? false : undefined;
   };
 }
 
@@ -107,15 +122,21 @@ async function choose(
   scans: readonly PartitionScan[],
   isBackward: boolean,
   { max, whole }: RecordQuery,
-): Promise<{ readonly chosen: readonly Choice[]; readonly examined: number }> {
+): Promise<{
+  readonly chosen: readonly Choice[];
+  readonly examined: number;
+  readonly partlyDecoded: number;
+}> {
   const chosen: Choice[] = [];
   const bytes = { examined: 0, shown: 0 };
   let examined = 0;
+  let partlyDecoded = 0;
   while (chosen.length < max && examined < STEP_LIMITS.records && bytes.examined < STEP_LIMITS.bytes) {
     const scan = firstOf(scans, isBackward);
     if (scan?.next === undefined) break;
     const { offset, isMatch, valueBytes, otherBytes } = scan.next;
-    if (isMatch) {
+    if (isMatch === undefined) partlyDecoded++;
+    else if (isMatch) {
       // Headers are shown twice.
       bytes.shown += 2 * otherBytes + (whole ? valueBytes : Math.min(valueBytes, LISTED_BODY_BYTES_MAX));
       if (bytes.shown > ANSWER_BYTES_MAX && chosen.length > 0) break;
@@ -126,7 +147,7 @@ async function choose(
     await scan.fill();
     if (++examined % RECORDS_PER_TURN === 0) await nextTurn();
   }
-  return { chosen, examined };
+  return { chosen, examined, partlyDecoded };
 }
 
 /** Of equal timestamps, that of the lower partition counts as older. */
@@ -158,7 +179,7 @@ async function recordsOf(
     for await (const record of recordsBetween(topic, scan.partition, range)) {
       const index = places.get(record.offset);
       if (index === undefined) continue;
-      records[index] = recordJson(topic, record, sizes);
+      records[index] = await runWaiting(recordJson(topic, record, sizes));
       await nextTurn();
     }
   }

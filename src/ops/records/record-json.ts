@@ -1,5 +1,6 @@
 import type { Json } from '../api/responses/json.js';
 import { bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { PlacedRecord } from './partition-scan.js';
 import type { PartitionedTopic } from './topic.js';
 
@@ -10,11 +11,11 @@ export function textOf(bytes: Uint8Array): string {
 }
 
 /** The body and the decoded body are cut to their sizes. */
-export function recordJson(
+export function* recordJson(
   { format, decoders }: PartitionedTopic,
   { messageId, partition, offset, timestamp, key, value, headers, attributes, properties }: PlacedRecord,
   sizes: { readonly bodyBytesMax: number; readonly decodedBytesMax: number },
-): Json<'TopicRecord'> {
+): WaitingSteps<Json<'TopicRecord'>> {
   const body = value ?? NO_VALUE;
   const shownKey = key === null ? undefined : bodyJson(key, Infinity);
   return {
@@ -26,7 +27,7 @@ export function recordJson(
     keyEncoding: shownKey?.bodyEncoding,
     tombstone: value === null || undefined,
     ...bodyJson(body, sizes.bodyBytesMax),
-    decoded: decodedJson({ body, attributes }, decoders, sizes.decodedBytesMax),
+    decoded: yield* decodedJson({ body, attributes, key: key ?? undefined }, decoders, sizes.decodedBytesMax),
     headers: headers.map(({ name, value: bytes }) => {
       const shown = bytes === null ? undefined : bodyJson(bytes, Infinity);
       return { name, value: shown?.body, encoding: shown?.bodyEncoding };

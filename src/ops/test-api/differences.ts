@@ -2,7 +2,9 @@ import { stringifyExactJson } from '../../base/exact-json.js';
 import { textFinder, type TextFinder } from '../../base/text-search.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { isTable } from '../../input/schemas/read.js';
-import { decodeBody } from '../messages/decode/decode-body.js';
+import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.js';
+import { keyValue, namesKey } from '../messages/decode/key-values.js';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { KeptContent } from '../trace/store.js';
 import {
   boundedJsonOf,
@@ -43,16 +45,27 @@ const UNPLACED: Difference = () =>
   'the trace does not say which part of the channel it is in. Name the whole channel';
 const BINARY: Difference = () =>
   'an attribute or the key is binary, and cannot be compared with text. Give its bytes in Base64';
+const UNDECODED_KEY: Difference = () => 'its key cannot be decoded';
 /** The differences that leave open whether a message matches. */
-const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, BINARY];
+const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, UNDECODED_KEY, BINARY];
 /** Only an exact reading can tell whether this is a difference. */
 const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
+
+/** What is known of a message besides the reading that is compared. */
+interface Known {
+  readonly messageId: string;
+  /** Undefined while only the stored message is compared. */
+  readonly decoded?: DecodedBody;
+  readonly opaque: ReturnType<typeof opaqueTo>;
+}
 
 /** The conditions of a query on body, text and attributes. */
 export class ContentConditions {
   readonly isEmpty: boolean;
   /** A name in `attributes` for which a compared message has a property that the trace lacks. */
   untracedProperty: string | undefined;
+  /** Why `text` or a key was compared only with the raw bytes of a message. */
+  missingSchema: string | undefined;
   readonly #part: ChannelAddress['part'];
   readonly #query: MessageQuery;
   readonly #findText: TextFinder | undefined;
@@ -68,63 +81,73 @@ export class ContentConditions {
     this.#findText = text === undefined ? undefined : textFinder(text);
   }
 
-  verdictOn(content: KeptContent | undefined, messageId: string): Verdict {
+  *verdictOn(content: KeptContent | undefined, messageId: string): WaitingSteps<Verdict> {
     if (this.isEmpty) return true;
     if (content === undefined) return { unknown: NOT_KEPT };
-    const firsts = this.#compare(content, messageId, 1).map(([first]) => first);
+    const { all, decoded } = yield* this.#compare(content, messageId, 1);
+    const firsts = all.map(([first]) => first);
     if (firsts.includes(undefined)) return true;
     const doubt = DOUBTS.find((one) => firsts.includes(one));
-    return doubt !== undefined && { unknown: doubt() };
+    return doubt !== undefined && { unknown: inWords(doubt, decoded) };
   }
 
   /** Where a message differs, in words. Empty when it matches. */
-  differencesOf(content: KeptContent | undefined, messageId: string): readonly string[] {
+  *differencesOf(content: KeptContent | undefined, messageId: string): WaitingSteps<readonly string[]> {
     if (this.isEmpty) return [];
     if (content === undefined) return [NOT_KEPT];
-    const all = this.#compare(content, messageId, DIFFERENCES_MAX);
+    const { all, decoded } = yield* this.#compare(content, messageId, DIFFERENCES_MAX);
     return all.some((differences) => differences.length === 0)
       ? []
-      : (all[0] ?? []).map((inWords) => inWords());
+      : (all[0] ?? []).map((difference) => inWords(difference, decoded));
   }
 
   /** The first `max` differences of each reading, beginning with the one that people would read. */
-  #compare(content: KeptContent, messageId: string, max: number): readonly (readonly Difference[])[] {
-    const firstOf = (one: DecodedReading, opaque = { body: false, text: false }): Difference[] => {
+  *#compare(
+    content: KeptContent,
+    messageId: string,
+    max: number,
+  ): WaitingSteps<{ readonly all: readonly (readonly Difference[])[]; readonly decoded?: DecodedBody }> {
+    const firstOf = (one: DecodedReading, known: Known): Difference[] => {
       const differences: Difference[] = [];
-      for (const difference of this.#differences(one, content, { messageId, opaque }))
+      for (const difference of this.#differences(one, content, known))
         if (differences.push(difference) === max) break;
       return differences;
     };
-    const compare = (parse?: typeof boundedJsonOf): readonly (readonly Difference[])[] => {
-      const readings = readingsOf(content, parse);
-      const stored = readings.map((reading) => ({ reading, searched: reading, isCut: false }));
-      if (stored.some((one) => firstOf(one).length === 0)) return [[]];
-      const decoded = decodeBody(content, this.#decoders());
-      const opaque = opaqueTo(this.#query, decoded, content);
-      return [...decodedReadingsOf(decoded, readings[0], parse), ...stored].map((one) =>
-        firstOf(one, opaque),
+    const asStored = (reading: Reading): DecodedReading => ({ reading, searched: reading, isCut: false });
+    const readings = readingsOf(content);
+    const plain = { messageId, opaque: { body: false, text: false } };
+    if (readings.some((one) => firstOf(asStored(one), plain).length === 0)) return { all: [[]] };
+    const decoded = yield* decodeBody(content, this.#decoders());
+    const known = { messageId, decoded, opaque: opaqueTo(this.#query, decoded, content) };
+    const compare = (stored: typeof readings, parse?: typeof boundedJsonOf): (readonly Difference[])[] =>
+      [...decodedReadingsOf(decoded, stored[0], parse), ...stored.map(asStored)].map((one) =>
+        firstOf(one, known),
       );
-    };
-    const rounded = compare();
-    return rounded.flat().includes(ROUNDED) ? compare(boundedJsonOf) : rounded;
+    const rounded = compare(readings);
+    const isRounded = rounded.flat().includes(ROUNDED);
+    return { decoded, all: isRounded ? compare(readingsOf(content, boundedJsonOf), boundedJsonOf) : rounded };
   }
 
   /** The cheapest conditions come first, so that most bodies are never parsed. */
   *#differences(
     { reading, searched, isCut }: DecodedReading,
     content: KeptContent,
-    { messageId, opaque }: { readonly messageId: string; readonly opaque: ReturnType<typeof opaqueTo> },
+    known: Known,
   ): Generator<Difference> {
+    const { messageId, decoded, opaque } = known;
     const { body, text } = this.#query;
     const part = this.#part;
     const place = part && content.properties[part.property];
     const further = part?.attribute === undefined ? [] : attributeValues(part.attribute, content, messageId);
     if (part !== undefined && place !== undefined && ![place, ...further].some(part.matches))
       yield () => `its ${part.property} is ${shown(place)}`;
-    const ofAttributes = [...this.#attributeDifferences(reading, content, messageId)];
-    yield* ofAttributes.filter((difference) => difference !== BINARY);
-    if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1)
+    const ofAttributes = [...this.#attributeDifferences(reading, content, known)];
+    yield* ofAttributes.filter((difference) => difference !== BINARY && difference !== UNDECODED_KEY);
+    if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1) {
+      if (ofAttributes.length === 0 && decoded?.schemaProblem?.schemaFailure === 'missing')
+        this.missingSchema ??= decoded.schemaProblem.problem;
       yield isCut ? UNDECODED : opaque.text ? OPAQUE : () => `the body does not contain ${shown(text)}`;
+    }
     if (body !== undefined && isCut) yield UNDECODED;
     else if (body !== undefined)
       for (const difference of bodyDifferences(body, reading, content)) {
@@ -132,13 +155,13 @@ export class ContentConditions {
         if (opaque.body) break;
       }
     if (part !== undefined && place === undefined) yield UNPLACED;
-    if (ofAttributes.includes(BINARY)) yield BINARY;
+    yield* [UNDECODED_KEY, BINARY].filter((doubt) => ofAttributes.includes(doubt));
   }
 
   *#attributeDifferences(
     { attributes, envelope }: Reading,
     content: KeptContent,
-    messageId: string,
+    { messageId, decoded }: Known,
   ): Generator<Difference> {
     if (this.#query.attributes === undefined) return;
     const subject = envelope?.['Subject'];
@@ -151,7 +174,14 @@ export class ContentConditions {
       const values = attributeValues(name, message, messageId);
       const matches = matchesAttribute(wanted, values);
       if (matches === true) continue;
-      if (matches === undefined) yield BINARY;
+      if (name === 'key' && decoded?.keyProblem?.schemaFailure === 'missing')
+        this.missingSchema ??= decoded.keyProblem.problem;
+      const ofKey = keyValue(name, decoded?.decodedKey);
+      if (ofKey !== undefined) {
+        if (matchesAttribute(wanted, [ofKey]) !== true)
+          yield () => `attributes.${name} is ${shown(ofKey)}, not ${shown(String(wanted))}`;
+      } else if (namesKey(name) && mayBeInKey(name, wanted, decoded)) yield UNDECODED_KEY;
+      else if (matches === undefined) yield BINARY;
       else if (values.length > 0)
         yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(String(wanted))}`;
       else if (isUntracedProperty(name, content)) {
@@ -160,6 +190,26 @@ export class ContentConditions {
       } else yield () => `attributes.${name} is missing`;
     }
   }
+}
+
+/** Adds the decoder's reason to a difference that is due to a schema. */
+function inWords(difference: Difference, decoded: DecodedBody | undefined): string {
+  const [part, cause] =
+    difference === OPAQUE ? ['body', decoded?.schemaProblem] : ['key', decoded?.keyProblem];
+  if (cause === undefined || (difference !== OPAQUE && difference !== UNDECODED_KEY)) return difference();
+  return `its ${part} is in a format that the broker cannot decode. ${cause.problem.replace(/\.$/, '')}`;
+}
+
+/** Whether a key that was not decoded may have the wanted value. A string would be in its bytes, where `matchesAttribute` looks. */
+function mayBeInKey(name: string, wanted: unknown, decoded: DecodedBody | undefined): boolean {
+  const problem = decoded?.keyProblem;
+  if (problem === undefined) return false;
+  return (
+    problem.schemaFailure !== 'missing' ||
+    name !== 'key' ||
+    typeof wanted !== 'string' ||
+    /^[-\d.]+$|^\{/.test(wanted)
+  );
 }
 
 /** Resolves the escapes that JSON writers use for ordinary characters. Empty if the text has none. */

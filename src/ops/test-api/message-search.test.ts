@@ -29,14 +29,17 @@ function traced() {
   return { store, enqueue, search };
 }
 
+/** No decoder waits for a schema here, so a step never yields. */
+const stepOf = (search: MessageSearch, store: TraceStore): unknown => search.step(store.next).next().value;
+
 describe('a search', () => {
   it('reads no body in another channel, and only that of the match when no condition needs one', () => {
     const { store, enqueue, search } = traced();
     enqueue('a', 50);
     const contentOf = vi.spyOn(store, 'contentOf');
-    search({ channel: 'b', text: 'body' }).step(store.next);
+    stepOf(search({ channel: 'b', text: 'body' }), store);
     expect(contentOf).toHaveBeenCalledTimes(0);
-    search({ channel: 'a', count: 50 }).step(store.next);
+    stepOf(search({ channel: 'a', count: 50 }), store);
     expect(contentOf).toHaveBeenCalledTimes(1);
   });
 
@@ -45,17 +48,17 @@ describe('a search', () => {
     enqueue('a', 50);
     const slow = search({ text: 'other' });
     let steps = 1;
-    while (slow.step(store.next)) steps++;
+    while (stepOf(slow, store) === true) steps++;
     expect(steps).toBe(50);
   });
 
   it('has doubts about events that were forgotten before it read them, and none about those that it had read', () => {
     const { store, enqueue, search } = traced();
     const [prompt, late] = [search({ channel: 'a', text: 'x' }), search({ channel: 'a', text: 'x' })];
-    store.follow(() => prompt.step(store.next));
+    store.follow(() => stepOf(prompt, store));
     enqueue('a', 1);
     enqueue('b', 100);
-    late.step(store.next);
+    stepOf(late, store);
     expect([prompt.doubts, late.doubts]).toEqual([[], [expect.stringContaining('forgotten')]]);
   });
 });

@@ -1,4 +1,6 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
+import { decodeBody } from '../messages/decode/decode-body.js';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
 import { eventOf, NO_EVENT } from '../trace/slot.js';
 import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelPattern } from './channel-pattern.js';
@@ -72,16 +74,18 @@ export class MessageSearch {
     ];
   }
 
-  /** Reads a few of the events before the sequence `end`. Returns whether it has to read more. */
-  step(end: number): boolean {
+  /** Reads a few of the events before the sequence `end`. Returns whether it has to read more. It yields only to wait for a schema. */
+  *step(end: number): WaitingSteps<boolean> {
     if (this.#next < this.#store.first) {
       this.#next = this.#store.first;
       this.#noteForgotten();
     }
     const compared = this.#compared;
     const stepEnd = Math.min(end, this.#next + EVENTS_PER_STEP);
-    while (this.#next < stepEnd && this.found === undefined && this.#compared === compared)
-      this.#read(this.#store.at(this.#next++) as TraceEntry);
+    while (this.#next < stepEnd && this.found === undefined && this.#compared === compared) {
+      const work = this.#read(this.#store.at(this.#next++) as TraceEntry);
+      if (work !== undefined) yield* work;
+    }
     return this.#next < end && this.found === undefined;
   }
 
@@ -105,8 +109,20 @@ export class MessageSearch {
 
   /** The message of an event, as each of the matching names of its channel shows it. The channel's own view replaces a missing one. */
   contentsOf(entry: TraceEntry): readonly (KeptContent | undefined)[] {
-    const own = this.#store.contentOf(entry);
+    const own = this.#contentOf(entry);
     return this.pattern.viewsAt(entry.resource).map((view) => (view && own?.aliased?.get(view)) ?? own);
+  }
+
+  /** The store may have forgotten the event while the search waited. */
+  #contentOf(entry: TraceEntry): KeptContent | undefined {
+    return entry.sequence < this.#store.first ? undefined : this.#store.contentOf(entry);
+  }
+
+  /** Undefined if the event's content was forgotten during the work, because the store then reuses its memory. */
+  *#whileKept<T>({ sequence, contentAt }: TraceEntry, work: WaitingSteps<T>): WaitingSteps<T | undefined> {
+    const oldest = contentAt >= this.#store.first ? Math.min(contentAt, sequence) : sequence;
+    const result = yield* work;
+    return oldest < this.#store.first ? undefined : result;
   }
 
   /** What a route does with its copy of a message is an event of the topic that it reads. The copy itself is none. */
@@ -124,39 +140,45 @@ export class MessageSearch {
       (this.#ids !== undefined && index.hasIdChanges);
   }
 
-  #read(entry: TraceEntry): void {
+  /** Returns the work of comparing, if there is any. That gets copies of the entries, because the store reuses them. */
+  #read(entry: TraceEntry): WaitingSteps<unknown> | undefined {
     if (entry.parentId !== undefined && this.#ids?.has(entry.parentId) === true)
       this.#ids.add(entry.messageId);
-    if (this.query.event === 'dead-lettered') this.#readDeadLetter(entry);
-    else if (this.query.event !== undefined) {
-      if (entry.event === this.query.event && this.isAt(entry)) this.#offer(entry);
-    } else for (const arrival of this.#arrivals.read(entry)) this.#count(arrival);
+    if (this.query.event === 'dead-lettered') return this.#readDeadLetter(entry);
+    if (this.query.event !== undefined)
+      return entry.event === this.query.event && this.isAt(entry) ? this.#offer({ ...entry }) : undefined;
+    const arrivals = this.#arrivals.read(entry);
+    return arrivals.length === 0
+      ? undefined
+      : this.#count(arrivals.map((one) => ({ ...one, entry: { ...one.entry } })));
   }
 
   /** Dead-lettering adds attributes, such as its reason, which only the copy at the target has. */
-  #readDeadLetter(entry: TraceEntry): void {
+  *#readDeadLetter(entry: TraceEntry): WaitingSteps {
     const { event, resource, target, sequence, contentAt, messageId, parentId = messageId } = entry;
     if (event === 'dead-lettered') {
       if (!this.isAt(entry)) return;
-      const open = this.#offer(entry) ? NO_EVENT : sequence;
+      const open = (yield* this.#offer({ ...entry })) ? NO_EVENT : sequence;
       if (target === undefined) return;
       const waiting = this.#deadLetters.get(`${target} ${messageId}`) ?? [];
       waiting.push(open);
       this.#deadLetters.set(`${target} ${messageId}`, waiting);
     } else if (entry.source !== undefined && (event === 'enqueued' || event === 'published')) {
       const death = this.#store.at(this.#deadLetters.get(`${resource} ${parentId}`)?.shift() ?? NO_EVENT);
-      if (death !== undefined) this.#offer({ ...death, sequence, contentAt });
+      if (death !== undefined) yield* this.#offer({ ...death, sequence, contentAt });
     }
   }
 
-  #count({ entry, key = keyOf(entry), isCertain }: Arrival): void {
-    if (this.found !== undefined || this.#counted.has(key)) return;
-    if (this.#offer(entry, isCertain)) this.#counted.add(key).add(keyOf(entry));
+  *#count(arrivals: readonly Arrival[]): WaitingSteps {
+    for (const { entry, key = keyOf(entry), isCertain } of arrivals) {
+      if (this.found !== undefined || this.#counted.has(key)) continue;
+      if (yield* this.#offer(entry, isCertain)) this.#counted.add(key).add(keyOf(entry));
+    }
   }
 
   /** Counts the event if its message meets the conditions. */
-  #offer(entry: TraceEntry, isCertain = true): boolean {
-    const compared = this.#verdictOn(entry);
+  *#offer(entry: TraceEntry, isCertain = true): WaitingSteps<boolean> {
+    const compared = yield* this.#verdictOn(entry);
     const verdict =
       compared === true && !isCertain
         ? { unknown: 'its endpoint did not answer, and may or may not have got it' }
@@ -171,20 +193,21 @@ export class MessageSearch {
       this.#whyUndecided ??= `one ${entry.event} event at ${entry.resource} may stand for many messages`;
     }
     if (++this.matches < this.query.count) return true;
-    const contents = this.contentsOf(entry);
-    const content =
-      contents.length === 1
-        ? contents[0]
-        : contents.find((one) => this.conditions.verdictOn(one, entry.messageId) === true);
-    this.found = {
-      channel: entry.resource,
-      ...reported(entry),
-      ...(content && viewOf(content, this.decoders)),
-    };
+    const view = yield* this.#whileKept(entry, this.#viewOf(entry));
+    this.found = { channel: entry.resource, ...reported(entry), ...view };
     return true;
   }
 
-  #verdictOn(entry: TraceEntry): Verdict {
+  /** The first of the event's contents that matches. */
+  *#viewOf(entry: TraceEntry): WaitingSteps<MessageView | undefined> {
+    const contents = this.contentsOf(entry);
+    for (const content of contents)
+      if (contents.length === 1 || (yield* this.conditions.verdictOn(content, entry.messageId)) === true)
+        return content && viewOf(content, yield* decodeBody(content, this.decoders));
+    return undefined;
+  }
+
+  *#verdictOn(entry: TraceEntry): WaitingSteps<Verdict> {
     if (entry.messageId === '' && this.#ids !== undefined && entry.event !== 'fault')
       return { unknown: 'the trace does not list such messages singly' };
     if (!this.hasId(entry.messageId)) return false;
@@ -194,21 +217,23 @@ export class MessageSearch {
       contentAt === NO_EVENT ||
       this.#compared?.contentAt !== contentAt ||
       this.#compared.resource !== resource
-    )
-      this.#compared = { contentAt, resource, verdict: this.#compare(entry) };
+    ) {
+      const verdict = (yield* this.#whileKept(entry, this.#compare(entry))) ?? { unknown: FORGOTTEN };
+      this.#compared = { contentAt, resource, verdict };
+    }
     return this.#compared.verdict;
   }
 
-  #compare(entry: TraceEntry): Verdict {
-    const own = this.#store.contentOf(entry);
+  *#compare(entry: TraceEntry): WaitingSteps<Verdict> {
+    const own = this.#contentOf(entry);
     const needsAttributes = Object.keys(this.query.attributes ?? {}).length > 0;
-    const verdicts = this.pattern.viewsAt(entry.resource).map((view): Verdict => {
-      if (view === undefined || own === undefined) return this.conditions.verdictOn(own, entry.messageId);
-      const shown = own.aliased?.get(view);
-      return shown === undefined && needsAttributes
-        ? { unknown: NO_ALIAS_VIEW }
-        : this.conditions.verdictOn(shown ?? own, entry.messageId);
-    });
+    const verdicts: Verdict[] = [];
+    for (const view of this.pattern.viewsAt(entry.resource)) {
+      const shown = view === undefined ? own : own?.aliased?.get(view);
+      if (own !== undefined && shown === undefined && needsAttributes)
+        verdicts.push({ unknown: NO_ALIAS_VIEW });
+      else verdicts.push(yield* this.conditions.verdictOn(shown ?? own, entry.messageId));
+    }
     const refused = entry.event === 'refused' ? this.#store.ownContentAt(entry.sequence) : undefined;
     if (refused !== undefined && refused.body.length < refused.bodyBytes)
       verdicts.push({ unknown: 'the trace has only the beginning of its body' });

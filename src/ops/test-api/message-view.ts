@@ -2,9 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { parseExactJson } from '../../base/exact-json.js';
 import { isJsonTooDeep } from '../../base/json-depth.js';
 import { jsonLimitProblem } from '../../base/json-limits.js';
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { isTable, type Table } from '../../input/schemas/read.js';
-import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.js';
+import type { DecodedBody } from '../messages/decode/decode-body.js';
 import type { KeptContent } from '../trace/store.js';
 import { TEST_API_LIMITS } from './requests.js';
 
@@ -23,6 +22,9 @@ export interface MessageView {
   readonly envelope?: Table | undefined;
   /** `body` without encodings such as gzip. Absent if it has none. */
   readonly decoded?: DecodedView | undefined;
+  /** The key of a record, if it was written with a schema. `text` is its JSON, but a string without its quotes. */
+  readonly decodedKey?:
+    { readonly encoding: string; readonly text: string; readonly json: unknown } | undefined;
 }
 
 interface DecodedView {
@@ -118,10 +120,10 @@ export function decodedReadingsOf(
 }
 
 /** A message in full, however large its JSON is. The view shares no memory with `content`. */
-export function viewOf(content: KeptContent, decoders: readonly BodyDecoder[]): MessageView {
+export function viewOf(content: KeptContent, decoded: DecodedBody): MessageView {
   const [outer] = readingsOf(content, wholeJsonOf);
   const { attributes, envelope } = outer;
-  const decoded = decodeBody(content, decoders);
+  const { decodedKey: key } = decoded;
   const [inner] = decodedReadingsOf(decoded, outer, wholeJsonOf);
   const encodings = decoded.layers.map(({ encoding }) => encoding);
   return {
@@ -131,6 +133,7 @@ export function viewOf(content: KeptContent, decoders: readonly BodyDecoder[]): 
     attributes,
     envelope,
     ...(inner && { decoded: { encodings, ...textsOf(inner.reading), notes: decoded.notes } }),
+    ...(key && { decodedKey: { ...key, json: parsed(key.json.toString(), parseExactJson, () => false) } }),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { Json } from '../api/responses/json.js';
 import { decodeBody } from '../messages/decode/decode-body.js';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.js';
 import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
 import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
@@ -32,16 +33,17 @@ interface Candidate {
 }
 
 /** The messages with the fewest differences from a search. Among equals, lost messages come first, and then the newest. */
-export function* nearestTo(search: MessageSearch, store: TraceStore): Generator<void, NearMessage[]> {
+export function* nearestTo(search: MessageSearch, store: TraceStore): WaitingSteps<NearMessage[]> {
   const ranked = yield* rank(search, store, yield* candidatesOf(search, store));
   const nearest: NearMessage[] = [];
   const listed = new Set<number>();
   for (const { sequence, differences } of ranked) {
     if (nearest.length === NEAREST_MAX) break;
-    const entry = store.at(sequence);
-    if (entry === undefined || listed.has(sequence)) continue;
+    const before = listed.has(sequence) ? undefined : store.at(sequence);
+    const body = before && (yield* beginningOf(store.contentOf(before), search.decoders));
+    const entry = before && store.at(sequence);
+    if (entry === undefined) continue;
     const { resource: channel, messageId } = entry;
-    const body = beginningOf(store.contentOf(entry), search.decoders);
     const events = yield* journeyOf(store.at(entry.publishedAt) ?? entry, store, listed, search.isChannel);
     const wanted = search.query.event;
     const hasIt =
@@ -118,7 +120,7 @@ function* rank(
   search: MessageSearch,
   store: TraceStore,
   sequences: readonly number[],
-): Generator<void, Candidate[]> {
+): WaitingSteps<Candidate[]> {
   const { conditions } = search;
   const candidates: Candidate[] = [];
   let bytesLeft = ELSEWHERE_BYTES_MAX;
@@ -134,17 +136,22 @@ function* rank(
     const differences = [
       ...(isHere ? [] : [ELSEWHERE]),
       ...(search.hasId(entry.messageId) ? [] : ['it has another id']),
-      ...(isCompared ? conditions.differencesOf(content, entry.messageId) : [NOT_COMPARED]),
+      ...(isCompared ? yield* conditions.differencesOf(content, entry.messageId) : [NOT_COMPARED]),
     ];
     candidates.push({ sequence, differences, distance: differences.length });
   }
   return candidates.sort((a, b) => a.distance - b.distance);
 }
 
-function beginningOf(content: KeptContent | undefined, decoders: readonly BodyDecoder[]): string | undefined {
+function* beginningOf(
+  content: KeptContent | undefined,
+  decoders: readonly BodyDecoder[],
+): WaitingSteps<string | undefined> {
   if (content === undefined) return undefined;
   const { body } =
-    content.body.length > DECODED_BYTES_MAX ? content : decodeBody(content, decoders, EXPANDED_BYTES_MAX);
+    content.body.length > DECODED_BYTES_MAX
+      ? content
+      : yield* decodeBody(content, decoders, EXPANDED_BYTES_MAX);
   return shortened(body.toString('utf8', 0, 4 * SHOWN_LENGTH_MAX + 4));
 }
 

@@ -20,9 +20,12 @@ const PROBE_BYTES_MAX = 64 * 1024;
 /** Which conditions could hold for what a consumer makes of a body, although they do not for what the broker has decoded. */
 export function opaqueTo(
   { body: wantedBody, text: wantedText }: Pick<MessageQuery, 'body' | 'text'>,
-  { body, isGuess, layers, notes }: DecodedBody,
+  { body, isGuess, layers, notes, schemaProblem }: DecodedBody,
   content: KeptContent,
 ): { readonly body: boolean; readonly text: boolean } {
+  // Numbers and the symbols of enums are not in the bytes as text. `ContentConditions` reports a text beside a missing schema.
+  if (schemaProblem !== undefined && schemaProblem.schemaFailure !== 'missing')
+    return { body: wantedBody !== null, text: true };
   const isBinary = isBinaryData(body);
   const hasEncoding =
     layers.length === 0 &&

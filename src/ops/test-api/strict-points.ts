@@ -11,6 +11,11 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
     otherwise: 'The property matches no value, so the check passes.',
     source: '[Properties](testing.md#properties)',
   },
+  'text-without-schema': {
+    rule: "`expectNoMessage` must not compare `text` or a `key` with a record whose schema is not in the broker's registry.",
+    otherwise: 'Only the raw bytes are searched. They hold strings, but no numbers or enum symbols.',
+    source: '[Waits](schema-decoding.md#wait-for-a-record)',
+  },
   'inapplicable-fault': {
     rule: 'A fault must name a channel that exists, and a kind and an operation that the channel has.',
     otherwise: 'The fault is added, and applies only if such a channel is created.',

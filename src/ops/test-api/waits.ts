@@ -1,4 +1,4 @@
-import { hasWaitingSlices, runInSlices, type Steps } from '../../base/slices.js';
+import { hasWaitingSlices, runInSlices } from '../../base/slices.js';
 import type { Clock } from '../../base/clock.js';
 import { globMatcher } from '../../base/glob.js';
 import type { MovableClock } from '../../base/movable-clock.js';
@@ -6,6 +6,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { OpenBroker } from '../../core/broker-types.js';
 import { channelNameProblem } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
+import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { Tracer } from '../trace/tracer.js';
 import { Backlog, type BusyQueue } from './backlog.js';
 import { ChannelMap } from './channel-map.js';
@@ -70,7 +71,7 @@ export class Waits {
     const { store } = this.#parts.tracer;
     const search = await this.#search(query, signal);
     if (search.found !== undefined) return search.found;
-    const nearest = await runInSlices(nearestTo(search, store));
+    const nearest = await runWaiting(nearestTo(search, store));
     const channels = await this.#channels();
     const meant = channels.suggestionFor(search.pattern.address.channel, search.isChannel);
     const impossible = whyImpossible(search, channels);
@@ -112,8 +113,12 @@ export class Waits {
       );
     const {
       pattern,
-      conditions: { untracedProperty },
+      conditions: { untracedProperty, missingSchema },
     } = search;
+    if (missingSchema !== undefined) {
+      const problem = `Cannot know whether a message matched ${describe(query)}: only its raw bytes were searched. ${missingSchema}`;
+      return [this.#parts.strict.hit(TEST_KIT_POINTS['text-without-schema'], pattern.text, problem)];
+    }
     if (untracedProperty !== undefined) {
       const problem = `Cannot know whether a message matched ${describe(query)}: the trace does not have the property ${untracedProperty}.`;
       return [this.#parts.strict.hit(TEST_KIT_POINTS['untraced-property'], pattern.text, problem)];
@@ -187,15 +192,15 @@ export class Waits {
       return new Promise<MessageSearch>((resolve, reject) => {
         let end = Infinity;
         let isSearching = false;
-        function* steps(): Steps {
-          while (!ended.aborted && search.step(Math.min(end, store.next))) yield;
+        function* steps(): WaitingSteps {
+          while (!ended.aborted && (yield* search.step(Math.min(end, store.next)))) yield;
           isSearching = false;
           if (!ended.aborted && (search.found !== undefined || end < Infinity)) resolve(search);
         }
         const wake = (): void => {
           if (isSearching) return;
           isSearching = true;
-          runInSlices(steps()).catch((error: unknown) => reject(BrokerError.from(error)));
+          runWaiting(steps()).catch((error: unknown) => reject(BrokerError.from(error)));
         };
         const unfollow = store.follow(wake);
         const timer = this.#clock.after(query.timeoutMs, () => {

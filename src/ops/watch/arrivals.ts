@@ -1,8 +1,9 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { MessageEvent, ProtocolView } from '../../core/ports/observer.js';
+import type { ContentDetails, MessageEvent, ProtocolView } from '../../core/ports/observer.js';
 import type { Json } from '../api/responses/json.js';
 import { bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
 import { WATCH_LIMITS } from './types.js';
 
 const NO_BODY = 'Its body is not shown, because the broker moved it without reading it from the store.';
@@ -11,6 +12,7 @@ const NO_BODY = 'Its body is not shown, because the broker moved it without read
 export interface Arrival {
   readonly fields: Omit<Json<'WatchedMessage'>, 'body' | 'bodyEncoding'>;
   readonly body: Uint8Array;
+  readonly details: ContentDetails | undefined;
   /** Roughly its size in memory. */
   readonly bytes: number;
 }
@@ -38,7 +40,8 @@ export function copyArrival(event: MessageEvent, client: Client): Arrival {
   );
   const seesSource = source !== undefined && (client.sees('queue', source) || client.sees('log', source));
   let bytes = body.length + channel.length + messageId.length;
-  for (const [name, value] of [...attributes, ...properties]) bytes += name.length + value.length;
+  for (const [name, value] of [...attributes, ...properties, ...(content?.details?.otherValues ?? [])])
+    bytes += name.length + value.length;
   const fields = {
     at,
     channel,
@@ -52,13 +55,13 @@ export function copyArrival(event: MessageEvent, client: Client): Arrival {
     properties: Object.fromEntries(properties),
     note: content === undefined ? NO_BODY : undefined,
   };
-  return { fields, body, bytes };
+  return { fields, body, details: content?.details, bytes };
 }
 
-export function arrivalJson(
-  { fields, body }: Arrival,
+export function* arrivalJson(
+  { fields, body, details }: Arrival,
   decoders: readonly BodyDecoder[],
-): Json<'WatchedMessage'> {
+): WaitingSteps<Json<'WatchedMessage'>> {
   const { shownBodyBytes } = WATCH_LIMITS;
   if (body.length < fields.bytes)
     return { ...bodyJson(withoutLastCharacter(body), shownBodyBytes), ...fields };
@@ -66,7 +69,7 @@ export function arrivalJson(
   return {
     ...fields,
     ...bodyJson(body, shownBodyBytes),
-    decoded: decodedJson({ body, attributes }, decoders, shownBodyBytes),
+    decoded: yield* decodedJson({ body, attributes, details }, decoders, shownBodyBytes),
   };
 }
 

@@ -1,6 +1,6 @@
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import { HELD_MESSAGE_BYTES, Holder } from '../../base/memory/holder.js';
-import { Slice, type Steps } from '../../base/slices.js';
+import { Slice } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { within } from '../../base/within.js';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
@@ -8,6 +8,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEvent, ProtocolView } from '../../core/ports/observer.js';
+import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
 import type { ChannelPattern } from '../test-api/channel-pattern.js';
 import { arrivalJson, copyArrival, isArrival, type Arrival } from './arrivals.js';
 import { readPattern } from './names.js';
@@ -59,7 +60,7 @@ export class NodeWatch {
       await within(this.#clock, WATCH_LIMITS.pollMs, new Promise<void>((wake) => (this.#wake = wake)));
     // The publisher and the consumers are served first.
     await nextTurn();
-    return this.#slice.run(this.#take());
+    return runWaiting(this.#take(), this.#slice);
   }
 
   end(): void {
@@ -100,13 +101,13 @@ export class NodeWatch {
     return view;
   }
 
-  *#take(): Steps<WatchAnswer> {
+  *#take(): WaitingSteps<WatchAnswer> {
     const messages = [];
     let bytes = 0;
     for (const [number, arrival] of this.#buffer) {
       this.#buffer.delete(number);
       this.#holder.release('unstored', arrival.bytes + HELD_MESSAGE_BYTES);
-      const message = arrivalJson(arrival, this.#decoders);
+      const message = yield* arrivalJson(arrival, this.#decoders);
       messages.push({ number, message });
       bytes += arrival.bytes + HELD_MESSAGE_BYTES + (message.decoded?.body?.length ?? 0);
       if (bytes > WATCH_LIMITS.answerBytes) break;

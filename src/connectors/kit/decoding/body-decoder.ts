@@ -1,9 +1,15 @@
+import { tryParseJson } from '../../../base/json.js';
 import type { Tags } from '../../../core/message.js';
+import type { ContentDetails } from '../../../core/ports/observer.js';
 
 /** A body with the attributes that describe it. */
 export interface EncodedBody {
   readonly body: Buffer;
   readonly attributes: Tags;
+  /** The key of a record, if it is not among the attributes. */
+  readonly key?: Uint8Array | undefined;
+  /** Where `attributes` cannot hold binary values, its `otherValues` have them in Base64. */
+  readonly details?: ContentDetails | undefined;
 }
 
 /** The result of removing one encoding. */
@@ -24,14 +30,32 @@ export interface DecodedStep {
 /** A sentence that says why a body which claims an encoding could not be decoded. */
 export interface DecodingProblem {
   readonly problem: string;
+  /**
+   * Set if the message names a registry's schema, so that its consumers may well read what the broker could not. With `missing`, the
+   * broker's own registry does not have the schema, and no other one is configured.
+   */
+  readonly schemaFailure?: 'missing' | 'unavailable' | 'invalid';
 }
+
+/** Undefined: the body does not have the decoder's encoding. */
+export type DecoderResult = DecodedStep | DecodingProblem | undefined;
+
+/** It returns a promise only while it has to load a schema. That promise never rejects, and `content` may be reused meanwhile. */
+type Decode = (content: EncodedBody, bytesMax: number) => DecoderResult | Promise<DecoderResult>;
 
 /**
  * Removes one encoding from a body, or returns undefined if the body does not have it. It is offered the messages of all protocols,
  * because aliases and dead letters take a message anywhere, so it must recognize its own by their body and attributes. Its work must
  * be linear in the body's size, and it must not expand the body beyond `bytesMax`.
  */
-export type BodyDecoder = (
-  content: EncodedBody,
-  bytesMax: number,
-) => DecodedStep | DecodingProblem | undefined;
+export interface BodyDecoder extends Decode {
+  /** Decodes the message's key to JSON. */
+  readonly decodeKey?: Decode;
+}
+
+/** A decoded key as text: the JSON, but a string without its quotes. */
+export function formatKey(json: Buffer): string {
+  const text = json.toString();
+  const value = text.startsWith('"') ? tryParseJson(text) : undefined;
+  return typeof value === 'string' ? value : text;
+}

@@ -3,20 +3,29 @@ import { MESSAGE_STATES } from '../../../core/browse-types.js';
 import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
 import { WaitReason } from './waiting.js';
 
+export const DecodedKey = object(
+  {
+    encoding: text(),
+    text: text('Its JSON, but a string without its quotes.'),
+  },
+  "A record's key that was written with a schema.",
+);
+
 export const DecodedBody = object(
   {
     encodings: list(
       text(),
-      'The encodings that were removed, from the outside in. Empty if decoding failed.',
+      'The encodings that were removed, from the outside in. Empty if the body was not decoded.',
     ),
-    body: v.optional(text('Absent if decoding failed. Avro and protobuf are shown as JSON.')),
+    body: v.optional(text('Absent if it was not decoded. Avro and protobuf are shown as JSON.')),
     bodyEncoding: v.optional(BODY.bodyEncoding),
     truncated: v.optional(boolean('`body` is only the beginning.')),
     guessed: v.optional(boolean('Nothing but the bytes says that the body has the last encoding.')),
     attributes: v.optional(map(text(), 'The attributes that an envelope holds.')),
+    key: v.optional(DecodedKey),
     notes: list(text(), 'Sentences that say what was cut, guessed or could not be decoded.'),
   },
-  'A body in a form that people can read. It is absent for a body that needs no decoding.',
+  'A body and a key in a form that people can read. It is absent if neither needs decoding.',
 );
 
 export const Message = object({

@@ -27,6 +27,9 @@ export const TopicRecord = object({
 export const RecordPage = object({
   records: list(TopicRecord),
   examined: integer('The number of records that this step looked at.'),
+  partlyDecoded: v.optional(
+    integer('The examined records that did not match, but could be decoded only in part or not at all.'),
+  ),
   more: boolean('Further records may follow now. A step can end before it has found `max` records.'),
   cursor: text('Pass it with the same `order` to continue.'),
   endCursor: text('Pass it with the order `oldest` to get the records that arrive after this request began.'),

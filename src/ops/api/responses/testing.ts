@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.js';
 import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
+import { DecodedKey } from './messages.js';
 import { MessageEvent, Trace } from './traces.js';
 
 const warnings = v.optional(list(text(), 'What strict mode would have refused.'));
@@ -42,6 +43,15 @@ export const FoundMessage = object(
           notes: list(text(), 'What was cut or guessed.'),
         },
         'The body without encodings such as gzip, Avro and protobuf. Absent if it has none.',
+      ),
+    ),
+    decodedKey: v.optional(
+      object(
+        {
+          ...DecodedKey.entries,
+          json: v.pipe(v.unknown(), v.description('The parsed key.')),
+        },
+        "A record's key that was written with a schema.",
       ),
     ),
   },

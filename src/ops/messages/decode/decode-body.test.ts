@@ -2,10 +2,14 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { decodeBody, DECODING_LIMITS } from './decode-body.js';
+import { decodeBody, DECODING_LIMITS, type DecodedBody } from './decode-body.js';
+
+/** No decoder waits for a schema here. */
+const decodeAtOnce = (...given: Parameters<typeof decodeBody>) =>
+  decodeBody(...given).next().value as DecodedBody;
 
 function decode(body: string | Uint8Array, decoders: readonly BodyDecoder[] = [], bytesMax?: number) {
-  const decoded = decodeBody({ body: Buffer.from(body), attributes: new Map() }, decoders, bytesMax);
+  const decoded = decodeAtOnce({ body: Buffer.from(body), attributes: new Map() }, decoders, bytesMax);
   return {
     ...decoded,
     text: decoded.body.toString(),
@@ -100,7 +104,7 @@ describe('decodeBody', () => {
     fc.assert(
       fc.property(bytes, (given) => {
         const body = Buffer.from(given);
-        const decoded = decodeBody({ body, attributes: new Map() }, [], 24);
+        const decoded = decodeAtOnce({ body, attributes: new Map() }, [], 24);
         expect([[...body], decoded.body.length <= 24]).toEqual([given, true]);
         if (decoded.isGuess && !decoded.isCut) JSON.parse(decoded.body.toString());
       }),

@@ -1,16 +1,14 @@
 import { isUtf8 } from 'node:buffer';
-import { runInSlices, type Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
 import type { Json } from '../../api/responses/json.js';
-import { decodeBody, DECODING_LIMITS } from './decode-body.js';
+import { decodeBody, DECODING_LIMITS, type EncodedMessage } from './decode-body.js';
+import { runWaiting, type WaitingSteps } from './waiting-steps.js';
 
 /** A body in a list is cut to this size. */
 export const LISTED_BODY_BYTES_MAX = 4096;
 /** What a body in a list may expand to. It is more than the list shows, because a layer that is cut hides the layers inside it. */
 const PREVIEW_BYTES_MAX = 256 * 1024;
 
-type Content = Pick<MessageContent, 'body' | 'attributes'>;
 type DecodedJson = Json<'DecodedBody'>;
 
 /** The first `bytesMax` bytes of a body as text, or in base64 if it is not UTF-8. */
@@ -34,15 +32,19 @@ function isContinuationByte(byte = 0): boolean {
   return (byte & 0xc0) === 0x80;
 }
 
-/** The `decoded` field of a message, with at most `shownBytesMax` of its body. Undefined for a body that needs no decoding. */
-export function decodedJson(
-  content: Content,
+/** The `decoded` field of a message, with at most `shownBytesMax` of its body. Undefined if neither body nor key needs decoding. */
+export function* decodedJson(
+  content: EncodedMessage,
   decoders: readonly BodyDecoder[],
   shownBytesMax: number,
-): DecodedJson | undefined {
+): WaitingSteps<DecodedJson | undefined> {
   const bytesMax = Math.min(Math.max(shownBytesMax, PREVIEW_BYTES_MAX), DECODING_LIMITS.outputBytesMax);
-  const { body, attributes, layers, isCut, isGuess, notes } = decodeBody(content, decoders, bytesMax);
-  if (layers.length === 0) return notes.length === 0 ? undefined : { encodings: [], notes };
+  const decoded = yield* decodeBody(content, decoders, bytesMax);
+  const { body, attributes, layers, isCut, isGuess, decodedKey, keyProblem } = decoded;
+  const notes = keyProblem === undefined ? decoded.notes : [...decoded.notes, keyProblem.problem];
+  const key = decodedKey && { encoding: decodedKey.encoding, text: decodedKey.text };
+  if (layers.length === 0)
+    return notes.length === 0 && key === undefined ? undefined : { encodings: [], key, notes };
   const { bytes: _bytes, truncated, ...shown } = bodyJson(body, shownBytesMax);
   const added = [...attributes].filter(([name, value]) => content.attributes.get(name) !== value);
   return {
@@ -51,23 +53,24 @@ export function decodedJson(
     truncated: isCut || truncated,
     guessed: isGuess || undefined,
     attributes: added.length === 0 ? undefined : Object.fromEntries(added),
+    key,
     notes,
   };
 }
 
 /** The `decoded` field of each message in a list. Other work runs between the messages. */
 export function decodeAll(
-  contents: readonly Content[],
+  contents: readonly EncodedMessage[],
   decoders: readonly BodyDecoder[],
   shownBytesMax: number,
 ): Promise<readonly (DecodedJson | undefined)[]> {
-  function* decodeEach(): Steps<(DecodedJson | undefined)[]> {
+  function* decodeEach(): WaitingSteps<(DecodedJson | undefined)[]> {
     const all = [];
     for (const content of contents) {
-      all.push(decodedJson(content, decoders, shownBytesMax));
+      all.push(yield* decodedJson(content, decoders, shownBytesMax));
       yield;
     }
     return all;
   }
-  return runInSlices(decodeEach());
+  return runWaiting(decodeEach());
 }

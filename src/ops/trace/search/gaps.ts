@@ -21,16 +21,27 @@ export class SearchGaps {
   #unreadUntil: number | undefined;
   #withoutContent = 0;
   #cut = 0;
+  #undecoded = 0;
+  #whyUndecoded: string | undefined;
   #refusedUnread = 0;
 
   note(answers: readonly SearchAnswer[], { unreachableNodes, nodeWarnings }: Gaps): void {
     this.forgotten = forgottenBy(answers) ?? this.forgotten;
     this.#unreachableNodes = Math.max(this.#unreachableNodes, unreachableNodes);
     for (const warning of nodeWarnings) this.#nodeWarnings.add(warning);
-    for (const { unreadUntil, withoutContent = 0, cut = 0, refusedUnread = 0 } of answers) {
+    for (const {
+      unreadUntil,
+      withoutContent = 0,
+      cut = 0,
+      refusedUnread = 0,
+      undecoded = 0,
+      whyUndecoded,
+    } of answers) {
       if (unreadUntil !== undefined) this.#unreadUntil = Math.max(unreadUntil, this.#unreadUntil ?? 0);
       this.#withoutContent += withoutContent;
       this.#cut += cut;
+      this.#undecoded += undecoded;
+      if (undecoded > 0) this.#whyUndecoded ??= whyUndecoded;
       this.#refusedUnread += refusedUnread;
     }
   }
@@ -51,6 +62,10 @@ export class SearchGaps {
       warnings.push(
         `Only a part of ${messages(this.#cut)} was searched, because of the body's size. ` +
           'The trace keeps a body whole up to an eighth of TRACE_MEMORY_MAX_BYTES, and decoding has limits of its own.',
+      );
+    if (this.#undecoded > 0)
+      warnings.push(
+        `Only the raw bytes of ${messages(this.#undecoded)} were searched. ${this.#whyUndecoded ?? ''}`,
       );
     // One oversize send would otherwise put a warning on every later search.
     if (this.#refusedUnread > 0 && !this.hasResults && store.keepsContent)

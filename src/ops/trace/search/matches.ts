@@ -1,7 +1,8 @@
-import type { Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import type { MessageEventKind } from '../../../core/ports/observer.js';
 import { decodeBody } from '../../messages/decode/decode-body.js';
+import { keyValue } from '../../messages/decode/key-values.js';
+import { withoutPauses, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
 import { matcherOf, type Filter } from '../../messages/filter.js';
 import { isSend } from '../shared-ids.js';
 import { NO_EVENT } from '../slot.js';
@@ -39,6 +40,8 @@ export class Matches {
   readonly #withoutContent = new Set<string>();
   readonly #compared = new Set<string>();
   readonly #cut = new Set<string>();
+  readonly #undecoded = new Set<string>();
+  #whyUndecoded: string | undefined;
   readonly #refusedUnread = new Set<string>();
   /** A publish and its copy in a queue are neighbours that share their content. */
   #lastContentAt = NO_EVENT;
@@ -53,7 +56,7 @@ export class Matches {
     this.#matchesRest = hasConditions(rest) ? matcherOf(rest) : undefined;
   }
 
-  *findIn(scan: Scan): Steps<Findings> {
+  *findIn(scan: Scan): WaitingSteps<Findings> {
     const { ids, max } = this.#question;
     const wanted = ids && new Set(ids);
     yield* scan.each((entry) =>
@@ -66,11 +69,13 @@ export class Matches {
       withoutContent: [...this.#withoutContent].filter((one) => isOpen(one) && !this.#compared.has(one))
         .length,
       cut: [...this.#cut].filter(isOpen).length,
+      undecoded: [...this.#undecoded].filter(isOpen).length,
+      whyUndecoded: this.#whyUndecoded,
       refusedUnread: [...this.#refusedUnread].filter(isOpen).length,
     };
   }
 
-  #visit(entry: TraceEntry): Steps<boolean> | undefined {
+  #visit(entry: TraceEntry): WaitingSteps<boolean> | undefined {
     const { event, messageId, at, resource, sequence, contentAt } = entry;
     // The later events of a shared id do not name their publish, and would each count as a message.
     if (this.#families.isShared(messageId) && !isSend(entry) && event !== 'enqueued') return undefined;
@@ -100,7 +105,7 @@ export class Matches {
     { family, event, resource }: Pick<TraceEntry, 'event' | 'resource'> & { readonly family: string },
     content: OwnContent,
     matches: ReturnType<typeof matcherOf> | undefined,
-  ): Steps<boolean> {
+  ): WaitingSteps<boolean> {
     const { body, bodyBytes, attributes, properties } = content;
     const { unsearchedProperties = [] } = this.#tracer.viewOf(resource);
     const searchTexts = Object.keys(properties)
@@ -109,11 +114,14 @@ export class Matches {
     const { groupId, routingKey } = properties;
     this.#compared.add(family);
     yield;
-    const decoded = decodeBody(content, this.#decoders);
+    const decoded = yield* decodeBody(content, this.#decoders);
+    const { decodedKey, schemaProblem = decoded.keyProblem } = decoded;
+    searchTexts.push(decodedKey?.text);
     // An envelope's own text has ids and times that would match by accident. A guess may have got the body wrong.
     const readings = decoded.isGuess ? [decoded, { body, attributes }] : [decoded];
-    const held = Object.entries(this.#question.filter.attributes).filter(([name, value]) =>
-      attributeValues(name, content, hit.messageId).includes(value),
+    const held = Object.entries(this.#question.filter.attributes).filter(
+      ([name, value]) =>
+        attributeValues(name, content, hit.messageId).includes(value) || keyValue(name, decodedKey) === value,
     );
     let isMatch = matches === undefined;
     for (const reading of readings) {
@@ -128,19 +136,16 @@ export class Matches {
         routingKey,
         deadLetter: undefined,
       });
-      isMatch = reading.body.length > UNPAUSED_BYTES_MAX ? yield* steps : withoutPauses(steps);
+      isMatch = yield* reading.body.length > UNPAUSED_BYTES_MAX ? steps : withoutPauses(steps);
     }
     if (isMatch)
       this.#hits.set(family, { ...hit, preview: previewOf(decoded, bodyBytes, this.#question.filter.text) });
     else if (body.length < bodyBytes || (decoded.isCut && !decoded.isGuess))
       (event === 'refused' ? this.#refusedUnread : this.#cut).add(family);
+    else if (schemaProblem !== undefined) {
+      this.#undecoded.add(family);
+      this.#whyUndecoded ??= schemaProblem.problem;
+    }
     return this.#hits.size <= this.#question.max;
-  }
-}
-
-function withoutPauses<T>(steps: Steps<T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
   }
 }

@@ -1,5 +1,6 @@
-import { runInSlices, type Steps } from '../../../base/slices.js';
+import type { Steps } from '../../../base/slices.js';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
+import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
 import type { Tracer } from '../tracer.js';
 import { Families } from './families.js';
 import { Matches } from './matches.js';
@@ -21,11 +22,11 @@ export class NodeSearch {
     const { store } = this.#tracer;
     const deadline = performance.now() + timeMaxMs;
     const scan = new Scan(store, question, () => performance.now() >= deadline);
-    const findings = await runInSlices(this.#find(question, scan));
+    const findings = await runWaiting(this.#find(question, scan));
     return { ...findings, forgotten: store.forgotten, unreadUntil: scan.unreadUntil };
   }
 
-  *#find(question: SearchQuestion, scan: Scan): Steps<Findings> {
+  *#find(question: SearchQuestion, scan: Scan): WaitingSteps<Findings> {
     if (question.find === 'places') return { places: yield* placesIn(scan) };
     const families = new Families();
     yield* scan.each((entry) => {

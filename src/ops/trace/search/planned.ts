@@ -4,7 +4,7 @@ import type { Resource } from '../../../connectors/kit/resources/resources.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { NO_TAGS } from '../../../core/message.js';
 import { matcherOf } from '../../messages/filter.js';
-import type { Steps } from '../../../base/slices.js';
+import type { WaitingSteps } from '../../messages/decode/waiting-steps.js';
 import type { SearchRequest } from './find.js';
 
 /** The schedules that one search names. */
@@ -16,7 +16,7 @@ export function* plannedMatches(
   { filter, channel = '*' }: SearchRequest,
   client: Client,
   now: number,
-): Steps<string[]> {
+): WaitingSteps<string[]> {
   const [matches, isChannel] = [matcherOf(filter), globMatcher(channel)];
   const sentences: string[] = [];
   for (const collection of manager.kinds.map((kind) => manager.collection(kind))) {

@@ -52,6 +52,9 @@ export interface Findings {
   readonly withoutContent?: number;
   /** The messages that did not match, but of which only a part could be compared. */
   readonly cut?: number;
+  /** The messages that did not match, and whose schema could not be used, with the reason for one of them. */
+  readonly undecoded?: number;
+  readonly whyUndecoded?: string | undefined;
   /** The refused messages that did not match, and of which the trace has only the beginning or nothing. */
   readonly refusedUnread?: number;
 }

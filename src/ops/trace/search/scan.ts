@@ -1,4 +1,3 @@
-import type { Steps } from '../../../base/slices.js';
 import { globMatcher } from '../../../base/glob.js';
 import type { TraceEntry, TraceStore } from '../store.js';
 import { placeKey, type Scope } from './question.js';
@@ -40,7 +39,9 @@ export class Scan {
    * Calls `visit` for each event that has a message id. It may return further work, which ends the scan by returning false. The store
    * reuses its entries, so that work must not read the entry.
    */
-  *each(visit: (entry: TraceEntry) => Steps<boolean> | undefined): Steps {
+  *each<Wait = never>(
+    visit: (entry: TraceEntry) => Generator<Wait | undefined, boolean> | undefined,
+  ): Generator<Wait | undefined, void> {
     let hasPaused = false;
     for (let read = 0; ; read++) {
       if (read % EVENTS_PER_STEP === 0) {

@@ -146,14 +146,19 @@ export type ConnectionList = {
   /** The name that the client gave the connection. */ readonly name?: string;
   /** The client library, from its user agent or the connection's properties. */ readonly library?: string;
 };
-/** A body in a form that people can read. It is absent for a body that needs no decoding. */ export type DecodedBody = {
-  /** The encodings that were removed, from the outside in. Empty if decoding failed. */ readonly encodings: ReadonlyArray<string>;
-  /** Absent if decoding failed. Avro and protobuf are shown as JSON. */ readonly body?: string;
+/** A body and a key in a form that people can read. It is absent if neither needs decoding. */ export type DecodedBody = {
+  /** The encodings that were removed, from the outside in. Empty if the body was not decoded. */ readonly encodings: ReadonlyArray<string>;
+  /** Absent if it was not decoded. Avro and protobuf are shown as JSON. */ readonly body?: string;
   /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding?: "text" | "base64";
   /** `body` is only the beginning. */ readonly truncated?: boolean;
   /** Nothing but the bytes says that the body has the last encoding. */ readonly guessed?: boolean;
   /** The attributes that an envelope holds. */ readonly attributes?: Readonly<Record<string, string>>;
+  readonly key?: DecodedKey;
   /** Sentences that say what was cut, guessed or could not be decoded. */ readonly notes: ReadonlyArray<string>;
+};
+/** A record's key that was written with a schema. */ export type DecodedKey = {
+  readonly encoding: string;
+  /** Its JSON, but a string without its quotes. */ readonly text: string;
 };
 /** A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields. */ export type Definition = Readonly<Record<string, unknown>>;
 export type DeletedCaptures = {
@@ -223,6 +228,11 @@ export type FaultList = {
     /** As UTF-8. */ readonly body: string;
     /** The parsed body, if it is JSON. */ readonly json?: unknown;
     /** What was cut or guessed. */ readonly notes: ReadonlyArray<string>;
+  };
+  /** A record's key that was written with a schema. */ readonly decodedKey?: {
+    readonly encoding: string;
+    /** Its JSON, but a string without its quotes. */ readonly text: string;
+    /** The parsed key. */ readonly json: unknown;
   };
 };
 export type Health = {
@@ -572,6 +582,7 @@ export type Receiver = {
 export type RecordPage = {
   readonly records: ReadonlyArray<TopicRecord>;
   /** The number of records that this step looked at. */ readonly examined: number;
+  /** The examined records that did not match, but could be decoded only in part or not at all. */ readonly partlyDecoded?: number;
   /** Further records may follow now. A step can end before it has found `max` records. */ readonly more: boolean;
   /** Pass it with the same `order` to continue. */ readonly cursor: string;
   /** Pass it with the order `oldest` to get the records that arrive after this request began. */ readonly endCursor: string;
