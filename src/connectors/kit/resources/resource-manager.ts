@@ -4,6 +4,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
+import type { SchemaCatalog } from '../decoding/schema-catalog.js';
 import { readPage } from './listing.js';
 import type {
   Actor,
@@ -71,6 +72,13 @@ export class ResourceManager {
   /** Those of all connectors. */
   get decoders(): readonly BodyDecoder[] {
     return this.#connectors.flatMap(({ decoders = [] }) => decoders);
+  }
+
+  /** Throws `not-found` in a build without the connector that has it. */
+  get schemas(): SchemaCatalog {
+    const found = this.#connectors.find(({ schemas }) => schemas !== undefined)?.schemas;
+    if (found === undefined) throw new BrokerError('not-found', 'This broker has no schema registry.');
+    return found;
   }
 
   collection(kind: string): ResourceCollection {

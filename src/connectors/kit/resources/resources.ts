@@ -4,6 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../decoding/body-decoder.js';
+import type { SchemaCatalog } from '../decoding/schema-catalog.js';
 import type { PortableMessage } from '../portable/message.js';
 import type { MessageFormat } from './message-format.js';
 import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.js';
@@ -26,6 +27,7 @@ export interface ConnectorResources {
   readonly readAddress?: AddressReader;
   /** Decode the protocol's envelopes and schemas for display, search and waits. They need no running connector. */
   readonly decoders?: readonly BodyDecoder[];
+  readonly schemas?: SchemaCatalog;
   /** Imports the language in which routes filter bodies. One connector has it, whether or not it runs. */
   readonly patterns?: () => Promise<PatternCompiler>;
   /** Converts what the protocol's operations throw. Absent: they throw BrokerError. */
