@@ -12,6 +12,7 @@ import {
   type Schema,
 } from './schema.js';
 import { SECURITY } from './security.js';
+import { SUBJECTS } from './subjects.js';
 import { CAPTURES, TESTING } from './testing.js';
 import { TRACES } from './traces.js';
 
@@ -21,6 +22,7 @@ const TOPICS = [
   QUEUES,
   MESSAGES,
   LOGS,
+  SUBJECTS,
   ALIASES,
   CONNECTIONS,
   SECURITY,
@@ -47,6 +49,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   channel: 'A channel name or an alias, such as `sqs.orders`.',
   'events/channel': 'A live channel. To watch, it may be a pattern.',
   alias: 'The alias.',
+  subject: "The subject's name, percent-encoded.",
   'users/name': "The user's name.",
   kind: 'A kind from `GET /api/v1/resource-kinds`, such as `sqs-queue`.',
   id: 'The `id` that the API returned. Percent-encode it, because it may contain `/`.',

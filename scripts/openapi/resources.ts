@@ -71,7 +71,7 @@ export const RESOURCES: Topic = {
         order:
           'Which records come first. The default is `oldest` with `offset` or `time`, and otherwise `newest`.',
         filter: 'As in the search of a queue. `text` also matches the key, and `attributes` are headers.',
-        key: 'Only records with this key. Give one that is not UTF-8 in base64.',
+        key: 'Only records with this key. Give one that is not UTF-8 in base64, or decoded.',
         cursor: 'The `cursor` or `endCursor` of an earlier response. It replaces `offset` and `time`.',
         max: 'The most records to return.',
         whole: 'Do not cut the bodies.',

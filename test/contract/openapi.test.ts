@@ -7,6 +7,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { CONSOLE_TYPES_FILE, consoleTypes } from '../../scripts/openapi/console-types.js';
 import { openApiDocument } from '../../scripts/openapi/document.js';
 import { commit, wireOf } from '../interop/kafka/kafka-server.js';
+import { register } from '../interop/kafka/schema-rig.js';
+import { urlOf } from '../support/broker/server.js';
 import { startDev, type DevBroker } from '../support/broker/dev.js';
 import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/clients/openapi.js';
 
@@ -124,6 +126,9 @@ async function partitions(api: Api, { running }: DevBroker): Promise<void> {
   const body = { body: 'hello', attributes: { a: 'b' }, properties: { key: 'k' } };
   await api('POST /resources/{kind}/{id}/publish', 201, { ...topic, body });
   await api('POST /resources/{kind}/{id}/records', 200, { ...topic, body: { key: 'k', max: 5 } });
+  await register(urlOf(running, 'schema-registry'), 'clicks-value', '"string"');
+  await api('GET /subjects', 200);
+  await api('GET /subjects/{subject}', 200, { path: ['clicks-value'] });
   await commit(await wireOf(running), 'counter', 'clicks', [0, 0]);
   await api('POST /resources/{kind}/{id}/reset-offsets', 200, { ...group, body: { to: 'latest' } });
   for (const one of [topic, group]) await api('GET /resources/{kind}/{id}', 200, one);

@@ -19,6 +19,8 @@ import { OpenPorts, UsersPage } from './pages/users.js';
 import { ListPage } from './resources/list-page.js';
 import { listOf, LISTS } from './resources/lists.js';
 import { ResourcePage } from './resources/resource-page.js';
+import { SchemasPage } from './schemas/schemas-page.js';
+import { SubjectPage } from './schemas/subject-page.js';
 import { Sidebar } from './sidebar.js';
 import { TopologyPage } from './topology/topology-page.js';
 import { TracePage } from './trace/trace-page.js';
@@ -105,6 +107,8 @@ function Page(props: {
       );
     case 'topology':
       return <TopologyPage params={params} />;
+    case 'schemas':
+      return name === '' ? <SchemasPage params={params} /> : <SubjectPage name={name} params={params} />;
     case 'dead-letters':
       return <DeadLettersPage />;
     case 'trace':

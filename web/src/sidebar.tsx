@@ -15,6 +15,7 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
       ['queues', 'Queues', 'queue'],
       ['topics', 'Topics', 'topic'],
       ['groups', 'Consumer groups', 'group'],
+      ['schemas', 'Schemas', 'schema'],
       ['routing', 'Routing', 'link'],
     ],
     Messages: [

@@ -10,6 +10,7 @@ import {
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
 import { registrySettings } from './schema-registry/config.js';
+import { externalSchemaRegistry } from './schema-registry/records/settings.js';
 import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;
@@ -143,6 +144,7 @@ const kafka = v.object({
     7 * 24 * 3_600_000,
     'How long a group without members keeps its offsets.',
   ),
+  externalSchemaRegistry,
   users: listSetting(
     structure({
       name: textLike(/^[^\s,=]{1,255}$/, '1 to 255 characters, without white space, commas or equals signs'),

@@ -15,6 +15,9 @@ export const USERS = 'users';
 /** The feature for the options of a route that an earlier release would ignore, and so move the wrong messages. */
 export const ROUTE_OPTIONS = 'route-options';
 
+/** The feature for a route that decodes. An earlier release would deliver the encoded messages. */
+export const ROUTE_DECODING = 'route-decoding';
+
 /** The feature that keeps the old part of a log's index in the journal. */
 export const INDEX_PAGES = 'index-pages';
 
@@ -29,6 +32,7 @@ export const STORE_FEATURES = new Map<string, number>([
   [USERS, 7],
   [ROUTE_OPTIONS, 8],
   [INDEX_PAGES, 9],
+  [ROUTE_DECODING, 10],
 ]);
 
 /** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */

@@ -36,6 +36,7 @@ import { queueRoutes } from './queues.js';
 import { limitRequestBodies } from './request-bodies.js';
 import { resourceRoutes, type ResourceAdmin } from './resource-routes.js';
 import type { ResourceSource } from './resources.js';
+import { subjectRoutes } from './subjects.js';
 import { traceRoutes } from './trace.js';
 import { addTestApi } from '../test-api/routes.js';
 import type { TestApi } from '../test-api/test-api.js';
@@ -154,6 +155,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   messageRoutes(app, { clients, source: options.resources, ids: options.ids });
   publishRoutes(app, clients, options.resources, options.resourceAdmin?.service);
   partitionRoutes(app, clients, options.resources);
+  subjectRoutes(app, clients, options.resources);
   logRoutes(app, clients, options.clock, {
     source: options.resources,
     service: options.resourceAdmin?.service,

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { oneOf } from '../../input/schemas/shapes.js';
+import type { Client } from '../../core/access/gatekeeper.js';
 import type { StoredMessage } from '../../core/message.js';
 import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
@@ -20,9 +21,10 @@ export const DECODE_QUERY = { decode: v.optional(oneOf(['true', 'false']), 'fals
 /** The connectors' decoders, or undefined if the request did not ask for decoding. */
 export async function requestedDecoders(
   source: ResourceSource | undefined,
+  client: Client,
   decode: 'true' | 'false',
 ): Promise<readonly BodyDecoder[] | undefined> {
-  return decode === 'true' ? ((await source?.open())?.decoders ?? []) : undefined;
+  return decode === 'true' ? ((await source?.open())?.decodersFor(client) ?? []) : undefined;
 }
 
 /** The `decoded` field of each message. The messages of one response share the size that one message may have. */

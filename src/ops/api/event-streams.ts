@@ -39,7 +39,7 @@ export class EventStreams {
       options,
       async (request, reply) => {
         const { group, decode } = readBody(streamQuery, request.query);
-        const decoders = await requestedDecoders(source, decode);
+        const decoders = await requestedDecoders(source, this.#clients.clientOf(request), decode);
         // The client may have left meanwhile, and its `close` event would then never come.
         if (reply.raw.destroyed) return;
         if (this.#isClosed) throw new BrokerError('draining', 'The broker is shutting down.');

@@ -107,7 +107,7 @@ function readRoute(
     const broker = clients.brokerOf(request);
     const channel = channelName(request.params.channel);
     const { from, last, max, waitMs, decode } = readBody(eventsQuery, request.query);
-    const decoders = await requestedDecoders(source, decode);
+    const decoders = await requestedDecoders(source, clients.clientOf(request), decode);
     await broker.refresh([channel]);
     const stats = broker.logStats(channel);
     if (stats === undefined)

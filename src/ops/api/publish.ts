@@ -2,15 +2,16 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import type { Json } from './responses/json.js';
 import type { Probe } from '../messages/implicit-topics.js';
-import { structure, tableOf, whole } from '../../input/schemas/shapes.js';
+import { filledText, structure, tableOf, whole } from '../../input/schemas/shapes.js';
+import type { Client } from '../../core/access/gatekeeper.js';
 import { channelName } from '../../core/channel-name.js';
 import { canPublishHere, probeOf, runPublish, type PublishCall } from '../messages/publish.js';
 import type { ResourceService } from '../resources/resource-service.js';
 import type { ResourceKey } from '../resources/types.js';
 import type { ApiClients } from './clients.js';
 import { MESSAGES_BYTES_MAX } from './limits.js';
-import { bodyEncoding, readBody } from './message-json.js';
-import type { ResourceSource } from './resources.js';
+import { bodyBytesOf, bodyEncoding, readBody } from './message-json.js';
+import { Resources, type ResourceSource } from './resources.js';
 
 const savedFields = structure({
   protocol: v.optional(v.string()),
@@ -24,6 +25,12 @@ const savedFields = structure({
   routingKey: v.optional(v.string()),
 });
 
+const schemaChoice = structure({
+  subject: filledText,
+  version: v.optional(whole(1, 2 ** 31 - 1)),
+  message: v.optional(filledText),
+});
+
 export const publishBody = structure({
   body: v.string(),
   bodyEncoding,
@@ -34,6 +41,8 @@ export const publishBody = structure({
   deduplicationId: v.optional(v.string()),
   routingKey: v.optional(v.string()),
   delayMs: v.optional(whole(0)),
+  schema: v.optional(schemaChoice),
+  keySchema: v.optional(schemaChoice),
   saved: v.optional(savedFields),
   dryRun: v.optional(v.boolean(), false),
 });
@@ -57,6 +66,19 @@ export async function runWhereServed(
     : service.run({ clientId: client.clientId, senderId, host: request.hostname }, call);
 }
 
+/** The node that receives the request encodes, because one of an earlier release would send the JSON as it is. */
+async function withSchemas(
+  source: ResourceSource | undefined,
+  client: Client,
+  { schema, keySchema, ...message }: v.InferOutput<typeof publishBody>,
+): Promise<PublishCall['message']> {
+  if ((schema ?? keySchema) === undefined) return message;
+  const { schemas } = (await Resources.open(source, client)).manager;
+  const given = { body: bodyBytesOf(message.body, message.bodyEncoding), properties: message.properties };
+  const { body, properties } = await schemas.encode(client, given, { body: schema, key: keySchema });
+  return { ...message, body: Buffer.from(body).toString('base64'), bodyEncoding: 'base64', properties };
+}
+
 export function probeFor(parts: Parts, request: FastifyRequest): Probe {
   return async (topic) => (await runWhereServed(parts, request, probeOf(topic))) as Json<'Destinations'>;
 }
@@ -74,7 +96,8 @@ export function publishRoutes(
     reply: FastifyReply,
     to: PublishCall['to'],
   ): Promise<unknown> => {
-    const call = { do: 'publish', to, message: readBody(publishBody, request.body) } as const;
+    const message = await withSchemas(source, clients.clientOf(request), readBody(publishBody, request.body));
+    const call = { do: 'publish', to, message } as const;
     if (!call.message.dryRun) await clients.admit(request, 1);
     const answer = await runWhereServed({ clients, source, service }, request, call);
     return reply.status(call.message.dryRun ? 200 : 201).send(answer);

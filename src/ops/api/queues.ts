@@ -118,7 +118,7 @@ function inspectionRoutes(app: FastifyInstance, context: Context): void {
   app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
     const channel = await existing(context, request, request.params.channel);
     const { max, decode } = readBody(peekQuery, request.query);
-    const decoders = await requestedDecoders(context.source, decode);
+    const decoders = await requestedDecoders(context.source, context.clients.clientOf(request), decode);
     const messages = await clients.brokerOf(request).peek(channel, max);
     // The bodies are read before the next await, after which the journal may reuse their memory.
     const shown = messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({

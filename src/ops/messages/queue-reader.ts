@@ -73,7 +73,7 @@ export class QueueReader {
     this.#name = name;
     this.#broker = broker;
     this.#resources = resources;
-    this.decoders = resources.manager.decoders;
+    this.decoders = resources.manager.decodersFor(client);
     this.queue = this.queueNamed(name);
   }
 

@@ -39,7 +39,7 @@ export function partitionedTopic(
       `Cannot read the records of ${labelOf(resource)}: it has no partitions.`,
     );
   client.require('log', 'read', resource.channel);
-  return { resource, logs, format, decoders: manager.decoders, broker: client.broker };
+  return { resource, logs, format, decoders: manager.decodersFor(client), broker: client.broker };
 }
 
 /** The partitions with these numbers, or all of them. */

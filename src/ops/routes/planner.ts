@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto';
+import { Slice } from '../../base/slices.js';
 import { ADDED } from '../../connectors/kit/portable/additions.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../connectors/kit/portable/message.js';
 import type { Prepared } from '../../connectors/kit/portable/writer.js';
 import { cannotPublish } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.js';
 import { Admission } from './admission.js';
 import type { Result, Taken } from './ends.js';
 import { compileFilter } from './filter.js';
@@ -29,6 +30,8 @@ export interface Step {
   /** Absent if nothing is stored. */
   readonly prepared?: Prepared;
   readonly omitted?: readonly string[];
+  /** What is stored in place of the body of `taken`. */
+  readonly body?: Uint8Array | null;
 }
 
 /** Decides what happens to each message of a batch, without any effect. */
@@ -37,12 +40,16 @@ export class Planner {
   readonly #record: RouteRecord;
   readonly #label: string;
   readonly #whyFiltered: ReturnType<typeof compileFilter>;
+  /** The part of the filter that needs no decoding. */
+  readonly #whyAttributesFiltered: ReturnType<typeof compileFilter>;
+  readonly #slice = new Slice();
 
   constructor(parts: RouteParts, record: RouteRecord) {
     this.#parts = parts;
     this.#record = record;
     this.#label = routeLabel(record);
     this.#whyFiltered = compileFilter(record.definition.filter, parts.compilePattern);
+    this.#whyAttributesFiltered = compileFilter({ attributes: record.definition.filter?.attributes }, undefined);
   }
 
   /** The steps end before the first message that has to wait, and `obstacle` says why. */
@@ -59,12 +66,12 @@ export class Planner {
     for (const taken of messages) {
       try {
         // Most writers answer at once, which saves three promises for each message.
-        const planned = this.#stop(taken) ?? this.#move(taken, target);
+        const planned = this.#record.definition.decode === true ? this.#moveDecoded(taken, target) : (this.#stop(taken) ?? this.#move(taken, target));
         const step = planned instanceof Promise ? await planned : planned;
         if (step.result.event === 'moved') {
           const queues = step.prepared?.queues ?? own;
           if (!admission.knows(queues)) await admission.measure(queues);
-          admission.take(queues, taken.message.body ?? NO_BODY);
+          admission.take(queues, step.body ?? taken.message.body ?? NO_BODY);
         }
         steps.push(step);
       } catch (caught) {
@@ -101,11 +108,30 @@ export class Planner {
     };
   }
 
+  /** The filter and the target get the decoded message. The step keeps the original, which is what a dead letter must hold. */
+  async #moveDecoded(taken: Taken, target: OpenTarget): Promise<Step> {
+    const stopped = this.#stop(taken, this.#whyAttributesFiltered);
+    if (stopped !== undefined) return stopped;
+    if (this.#slice.isSpent()) await this.#slice.next();
+    let message: Taken['message'];
+    try {
+      const { owner } = this.#record;
+      const { gate, manager } = this.#parts;
+      message = await manager.schemas.toJson(owner === undefined ? undefined : gate.clientOf(owner), taken.message);
+    } catch (caught) {
+      const error = BrokerError.from(caught);
+      if (error.kind !== 'invalid-argument') throw error;
+      return this.deadLetter(taken, `Cannot decode the message. ${error.message}`);
+    }
+    const decoded = { ...taken, message };
+    return { ...(this.#stop(decoded) ?? (await this.#move(decoded, target))), taken, body: message.body };
+  }
+
   /** The step of a message that goes to no target. */
-  #stop(taken: Taken): Step | undefined {
+  #stop(taken: Taken, whyFiltered = this.#whyFiltered): Step | undefined {
     const label = this.#label;
     if (taken.isLate) return filtered(taken, `${label} had another source by then`);
-    const mismatch = this.#whyFiltered(taken.message);
+    const mismatch = whyFiltered(taken.message);
     if (mismatch !== undefined) return filtered(taken, `the filter of ${label} ${mismatch}`);
     if (taken.hops < HOPS_MAX) return undefined;
     if (taken.hops < DEAD_LETTER_HOPS_MAX)

@@ -187,7 +187,7 @@ export class Waits {
     const { store } = this.#parts.tracer;
     return this.#whileRunning(signal, async (ended) => {
       const search = new MessageSearch(query, await this.#patternOf(query), store);
-      search.decoders = (await this.#manager()).decoders;
+      search.decoders = (await this.#manager()).decodersFor(undefined);
       ended.throwIfAborted();
       return new Promise<MessageSearch>((resolve, reject) => {
         let end = Infinity;

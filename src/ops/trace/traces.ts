@@ -3,7 +3,6 @@ import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
 import type { PeerAnswers, Peers } from '../peers.js';
 import { withMovesLinked } from './moves.js';
 import type { WaitingRoute } from './route-waits.js';
-import type { NodeSearch } from './search/node-search.js';
 import type { SearchAnswer, SearchQuestion } from './search/question.js';
 import type { TraceRule } from './selection.js';
 import type { Forgotten, TracedEvent } from './store.js';
@@ -13,6 +12,8 @@ import type { DatedRule, TraceAnswer, TraceQuestion, Tracer } from './tracer.js'
 export const TRACE_EVENTS_MAX = 10_000;
 /** A journey is followed through at most this many changes of the message's id. Each route makes up to two. */
 const ID_CHANGES_MAX = 40;
+
+type LoadDecoders = (clientId: string | undefined) => Promise<readonly BodyDecoder[]>;
 
 const SERVICE = 'trace';
 const SEARCH_SERVICE = 'trace-search';
@@ -43,8 +44,7 @@ export class Traces {
   readonly tracer: Tracer;
   readonly waitingRoutes: () => readonly WaitingRoute[];
   #peers: Pick<Peers, 'askAll'> | undefined;
-  #search: NodeSearch | undefined;
-  #loadDecoders = async (): Promise<readonly BodyDecoder[]> => [];
+  #loadDecoders: LoadDecoders = async () => [];
 
   constructor(tracer: Tracer, waitingRoutes: () => readonly WaitingRoute[] = () => []) {
     this.tracer = tracer;
@@ -61,10 +61,9 @@ export class Traces {
     await this.#ask({});
   }
 
-  /** Sets where searches get the connectors' decoders. They are loaded for the first search. */
-  decodeWith(load: () => Promise<readonly BodyDecoder[]>): void {
+  /** Sets where each search gets the connectors' decoders. */
+  decodeWith(load: LoadDecoders): void {
     this.#loadDecoders = load;
-    this.#search = undefined;
   }
 
   /** Changes the rule on all nodes. */
@@ -127,11 +126,8 @@ export class Traces {
   }
 
   async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
-    if (this.#search === undefined) {
-      const [loaded, decoders] = await Promise.all([import('./search/node-search.js'), this.#loadDecoders()]);
-      this.#search ??= new loaded.NodeSearch(this.tracer, decoders);
-    }
-    return this.#search.answer(question, timeMaxMs);
+    const [{ NodeSearch }, decoders] = await Promise.all([import('./search/node-search.js'), this.#loadDecoders(question.clientId)]);
+    return new NodeSearch(this.tracer, decoders).answer(question, timeMaxMs);
   }
 
   /** Every question carries this node's rule and every answer the other node's, so the newest rule spreads. */

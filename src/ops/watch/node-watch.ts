@@ -39,7 +39,7 @@ export class NodeWatch {
     this.#parts = parts;
     this.#clock = realTime(parts.clock);
     this.#client = parts.gate.clientOf(request.clientId);
-    this.#decoders = manager.decoders;
+    this.#decoders = manager.decodersFor(this.#client);
     this.#pattern = readPattern(request.pattern, parts, manager);
     this.#bufferBytesMax = Math.min(WATCH_LIMITS.bufferBytes, pool.limitBytes * WATCH_LIMITS.bufferPart);
     this.#holder = new Holder(pool);

@@ -35,7 +35,15 @@ export function Body({ message }: { readonly message: Content }) {
   const raw = <BodyBlock text={message.body} isBase64={isBinary} />;
   return (
     <>
-      {decoded && <Decoded decoded={decoded} />}
+      {decoded?.key && (
+        <section>
+          <h3>
+            Decoded key <small>{decoded.key.encoding}</small>
+          </h3>
+          <BodyBlock text={decoded.key.text} what="the decoded key" />
+        </section>
+      )}
+      {decoded && (decoded.body !== undefined || decoded.notes.length > 0) && <Decoded decoded={decoded} />}
       <PairsSection title="Attributes in the envelope" pairs={decoded?.attributes ?? {}} />
       <section>
         <h3>

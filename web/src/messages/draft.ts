@@ -46,6 +46,8 @@ export interface Draft {
   /** By the `field` of a send option. */
   readonly options: Pairs;
   readonly properties: Pairs;
+  /** The subjects with which the body and the key are encoded. */
+  readonly schemas?: Readonly<Partial<Record<'subject' | 'version' | 'message' | 'keySubject', string>>>;
   /** The message that this one is a copy of. */
   readonly original?: Original;
 }
@@ -113,8 +115,21 @@ export function requestOf(draft: Draft): object {
     ...(types.length > 0 && { attributeTypes: Object.fromEntries(types) }),
     ...(properties.length > 0 && { properties: Object.fromEntries(properties) }),
     ...options,
+    ...schemaChoices(draft),
     delayMs,
     saved: original && hiddenFields(original, draft),
+  };
+}
+
+function schemaChoices({ schemas = {}, properties }: Draft): object {
+  const { subject = '', version = '', message = '', keySubject = '' } = schemas;
+  const hasValue = subject !== '' && properties['tombstone'] !== 'true';
+  if (hasValue && !/^\d*$/.test(version)) throw new Error('The schema version must be a whole number.');
+  return {
+    ...(hasValue && {
+      schema: { subject, ...(version !== '' && { version: Number(version) }), ...(message !== '' && { message }) },
+    }),
+    ...(keySubject !== '' && (properties['key'] ?? '') !== '' && { keySchema: { subject: keySubject } }),
   };
 }
 

@@ -5,6 +5,7 @@ import { nameOf } from '../lib/format.js';
 import { presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { useDebounced } from '../lib/use-task.js';
+import { SchemaFields } from '../schemas/schema-fields.js';
 import { FormDialog } from '../ui/dialog.js';
 import { Icon } from '../ui/icon.js';
 import { TextField } from '../ui/inputs.js';
@@ -58,6 +59,7 @@ export function SendDialog(props: {
     <FormDialog title={title} isDrawer button="Send" submit={send} close={close}>
       {nameField && <TextField {...nameField} required value={id} set={setId} />}
       <BodyField draft={draft} change={change} />
+      <SchemaFields resource={resource} draft={draft} change={change} />
       <AttributesField
         of={presentationOf(resource.kind)}
         rows={draft.attributes}

@@ -67,8 +67,8 @@ export function LiveWatch(props: { readonly channel: string; readonly isFixed?: 
   );
 }
 
-function keyOf({ properties }: WatchedMessage): string {
-  return properties['routingKey'] ?? properties['key'] ?? '';
+function keyOf({ properties, decoded }: WatchedMessage): string {
+  return decoded?.key?.text ?? properties['routingKey'] ?? properties['key'] ?? '';
 }
 
 function Messages({ messages }: { readonly messages: readonly NumberedMessage[] }) {

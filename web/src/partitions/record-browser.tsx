@@ -2,13 +2,13 @@ import { useState } from 'preact/hooks';
 import { resourcePath } from '../api/client.js';
 import type { RecordPage, TopicRecord } from '../api/gen/responses.js';
 import type { Pairs, ResourceDetail } from '../api/types.js';
-import { count, moment, shorten } from '../lib/format.js';
+import { count, moment, plural, shorten } from '../lib/format.js';
 import { linkTo, linkWith, setParams } from '../lib/route.js';
 import { BodyButton } from '../messages/body.js';
 import { Icon } from '../ui/icon.js';
 import { SearchBox } from '../ui/inputs.js';
 import { Card } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
+import { Alert, Await, Empty } from '../ui/states.js';
 import { PAGE_SIZE, Table, type Column } from '../ui/table.js';
 import { RecordDrawer } from './record-drawer.js';
 import { usePost } from './use-post.js';
@@ -48,8 +48,8 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
     },
     {
       title: 'Key',
-      show: ({ key }) =>
-        key === undefined ? <span class="muted">null</span> : <code>{shorten(key, KEY_CHARACTERS)}</code>,
+      show: ({ key, decoded }) =>
+        key === undefined ? <span class="muted">null</span> : <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>,
     },
     { title: 'Partition', look: 'number', show: ({ partition }) => partition },
     { title: 'Offset', look: 'number', show: ({ offset }) => offset },
@@ -71,8 +71,11 @@ export function RecordBrowser({ topic, params }: Props) {
     <Card>
       <Toolbar topic={topic} params={params} refresh={loaded.refresh} />
       <Await of={loaded}>
-        {({ records, more, cursor, examined }) => (
+        {({ records, more, cursor, examined, partlyDecoded }) => (
           <>
+            {partlyDecoded !== undefined && (
+<Alert>{plural(partlyDecoded, 'record')} did not match, but could not be decoded whole.</Alert>
+)}
             {records.length > 0 ? (
               <Table
                 label="Records"

@@ -76,6 +76,7 @@ function Content({ record }: { readonly record: TopicRecord }) {
       <Facts
         entries={[
           ['Key', <Bytes text={record.key} encoding={record.keyEncoding} />],
+          ['Decoded key', record.tombstone ? record.decoded?.key?.text : undefined],
           ['Partition', record.partition],
           ['Offset', record.offset],
           ['Timestamp', `${moment(record.timestamp)} (${record.timestamp})`],

@@ -20,8 +20,9 @@ const routed = v.looseObject(fieldsOf(responses.Destinations, 'destinations'));
 /** Whether a send has an option that only the resource's own protocol can carry out. */
 export async function needsProtocol(
   channel: string,
-  { to, dryRun, jsonl, routingKey, group, dedupId, property, tagType }: SendOptions,
+  { to, dryRun, jsonl, routingKey, group, dedupId, property, tagType, schema, keySchema }: SendOptions,
 ): Promise<boolean> {
+  if ((schema ?? keySchema) !== undefined) return true;
   if (to === 'exchange' || (dryRun ?? jsonl ?? routingKey ?? property ?? tagType) !== undefined) return true;
   if (to !== 'queue' || (group ?? dedupId) === undefined) return false;
   // The route for batches takes these two options only for topics.
@@ -85,7 +86,7 @@ async function* messagesOf(
 function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): string {
   if ((metadata ?? expire) !== undefined || to === 'log' || to === 'events')
     throw new CommandFailure(EXIT.usage, [
-      "--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, --property, --tag-type, an exchange or a queue's message group.",
+      "--metadata, --expire, --to log and --to events cannot be used with --dry-run, --jsonl, --property, --tag-type, a schema, an exchange or a queue's message group.",
     ]);
   if (to === 'queue') return `queues/${inPath(channel)}/publish`;
   return `resources/amqp-exchange/${inPath(`${percentEncode(vhost)}/${percentEncode(channel)}`)}/publish`;
@@ -95,7 +96,7 @@ function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): 
 function requestOf(
   { body, bodyEncoding, saved, ...given }: SavedMessage,
   deduplicates: boolean,
-  { to, tag, tagType, property, group, dedupId, routingKey, delay }: SendOptions,
+  { to, tag, tagType, property, group, dedupId, routingKey, delay, schema, schemaVersion, schemaMessage, keySchema }: SendOptions,
 ): object {
   const isLong = bodyEncoding === 'text' && body.length > TEXT_LENGTH_MAX;
   return {
@@ -105,6 +106,8 @@ function requestOf(
     attributes: tag,
     attributeTypes: tagType,
     properties: property,
+    schema: schema === undefined ? undefined : { subject: schema, version: schemaVersion, message: schemaMessage },
+    keySchema: keySchema === undefined ? undefined : { subject: keySchema },
     saved,
     groupId: group ?? given.groupId,
     // For a saved message whose own deduplication id could get it dropped as a duplicate of itself.

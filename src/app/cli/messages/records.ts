@@ -6,8 +6,8 @@ import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output
 import { readableBody } from '../terminal/readable-body.js';
 import { responses } from '../client/response-fields.js';
 import { oneLine } from '../../../base/terminal-text.js';
-import { table } from '../terminal/table.js';
-import type { NamedTopic } from '../broker/warnings.js';
+import { countOf, table } from '../terminal/table.js';
+import { Warnings, type NamedTopic } from '../broker/warnings.js';
 
 const PAGE_RECORDS_MAX = 1000;
 const WAIT_MS = 20_000;
@@ -120,13 +120,17 @@ export async function listRecords(
 ): Promise<void> {
   const rows: TopicRecord[] = [];
   let [found, more] = [0, false];
+  let partlyDecoded = 0;
   for await (const page of pages(api, topic, options, { max, ...(filter && { filter }) })) {
     found += page.records.length;
     more = page.more;
+    partlyDecoded += page.partlyDecoded ?? 0;
     if (options.json !== true) rows.push(...page.records);
     else for (const record of page.records) terminal.out(`${JSON.stringify(record)}\n`);
     await written(terminal);
   }
+  if (partlyDecoded > 0)
+    new Warnings(terminal).print([`${countOf(partlyDecoded)} did not match, but could not be decoded whole.`]);
   if (found === 0) throw new CommandFailure(EXIT.empty, []);
   if (options.json === true) return;
   terminal.out(
@@ -134,7 +138,7 @@ export async function listRecords(
       { heading: 'PARTITION', value: (row) => row.partition },
       { heading: 'OFFSET', value: (row) => row.offset },
       { heading: 'TIMESTAMP', value: (row) => timeOf(row) },
-      { heading: 'KEY', value: (row) => oneLine(row.key ?? '', 40) },
+      { heading: 'KEY', value: (row) => oneLine(keyOf(row) ?? '', 40) },
       { heading: 'VALUE', value: (row) => valueOf(row) },
     ]),
   );
@@ -150,7 +154,7 @@ export async function tailRecords(
 ): Promise<void> {
   const print = async (records: readonly TopicRecord[]): Promise<void> => {
     for (const one of records) {
-      const place = `${timeOf(one)}  ${one.partition}@${one.offset}  ${oneLine(one.key ?? '-', Infinity)}`;
+      const place = `${timeOf(one)}  ${one.partition}@${one.offset}  ${oneLine(keyOf(one) ?? '-', Infinity)}`;
       terminal.out(
         `${options.json === true ? JSON.stringify(one) : `${place}  ${valueOf(one, Infinity)}`}\n`,
       );
@@ -196,6 +200,10 @@ export async function tailRecords(
 function timeOf({ timestamp }: TopicRecord): string {
   const date = new Date(timestamp);
   return timestamp < 0 || Number.isNaN(date.getTime()) ? String(timestamp) : date.toISOString();
+}
+
+function keyOf({ key, decoded }: TopicRecord): string | undefined {
+  return decoded?.key?.text ?? key;
 }
 
 function valueOf(record: TopicRecord, max?: number): string {

@@ -17,6 +17,10 @@ export interface SendOptions {
   readonly tag: Readonly<Record<string, string>>;
   readonly tagType?: Readonly<Record<string, string>>;
   readonly property?: Readonly<Record<string, string>>;
+  readonly schema?: string;
+  readonly schemaVersion?: number;
+  readonly schemaMessage?: string;
+  readonly keySchema?: string;
   readonly metadata?: string;
   readonly delay?: number;
   readonly expire?: number;

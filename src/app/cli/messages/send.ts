@@ -7,6 +7,7 @@ import { Progress } from '../terminal/progress.js';
 import { needsProtocol, publish } from './publish.js';
 import { fieldsOf, responses } from '../client/response-fields.js';
 import { bodies, pairs, type Outgoing, type SendOptions } from './send-input.js';
+import { versionNumber } from '../resources/schemas.js';
 import { countOf } from '../terminal/table.js';
 import { Warnings, warningsField } from '../broker/warnings.js';
 
@@ -47,6 +48,10 @@ export function sendCommand(program: Command, terminal: Terminal): void {
     )
     .option('--tag-type <name=type>', 'give a tag a type (repeatable)', pairs)
     .option('--property <name=value>', "set a property of the protocol's messages (repeatable)", pairs)
+    .addOption(new Option('--schema <subject>', "encode the JSON body with this subject's schema").conflicts('jsonl'))
+    .option('--schema-version <number>', 'with --schema: use this version in place of the latest', versionNumber)
+    .option('--schema-message <name>', 'with --schema: the Protobuf message type, if not the first')
+    .addOption(new Option('--key-schema <subject>', "encode the property key with this subject's latest schema").conflicts('jsonl'))
     .option('-m, --metadata <text>', 'set the metadata field of the native API')
     .option('--delay <seconds>', 'queues only: delay the delivery by this long', seconds)
     .option(
@@ -68,6 +73,8 @@ export function sendCommand(program: Command, terminal: Terminal): void {
       const options = command.opts<SendOptions>();
       if (options.to !== 'queue' && (options.delay ?? options.expire) !== undefined)
         throw new CommandFailure(EXIT.usage, ['--delay and --expire can be used only with queues.']);
+      if (options.schema === undefined && (options.schemaVersion ?? options.schemaMessage) !== undefined)
+        throw new CommandFailure(EXIT.usage, ['--schema-version and --schema-message need --schema.']);
       if (options.dedupId !== undefined && (options.lines ?? options.jsonl) === true)
         throw new CommandFailure(EXIT.usage, [
           '--dedup-id cannot be used with --lines or --jsonl: every line after the first would be dropped as a duplicate.',

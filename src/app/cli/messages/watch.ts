@@ -49,7 +49,7 @@ export async function watchMessages(
 
 function formatMessage(message: v.InferOutput<typeof responses.WatchedMessage>): string {
   const { at, channel, properties, note, truncated, decoded, bodyEncoding } = message;
-  const key = properties['routingKey'] ?? properties['key'] ?? '';
+  const key = decoded?.key?.text ?? properties['routingKey'] ?? properties['key'] ?? '';
   const place = oneLine(key === '' ? channel : `${channel} (${key})`, Infinity);
   const isRaw = decoded?.body === undefined;
   const body =

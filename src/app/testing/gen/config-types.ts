@@ -127,6 +127,7 @@ export interface TestBrokerConfig {
         readonly paused?: boolean | undefined;
         readonly keepTypes?: boolean | undefined;
         readonly encode?: boolean | undefined;
+        readonly decode?: boolean | undefined;
         readonly fromKind?: string | undefined;
         readonly toKind?: string | undefined;
       }[]
@@ -1096,6 +1097,15 @@ export interface TestBrokerConfig {
               readonly groupConsumerHeartbeatIntervalMs?: number | undefined;
               readonly groupConsumerSessionTimeoutMs?: number | undefined;
               readonly offsetsRetentionMs?: number | undefined;
+              readonly externalSchemaRegistry?:
+                | {
+                    readonly url?: string | undefined;
+                    readonly user?: string | undefined;
+                    readonly password?: string | undefined;
+                    readonly token?: string | undefined;
+                    readonly timeoutMs?: number | undefined;
+                  }
+                | undefined;
               readonly users?:
                 | readonly {
                     readonly name?: string | undefined;

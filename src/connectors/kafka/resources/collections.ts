@@ -1,11 +1,12 @@
-import type { RegistryView } from '../../../core/registry/types.js';
+import type { Broker } from '../../../core/broker-api.js';
 import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
 import { registryCollection, type ConnectorResources } from '../../kit/resources/resources.js';
 import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
 import type { TopicRecord } from '../topics/topics.js';
 import { groupCollection } from './groups.js';
 import { RECORD_FORMAT } from './record-format.js';
-import { decodeSchemaFrame } from '../records/schema-frame.js';
+import type { KafkaConfig } from '../config.js';
+import { catalogOf } from '../schema-registry/records/catalog.js';
 import { readAddress } from '../topics/addresses.js';
 
 const TOPIC: KindDescription = {
@@ -20,7 +21,9 @@ const TOPIC: KindDescription = {
   ],
 };
 
-export function storedResources(registry: RegistryView): ConnectorResources {
+export function storedResources(broker: Broker, config: KafkaConfig): ConnectorResources {
+  const { registry } = broker;
+  const schemas = catalogOf(broker, config.externalSchemaRegistry);
   const topics = registryCollection<TopicRecord>(registry, TOPIC_KIND, (name, { partitions, configs }) => ({
     kind: 'kafka-topic',
     id: name,
@@ -38,7 +41,8 @@ export function storedResources(registry: RegistryView): ConnectorResources {
       { kind: 'kafka-topic', description: TOPIC, records: RECORD_FORMAT, ...topics },
       groupCollection(registry),
     ],
-    decoders: [decodeSchemaFrame],
+    decoders: [schemas.bodyDecoder],
+    schemas,
     readAddress: (text) => readAddress(registry, text),
     find(channel) {
       if (!channel.startsWith(PREFIX)) return undefined;

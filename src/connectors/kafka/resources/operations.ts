@@ -62,7 +62,7 @@ export function runningResources(
     },
   };
   let turn = 0;
-  return withOperations(storedResources(own.registry), brokerErrorOf, {
+  return withOperations(storedResources(own, config), brokerErrorOf, {
     'kafka-topic': {
       operations,
       ...publishing(shared, clock),

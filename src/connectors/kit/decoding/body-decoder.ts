@@ -1,4 +1,5 @@
 import { tryParseJson } from '../../../base/json.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 import type { Tags } from '../../../core/message.js';
 import type { ContentDetails } from '../../../core/ports/observer.js';
 
@@ -51,6 +52,8 @@ type Decode = (content: EncodedBody, bytesMax: number) => DecoderResult | Promis
 export interface BodyDecoder extends Decode {
   /** Decodes the message's key to JSON. */
   readonly decodeKey?: Decode;
+  /** The same decoder, with only the schemas that a client may read. A sender can name any schema, and decoding would show its fields. */
+  readonly forClient?: (client: Client) => BodyDecoder;
 }
 
 /** A decoded key as text: the JSON, but a string without its quotes. */

@@ -61,5 +61,5 @@ export interface SchemaCatalog {
     schemas: { readonly body: SchemaChoice | undefined; readonly key: SchemaChoice | undefined },
   ): Promise<EncodedParts>;
   /** The message with its body and key as JSON, or the same one if it names no schema. Fails with `invalid-argument` if it never can be. */
-  toJson(message: PortableMessage): PortableMessage | Promise<PortableMessage>;
+  toJson(client: Client | undefined, message: PortableMessage): Promise<PortableMessage>;
 }

@@ -69,9 +69,9 @@ export class ResourceManager {
     return this.#connectors.flatMap(({ collections }) => collections.map(({ kind }) => kind)).sort();
   }
 
-  /** Those of all connectors. */
-  get decoders(): readonly BodyDecoder[] {
-    return this.#connectors.flatMap(({ decoders = [] }) => decoders);
+  /** The decoders of all connectors. Without a client, they may use every schema. */
+  decodersFor(client: Client | undefined): readonly BodyDecoder[] {
+    return this.#connectors.flatMap(({ decoders = [] }) => decoders.map((one) => (client && one.forClient?.(client)) ?? one));
   }
 
   /** Throws `not-found` in a build without the connector that has it. */

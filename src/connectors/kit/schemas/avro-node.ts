@@ -20,6 +20,8 @@ export class AvroNode {
   readonly branches = new Map<string, AvroNode>();
   /** Whether values take no bytes in the binary encoding. */
   isEmpty = false;
+  /** As the definition has it, which may be one that nobody knows, or that does not fit the type. */
+  logicalType: { readonly name: string; readonly precision: unknown; readonly scale: unknown } | undefined;
 
   constructor(type: LibraryType) {
     this.typeName = type.typeName === 'error' ? 'record' : type.typeName.replace(':wrapped', '');
@@ -66,6 +68,8 @@ export function avroNodes(root: Type, json: unknown): readonly [AvroNode, ...Avr
     if (known !== undefined) return known;
     const node = new AvroNode(type);
     nodes.set(type, node);
+    if (isObject(source) && typeof source['logicalType'] === 'string')
+      node.logicalType = { name: source['logicalType'], precision: source['precision'], scale: source['scale'] };
     for (const [index, { name, aliases, type: inner }] of (type.fields ?? []).entries()) {
       const written = partOf(partOf(source, 'fields'), index);
       const field = {

@@ -3,18 +3,23 @@ import { unsignedOf, valueEnd, WIRE } from '../decoding/protobuf-fields.js';
 import type { AvroNode } from './avro-node.js';
 import { SchemaError } from './schema-error.js';
 
+/** The JSON for a value of a logical type, or undefined if the value is to be written as its underlying type. */
+type LogicalJson = (type: AvroNode, value: bigint | Buffer) => string | undefined;
+
 /** Writes binary Avro data as plain JSON: a union is its value, and bytes are in base64. Throws `SchemaError`. */
-export function writeAvroJson(type: AvroNode, data: Buffer, json: JsonWriter): void {
-  new Reader(data, json).all(type);
+export function writeAvroJson(type: AvroNode, data: Buffer, json: JsonWriter, logicalJson?: LogicalJson): void {
+  new Reader(data, json, logicalJson).all(type);
 }
 
 class Reader {
   readonly #data: Buffer;
   readonly #json: JsonWriter;
   readonly #symbols = new Map<AvroNode, readonly string[]>();
+  readonly #logicalJson: LogicalJson | undefined;
   #at = 0;
 
-  constructor(data: Buffer, json: JsonWriter) {
+  constructor(data: Buffer, json: JsonWriter, logicalJson: LogicalJson | undefined) {
+    this.#logicalJson = logicalJson;
     this.#data = data;
     this.#json = json;
   }
@@ -30,7 +35,16 @@ class Reader {
     else if (type.typeName === 'array') json.array(() => this.#blocks(type));
     else if (type.typeName === 'map') json.object(() => this.#blocks(type));
     else if (type.typeName === 'record') json.object(() => this.#fields(type));
-    else json.scalar(this.#scalar(type));
+    else this.#writeScalar(type);
+  }
+
+  #writeScalar(type: AvroNode): void {
+    const value = this.#scalar(type);
+    const isBytes = Buffer.isBuffer(value);
+    const hasLogicalForm = type.logicalType !== undefined && (isBytes || typeof value === 'bigint');
+    const logical = hasLogicalForm ? this.#logicalJson?.(type, value) : undefined;
+    if (logical !== undefined) this.#json.literal(logical);
+    else this.#json.scalar(isBytes ? value.toString('base64') : value);
   }
 
   #fields({ fields }: AvroNode): void {
@@ -52,7 +66,7 @@ class Reader {
     }
   }
 
-  #scalar(type: AvroNode): Parameters<JsonWriter['scalar']>[0] {
+  #scalar(type: AvroNode): Parameters<JsonWriter['scalar']>[0] | Buffer {
     switch (type.typeName) {
       case 'null':
         return null;
@@ -63,9 +77,9 @@ class Reader {
       case 'double':
         return this.#take(8).readDoubleLE();
       case 'fixed':
-        return this.#take(type.size).toString('base64');
+        return this.#take(type.size);
       case 'bytes':
-        return this.#take(this.#size()).toString('base64');
+        return this.#take(this.#size());
       case 'string':
         return this.#take(this.#size()).toString();
       case 'enum': {

@@ -59,7 +59,7 @@ const GUESS_NOTE =
   'The broker has no schema for this body, so the format and the types of its fields are a guess.';
 
 /**
- * Removes the encodings of a body and its key for display and search. `decoders` are those of the connectors: `ResourceManager.decoders`. It never
+ * Removes the encodings of a body and its key for display and search. `decoders` are those of the connectors: `ResourceManager.decodersFor`. It never
  * throws and never changes `content`, whose memory the result may share. It yields only to wait for a schema. One call can take tens of
  * milliseconds, so a caller with many messages pauses between them, and gives a smaller `bytesMax` for previews.
  */

@@ -28,6 +28,8 @@ export interface SearchRequest {
 export interface Reader {
   /** Absent: it may read everything. */
   readonly mayRead?: ((place: Place) => boolean) | undefined;
+  /** Set together with `mayRead`. */
+  readonly clientId?: string | undefined;
   /** The events of a journey that it may see. */
   visibleOf(journey: readonly TracedEvent[]): readonly TracedEvent[];
   /** Why the copies that are still in a queue wait there. */
@@ -96,7 +98,7 @@ export class TraceSearch {
   }
 
   async #ask(question: SearchQuestion): Promise<{ hits: readonly Hit[]; hasMore: boolean }> {
-    const { answers, gaps } = await this.#traces.search({ ...question, places: this.#places });
+    const { answers, gaps } = await this.#traces.search({ ...question, places: this.#places, clientId: this.#reader.clientId });
     this.gaps.note(answers, gaps);
     return {
       hits: answers

@@ -9,6 +9,8 @@ export type Place = Pick<TracedEvent, 'resource' | 'resourceKind'>;
 export interface Scope {
   /** The places that the caller may read, by `placeKey`. Absent: all. */
   readonly places?: readonly string[] | undefined;
+  /** The caller, if it may not read everything. Messages are decoded only with the schemas that it may read. */
+  readonly clientId?: string | undefined;
   /** A pattern for the event's channel or the one that the message was meant for. */
   readonly channel?: string | undefined;
 }

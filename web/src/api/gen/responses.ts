@@ -875,6 +875,34 @@ export type StrictReport = {
     readonly count: number;
   }>;
 };
+/** A subject with its latest version. Of an external registry, the list has no `type`, `version` and `id`. */ export type Subject = {
+  readonly name: string;
+  /** The topic that the subject is named after, if it exists. */ readonly channel?: string;
+  /** Which part of that topic's records it describes. */ readonly part?: "key" | "value";
+  /** `AVRO`, `PROTOBUF` or `JSON`. */ readonly type?: string;
+  readonly version?: number;
+  /** The id by which records name the schema. */ readonly id?: number;
+};
+export type SubjectPage = {
+  /** Sorted by name. */ readonly subjects: ReadonlyArray<Subject>;
+  /** The number of subjects that match. */ readonly total: number;
+  /** The address of the registry, unless it is the built-in one. */ readonly externalUrl?: string;
+};
+export type SubjectVersion = {
+  readonly name: string;
+  /** The topic that the subject is named after, if it exists. */ readonly channel?: string;
+  /** Which part of that topic's records it describes. */ readonly part?: "key" | "value";
+  /** `AVRO`, `PROTOBUF` or `JSON`. */ readonly type: string;
+  readonly version: number;
+  /** The id by which records name the schema. */ readonly id: number;
+  /** All versions of the subject, in rising order. */ readonly versions: ReadonlyArray<number>;
+  /** JSON, or the text of a `.proto` file. */ readonly schema: string;
+  readonly references: ReadonlyArray<{
+    readonly name: string;
+    readonly subject: string;
+    readonly version: number;
+  }>;
+};
 export type TestReport = {
   /** For people to read. Its layout may change. */ readonly text: string;
 };

@@ -1,0 +1,142 @@
+// Everything here is cheap to load. The codecs and the client of an external registry are imported at their first use.
+import { SystemClock } from '../../../../base/clock.js';
+import type { Client } from '../../../../core/access/gatekeeper.js';
+import type { Broker } from '../../../../core/broker-api.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { inSlices } from '../../../../base/slices.js';
+import type { BodyDecoder } from '../../../kit/decoding/body-decoder.js';
+import type { EncodedParts, SchemaCatalog, SchemaChoice, SchemaVersion, Subject } from '../../../kit/decoding/schema-catalog.js';
+import type { PortableMessage } from '../../../kit/portable/message.js';
+import { channelOf, TOPIC_KIND } from '../../topics/names.js';
+import { REGISTRY_CHANNEL, seesSchema, seesSubject } from '../access.js';
+import type { SchemaSource, SubjectVersion } from '../schema-source.js';
+import { StoredSchemas } from '../store/stored-schemas.js';
+import { Codecs, unavailable, type NoCodec } from './codecs.js';
+import type { ExternalSource } from './external-source.js';
+import type { SchemaId } from './frame.js';
+import { encodeKey, encodeValue, type ChosenSchema } from './encode-parts.js';
+import { RecordDecoder, type FindCodec } from './record-decoder.js';
+import { shownAddress, type ExternalSettings } from './settings.js';
+
+const FORBIDDEN: NoCodec = { failure: 'invalid', reason: 'is in no subject that this user has a right to' };
+
+/** The resources of a disabled connector are made again for each request, and should not lose the cache. */
+const catalogs = new WeakMap<Broker, RegistryCatalog>();
+
+export function catalogOf(broker: Broker, settings: ExternalSettings): RegistryCatalog {
+  const catalog = catalogs.get(broker) ?? new RegistryCatalog(broker, settings);
+  catalogs.set(broker, catalog);
+  return catalog;
+}
+
+/** The built-in registry or an external one, as the admin API, waits and routes use it. */
+class RegistryCatalog implements SchemaCatalog {
+  readonly externalUrl: string | undefined;
+  readonly #broker: Broker;
+  readonly #settings: ExternalSettings;
+  readonly #codecs = new Codecs(() => this.#open());
+  readonly #own: StoredSchemas;
+  #external: ExternalSource | undefined;
+
+  constructor(broker: Broker, settings: ExternalSettings) {
+    this.#broker = broker;
+    this.#settings = settings;
+    this.externalUrl = settings.url === '' ? undefined : shownAddress(settings.url);
+    this.#own = new StoredSchemas(broker.registry);
+  }
+
+  get bodyDecoder(): BodyDecoder {
+    const forClient = (client: Client): BodyDecoder => this.#decoderFor(client).bodyDecoder;
+    return Object.assign(this.#decoderFor(undefined).bodyDecoder, { forClient });
+  }
+
+  toJson(client: Client | undefined, message: PortableMessage): Promise<PortableMessage> {
+    return this.#decoderFor(client).toJson(message);
+  }
+
+  async subjectNames(client: Client): Promise<readonly string[]> {
+    const names: string[] = [];
+    await inSlices(await (await this.#open()).subjects(), (name) => {
+      if (seesSubject(client, name)) names.push(name);
+    });
+    return names;
+  }
+
+  async describe(client: Client, name: string): Promise<Subject> {
+    const latest = this.externalUrl === undefined ? await this.#own.version(name, 'latest') : undefined;
+    return { name, ...this.#topicOf(client, name), type: latest?.type, version: latest?.version, id: latest?.id };
+  }
+
+  async version(client: Client, name: string, wanted: number | undefined): Promise<SchemaVersion> {
+    const { type, version, id, text, references } = await this.#find(client, { subject: name, version: wanted });
+    const versions = (await (await this.#open()).versions(name)) ?? [];
+    return { name, ...this.#topicOf(client, name), type, version, id, versions, schema: text, references };
+  }
+
+  async encode(client: Client, { body, properties }: EncodedParts, schemas: Parameters<SchemaCatalog['encode']>[2]): Promise<EncodedParts> {
+    const value = schemas.body === undefined ? body : encodeValue(body, await this.#choose(client, schemas.body));
+    if (schemas.key === undefined) return { body: value, properties };
+    const { key, ...others } = properties ?? {};
+    if (key === undefined || 'key-base64' in others)
+      throw new BrokerError('invalid-argument', 'A schema for the key needs the property `key`, and no `key-base64`.');
+    const encoded = encodeKey(key, await this.#choose(client, schemas.key));
+    return { body: value, properties: { ...others, 'key-base64': encoded.toString('base64') } };
+  }
+
+  #decoderFor(client: Client | undefined): RecordDecoder {
+    const codecOf: FindCodec = (id) => {
+      const found = this.#codecs.get(id);
+      if (client === undefined || client.sees('log', REGISTRY_CHANNEL)) return found;
+      const guard = (codec: Awaited<typeof found>): typeof found => {
+        const isAllowed = 'failure' in codec && codec.failure !== 'invalid' ? true : this.#sees(client, id);
+        const choose = (allowed: boolean): typeof codec => (allowed ? codec : FORBIDDEN);
+        return isAllowed instanceof Promise ? isAllowed.then(choose, unavailable) : choose(isAllowed);
+      };
+      return found instanceof Promise ? found.then(guard) : guard(found);
+    };
+    return new RecordDecoder(codecOf, this.externalUrl !== undefined);
+  }
+
+  /** Call it for a schema that has been loaded. */
+  #sees(client: Client, id: SchemaId): boolean | Promise<boolean> {
+    if (this.#external !== undefined) return this.#external.isInSubject(id, (subject) => seesSubject(client, subject));
+    const schemas = typeof id === 'number' ? [this.#own.schema(id)] : this.#own.schemasWithGuid(id);
+    return schemas.some((schema) => schema !== undefined && seesSchema(client, this.#own, schema));
+  }
+
+  async #choose(client: Client, choice: SchemaChoice): Promise<ChosenSchema> {
+    const version = await this.#find(client, choice);
+    const codec = await this.#codecs.get(version.id);
+    if (!('failure' in codec)) return { choice, version, codec };
+    throw new BrokerError(
+      codec.failure === 'unavailable' ? 'unavailable' : 'precondition',
+      `Version ${version.version} of subject '${version.subject}' has a schema which ${codec.reason}.`,
+    );
+  }
+
+  /** A subject that the client may not see does not exist for it. */
+  async #find(client: Client, { subject, version }: SchemaChoice): Promise<SubjectVersion> {
+    const source = seesSubject(client, subject) ? await this.#open() : undefined;
+    const found = await source?.version(subject, version ?? 'latest');
+    if (found !== undefined) return found;
+    const versions = version === undefined ? undefined : await source?.versions(subject);
+    throw new BrokerError(
+      'not-found',
+      versions === undefined
+        ? `There is no subject '${subject}'. \`polymq schemas\` lists the subjects.`
+        : `Subject '${subject}' has no version ${String(version)}. Its latest is ${String(versions.at(-1))}.`,
+    );
+  }
+
+  #topicOf(client: Client, subject: string): Pick<Subject, 'channel' | 'part'> {
+    const [, topic = '', part] = /^(.+)-(key|value)$/s.exec(subject) ?? [];
+    const exists = this.#broker.registry.get(TOPIC_KIND, topic) !== undefined;
+    return exists && client.sees('log', channelOf(topic)) ? { channel: channelOf(topic), part: part as Subject['part'] } : {};
+  }
+
+  async #open(): Promise<SchemaSource> {
+    if (this.externalUrl === undefined) return this.#own;
+    const loaded = await import('./external-source.js');
+    return (this.#external ??= new loaded.ExternalSource(this.#settings, new SystemClock()));
+  }
+}

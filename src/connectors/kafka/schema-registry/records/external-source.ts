@@ -1,0 +1,160 @@
+import * as v from 'valibot';
+import type { Clock } from '../../../../base/clock.js';
+import { isJsonTooDeep } from '../../../../base/json-depth.js';
+import { tryParseJson } from '../../../../base/json.js';
+import { BrokerError } from '../../../../core/errors.js';
+import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
+import { SCHEMA_TYPES, type Schema, type SchemaSource, type SubjectVersion } from '../schema-source.js';
+import type { SchemaId } from './frame.js';
+import { shownAddress, type ExternalSettings } from './settings.js';
+
+export const EXTERNAL_LIMITS = {
+  connections: 4,
+  /** Requests that run or wait for a connection. */
+  requests: 100,
+  responseBytes: 8 * 2 ** 20,
+  /** How long a failure, or the answer that an id does not exist, is used without asking again. */
+  pauseMs: 1_000,
+  /** Unknown ids in that time. Any sender can make them up, and must not flood the registry through the broker. */
+  unknownIds: 50,
+  /** The schemas whose subjects are remembered for the access rules. */
+  subjectLists: 1_000,
+} as const;
+
+const schemaFields = {
+  schema: v.string(),
+  schemaType: v.nullish(v.picklist(SCHEMA_TYPES), 'AVRO'),
+  references: v.nullish(v.array(v.object({ name: v.string(), subject: v.string(), version: v.number() })), []),
+};
+const schemaShape = v.object(schemaFields);
+const versionShape = v.object({ ...schemaFields, subject: v.string(), version: v.number(), id: v.number() });
+const idsShape = v.array(v.object({ id: v.number() }));
+/** Tells a missing subject, version or schema from a wrong address. */
+const notFoundShape = v.object({ error_code: v.picklist([40401, 40402, 40403, 40404, 40406]) });
+
+/** Reads another server with Confluent's API. It rejects with `unavailable`. */
+export class ExternalSource implements SchemaSource {
+  readonly #settings: ExternalSettings;
+  readonly #clock: Clock;
+  readonly #http: OutgoingHttp;
+  /** The paths of unknown ids, each with the time until which that answer is used. The oldest comes first. */
+  readonly #unknown = new Map<string, number>();
+  readonly #subjectLists = new Map<SchemaId, { readonly subjects: readonly string[]; readonly at: number }>();
+  #failure: { readonly error: BrokerError; readonly until: number } | undefined;
+  #running = 0;
+
+  constructor(settings: ExternalSettings, clock: Clock) {
+    this.#settings = settings;
+    this.#clock = clock;
+    // The operator has chosen the only host, and the client follows no redirect to another one.
+    const allow = { allowsName: () => true, allowsAddress: () => true, reachesInside: true };
+    this.#http = new OutgoingHttp({ clock, allow, connectionsPerHostMax: EXTERNAL_LIMITS.connections });
+  }
+
+  schemaById(id: number): Promise<Schema | undefined> {
+    return this.#schemaAt(`schemas/ids/${id}`);
+  }
+
+  schemaByGuid(guid: string): Promise<Schema | undefined> {
+    return this.#schemaAt(`schemas/guids/${guid}`);
+  }
+
+  async version(subject: string, version: number | 'latest'): Promise<SubjectVersion | undefined> {
+    const path = `subjects/${encodeURIComponent(subject)}/versions/${version}`;
+    const found = await this.#get(version === 'latest' ? path : `${path}?deleted=true`, versionShape);
+    return found && { ...schemaOf(found), subject, version: found.version, id: found.id };
+  }
+
+  async subjects(): Promise<readonly string[]> {
+    return ((await this.#get('subjects', v.array(v.string()))) ?? []).sort();
+  }
+
+  async versions(subject: string): Promise<readonly number[] | undefined> {
+    const found = await this.#get(`subjects/${encodeURIComponent(subject)}/versions`, v.array(v.number()));
+    return found?.sort((a, b) => a - b);
+  }
+
+  /** Whether a schema is in one of the wanted subjects. It may be added to one at any time, so only "yes" is remembered for long. */
+  isInSubject(id: SchemaId, isWanted: (subject: string) => boolean): boolean | Promise<boolean> {
+    const known = this.#subjectLists.get(id);
+    if (known?.subjects.some(isWanted) === true) return true;
+    if (known !== undefined && this.#clock.now() < known.at + EXTERNAL_LIMITS.pauseMs) return false;
+    return this.#loadSubjects(id).then((subjects) => subjects.some(isWanted));
+  }
+
+  async #loadSubjects(given: SchemaId): Promise<readonly string[]> {
+    const id = typeof given === 'number' ? given : (await this.#get(`schemas/guids/${given}/ids`, idsShape))?.[0]?.id;
+    const found = id === undefined ? undefined : await this.#get(`schemas/ids/${id}/subjects?deleted=true`, v.array(v.string()));
+    const subjects = found ?? [];
+    const [oldest = given] = this.#subjectLists.keys();
+    if (this.#subjectLists.size >= EXTERNAL_LIMITS.subjectLists) this.#subjectLists.delete(oldest);
+    this.#subjectLists.set(given, { subjects, at: this.#clock.now() });
+    return subjects;
+  }
+
+  async #schemaAt(path: string): Promise<Schema | undefined> {
+    for (const [known, until] of this.#unknown) if (until <= this.#clock.now()) this.#unknown.delete(known);
+    if (this.#unknown.has(path)) return undefined;
+    if (this.#unknown.size >= EXTERNAL_LIMITS.unknownIds)
+      throw this.#error(`was asked for ${EXTERNAL_LIMITS.unknownIds} unknown schemas within a second, which is the limit`);
+    const found = await this.#get(path, schemaShape);
+    if (found === undefined) this.#unknown.set(path, this.#clock.now() + EXTERNAL_LIMITS.pauseMs);
+    return found && schemaOf(found);
+  }
+
+  async #get<T>(path: string, shape: v.GenericSchema<unknown, T>): Promise<T | undefined> {
+    const { status, body } = await this.#request(path);
+    const json = isJsonTooDeep(body) ? undefined : tryParseJson(body);
+    // A registry without GUIDs does not have their route.
+    if (status === 404 && (v.is(notFoundShape, json) || path.startsWith('schemas/guids/'))) return undefined;
+    if (status === 401) throw this.#pause('has refused the credentials');
+    if (status >= 500 || status === 429) throw this.#pause(`has answered with status ${status}`);
+    if (status !== 200) throw this.#error(`has answered /${path} with status ${status}`);
+    const read = v.safeParse(shape, json, { abortEarly: true });
+    if (!read.success) throw this.#error(`has given an answer to /${path} that is not of Confluent's API`);
+    return read.output;
+  }
+
+  async #request(path: string): Promise<{ readonly status: number; readonly body: string }> {
+    if (this.#failure !== undefined && this.#clock.now() < this.#failure.until) throw this.#failure.error;
+    if (this.#running >= EXTERNAL_LIMITS.requests)
+      throw this.#error(`has ${EXTERNAL_LIMITS.requests} open requests, which is the limit`);
+    const { url, user, password, token, timeoutMs } = this.#settings;
+    const basic = user === '' ? undefined : `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
+    const authorization = token === '' ? basic : `Bearer ${token}`;
+    this.#running++;
+    try {
+      const outcome = await this.#http.post({
+        method: 'GET',
+        url: new URL(path, url.replace(/\/?$/, '/')),
+        headers: {
+          Accept: 'application/vnd.schemaregistry.v1+json, application/json',
+          ...(authorization !== undefined && { Authorization: authorization }),
+        },
+        body: '',
+        timeoutMs,
+        signal: new AbortController().signal,
+        responseBytesMax: EXTERNAL_LIMITS.responseBytes,
+      });
+      if (outcome.kind === 'answered') return { status: outcome.status, body: outcome.response?.body ?? '' };
+      throw this.#pause(`cannot be read: ${outcome.kind === 'failed' ? outcome.reason : 'the request was cancelled'}`);
+    } finally {
+      this.#running--;
+    }
+  }
+
+  /** A failure that concerns every request. */
+  #pause(problem: string): BrokerError {
+    const error = this.#error(problem);
+    this.#failure = { error, until: this.#clock.now() + EXTERNAL_LIMITS.pauseMs };
+    return error;
+  }
+
+  #error(problem: string): BrokerError {
+    return new BrokerError('unavailable', `The registry at ${shownAddress(this.#settings.url)} ${problem}.`);
+  }
+}
+
+function schemaOf({ schema, schemaType, references }: v.InferOutput<typeof schemaShape>): Schema {
+  return { type: schemaType, text: schema, references };
+}

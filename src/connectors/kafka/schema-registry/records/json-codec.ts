@@ -1,0 +1,56 @@
+import { isUtf8 } from 'node:buffer';
+import { runInNewContext } from 'node:vm';
+import { validate, type Schema, type SchemaDraft, type ValidationResult } from '@cfworker/json-schema';
+import { tryParseJson } from '../../../../base/json.js';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
+import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
+import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
+
+/** Longer data is not parsed only to see whether it is JSON. */
+const PARSED_BYTES_MAX = 256 * 1024;
+/** A schema's patterns and references can take exponential time, so validation is interrupted. */
+const VALIDATION_MS_MAX = 250;
+
+export function jsonCodec(parsed: ParsedJsonSchema): Codec {
+  return {
+    decode({ payload }) {
+      const isJson =
+        payload.length > PARSED_BYTES_MAX
+          ? looksLikeJson(payload)
+          : isUtf8(payload) && tryParseJson(payload.toString()) !== undefined;
+      if (!isJson) throw new SchemaError('the data is not JSON');
+      return { encoding: JSON_ENCODING, body: payload, isFinal: true };
+    },
+    encode(json) {
+      const error = validateInTime(parsed, JSON.parse(json)).errors.reduce<ValidationResult['errors'][number] | undefined>(
+        (deepest, one) => (one.keywordLocation.length > (deepest?.keywordLocation.length ?? 0) ? one : deepest),
+        undefined,
+      );
+      if (error === undefined) return Buffer.from(json.trim());
+      throw new SchemaError(`at ${error.instanceLocation}: ${error.error.replace(/\.$/, '')}`);
+    },
+  };
+}
+
+function validateInTime({ root: given, targets: givenTargets }: ParsedJsonSchema, value: unknown): ValidationResult {
+  // The parser has resolved every `$ref`, so the library gets each as a key into a table.
+  const { root, targets } = structuredClone({ root: given, targets: givenTargets }) as {
+    root: Schema | boolean;
+    targets: ReadonlyMap<Schema, Schema | boolean>;
+  };
+  const lookup: Record<string, Schema | boolean> = {};
+  for (const [index, [schema, target]] of [...targets].entries()) lookup[(schema.$ref = String(index))] = target;
+  const run = (): ValidationResult => validate(value, root, draftOf(root), lookup);
+  try {
+    return runInNewContext('run()', { run }, { timeout: VALIDATION_MS_MAX }) as ValidationResult;
+  } catch (error) {
+    const isLate = (error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
+    throw new SchemaError(isLate ? `validating it takes more than ${VALIDATION_MS_MAX} ms` : `it cannot be validated: ${problemOf(error)}`);
+  }
+}
+
+/** Confluent's default is draft 7. */
+function draftOf(root: Schema | boolean): SchemaDraft {
+  const uri = typeof root === 'object' ? String(root.$schema) : '';
+  return uri.includes('draft-04') ? '4' : ((['2019-09', '2020-12'] as const).find((one) => uri.includes(one)) ?? '7');
+}

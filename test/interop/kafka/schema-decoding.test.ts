@@ -1,0 +1,268 @@
+import { describe, expect, it } from 'vitest';
+import { featuresInUse } from '../../../src/core/ports/store-features.js';
+import type { Json } from '../../../src/ops/api/responses/json.js';
+import { cli, KafkaAdminApi } from './admin-support.js';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
+import { avroOf, ORDER, ORDER_KEY, prefixed, produceTo, register, startWithSchemas } from './schema-rig.js';
+
+const PAID = { order: 'A-101', total: 1234, state: 'PAID' };
+const PAID_JSON = JSON.stringify(PAID);
+const PROTO = 'syntax = "proto3"; message Other { bool no = 9; } message Order { string order = 1; }';
+const NOW = { channel: ORDERS, timeoutMs: 0 };
+
+describe('waits and traces', () => {
+  it('see the values of every format, with a prefix or a header', async () => {
+    const mq = await startKafkaKit();
+    const [url, send] = [mq.env['SCHEMA_REGISTRY_URL']!, await mq.producer()];
+    const avro = await register(url, 'avro', ORDER);
+    const proto = await register(url, 'proto', PROTO, { schemaType: 'PROTOBUF' });
+    const json = await register(url, 'json', { type: 'object' }, { schemaType: 'JSON' });
+    const withHeader = (header: Buffer, value: Buffer | string) => ({
+      value,
+      headers: { __value_schema_id: header },
+    });
+    await send(
+      { value: prefixed(avro.id, avroOf(ORDER, { ...PAID, order: '1' })) },
+      withHeader(avro.header, avroOf(ORDER, { ...PAID, order: '2' })),
+      { value: prefixed(proto.id, '\x02\x02\x0a\x013') },
+      { value: prefixed(proto.id, '\x0a\x014') },
+      withHeader(Buffer.concat([proto.header, Buffer.of(2, 2)]), '\x0a\x015'),
+      { value: prefixed(json.id, '{"order":"6"}') },
+      withHeader(json.header, '{"order":"7"}'),
+    );
+    const encodings = [];
+    for (const order of '1234567')
+      encodings.push(
+        (await mq.waitForMessage({ channel: ORDERS, body: { order }, ...PATIENT })).decoded?.encodings[0],
+      );
+    expect(encodings.join()).toBe(
+      'Avro,Avro,protobuf,protobuf,protobuf,Schema Registry JSON,Schema Registry JSON',
+    );
+    await mq.expectNoMessage({ ...NOW, body: { order: '8' } });
+    await expect(mq.expectNoMessage({ ...NOW, text: 'PAID' })).rejects.toThrow('Expected no message');
+    await expect(mq.waitForMessage({ ...NOW, body: { order: '8' } })).rejects.toThrow(
+      'body.order is "5", not "8"',
+    );
+    expect((await mq.trace('PAID')).messages).toHaveLength(2);
+  });
+
+  it('see keys, also of a tombstone', async () => {
+    const mq = await startKafkaKit();
+    const [url, send] = [mq.env['SCHEMA_REGISTRY_URL']!, await mq.producer()];
+    const [text, shop] = [await register(url, 'text', '"string"'), await register(url, 'shop', ORDER_KEY)];
+    await send(
+      { key: prefixed(text.id, avroOf('string', 'A-1011')), value: 'plain' },
+      { key: prefixed(shop.id, avroOf(ORDER_KEY, { shop: 7654321 })), value: null },
+      {
+        key: avroOf(ORDER_KEY, { shop: 7654322 }),
+        value: 'plain',
+        headers: { __key_schema_id: shop.header },
+      },
+    );
+    const keyOf = async (attributes: object) =>
+      (await mq.waitForMessage({ channel: ORDERS, attributes, ...PATIENT })).decodedKey;
+    expect(await keyOf({ key: 'A-1011' })).toEqual({ encoding: 'Avro', text: 'A-1011', json: 'A-1011' });
+    expect(await keyOf({ 'key.shop': 7654321 })).toMatchObject({ json: { shop: 7654321 } });
+    expect(await keyOf({ 'key.shop': 7654322 })).toMatchObject({ text: '{"shop":7654322}' });
+    await mq.expectNoMessage({ ...NOW, attributes: { key: 'A-101' } });
+    await mq.expectNoMessage({ ...NOW, attributes: { 'key.shop': 1 } });
+    expect((await mq.trace('7654321')).messages).toHaveLength(1);
+  });
+
+  it('cannot know about a record that is not decoded', async () => {
+    const mq = await startKafkaKit({}, { strict: { enable: true } });
+    const send = await mq.producer();
+    const { id, header } = await register(mq.env['SCHEMA_REGISTRY_URL']!, 'avro', ORDER);
+    const data = avroOf(ORDER, PAID);
+    const unknown = Buffer.concat([header.subarray(0, 9), Buffer.alloc(8, 0xff)]);
+    const cases = [
+      [{ value: prefixed(77, data) }, 'schema 77, which the registry does not have'],
+      [{ value: prefixed(id, data.subarray(0, 7)) }, 'the data is truncated'],
+      [{ value: '\x0aA-101', headers: { __value_schema_id: unknown } }, 'which the registry does not have'],
+    ] as const;
+    for (const [message, reason] of cases) {
+      await mq.reset({});
+      await send(message);
+      await mq.waitForMessage({ channel: ORDERS, ...PATIENT });
+      for (const condition of [{ body: { total: 1234 } }, { text: 'PAID' }])
+        await expect(mq.expectNoMessage({ ...NOW, ...condition })).rejects.toThrow(
+          new RegExp(`Cannot know.*${reason}`),
+        );
+      expect((await mq.trace('PAID')).warnings?.join()).toContain(
+        'Only the raw bytes of 1 message were searched',
+      );
+    }
+    await send({ key: prefixed(77, avroOf('long', 42)), value: '' });
+    await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
+    for (const attributes of [{ key: 42 }, { key: 'PAID' }, { 'key.shop': 42 }])
+      await expect(mq.expectNoMessage({ ...NOW, attributes })).rejects.toThrow(/Cannot know.*schema 77/);
+  });
+
+  it('search the raw bytes for a text outside strict mode, and take a key of eight bytes for a long', async () => {
+    const mq = await startKafkaKit();
+    const send = await mq.producer();
+    await send(
+      { value: prefixed(77, avroOf(ORDER, PAID)) },
+      { key: Buffer.from('0000018bcfe56800', 'hex'), value: '' },
+    );
+    await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
+    await mq.expectNoMessage({ ...NOW, text: 'A-102' });
+    await mq.expectNoMessage({ ...NOW, attributes: { key: 42 } });
+  });
+});
+
+async function startWithOrders(config = {}) {
+  const started = await startWithSchemas({}, config);
+  const value = await register(started.registryUrl, 'orders-value', ORDER);
+  const key = await register(started.registryUrl, 'orders-key', ORDER_KEY);
+  return { ...started, value, key };
+}
+
+describe('the command line', () => {
+  it('encodes JSON as a serializer does, and shows and searches it decoded', async () => {
+    const { running, api, value, key } = await startWithOrders();
+    const stop = new AbortController();
+    const watch = cli(running, 'tail kafka.orders --watch', {
+      signal: stop.signal,
+      seen: () => stop.abort(),
+    });
+    const send = `send kafka.orders ${PAID_JSON} --schema orders-value --key-schema orders-key --property key={"shop":4711}`;
+    // The watch has begun when it has shown a record.
+    await expect
+      .poll(async () => [(await cli(running, send)).error, stop.signal.aborted], { timeout: 60_000 })
+      .toEqual(['', true]);
+    expect((await watch).out).toContain(`({"shop":4711})  [Avro] ${PAID_JSON}`);
+    const [first] = (await api.records('orders')).records;
+    expect([Buffer.from(first!.body, 'base64'), Buffer.from(first!.key!, 'base64')]).toEqual([
+      prefixed(value.id, avroOf(ORDER, PAID)),
+      prefixed(key.id, avroOf(ORDER_KEY, { shop: 4711 })),
+    ]);
+    for (const line of [
+      'peek kafka.orders',
+      'search kafka.orders --field total=1234',
+      'search kafka.orders --text 4711',
+      'peek kafka.orders --record-key {"shop":4711}',
+    ])
+      expect((await cli(running, line)).out).toMatch(/\{"shop":4711\} +\[Avro\] \{"order":"A-101"/);
+    await produceTo(running, { value: prefixed(77, '\x02') });
+    expect((await cli(running, 'search kafka.orders --text other')).error).toContain(
+      '1 message did not match, but could not be decoded',
+    );
+  });
+
+  it('refuses what does not fit, and lists subjects and versions', async () => {
+    const { running, api, registryUrl } = await startWithOrders();
+    await register(registryUrl, 'orders-value', { ...ORDER, fields: ORDER.fields.slice(1) });
+    const errorOf = async (rest: string) => (await cli(running, `send kafka.orders ${rest}`)).error;
+    expect(await errorOf(`${PAID_JSON} --schema orders-value`)).toContain(
+      "version 2 of subject 'orders-value': order is not a field of Order",
+    );
+    expect(await errorOf('text --schema orders-value')).toContain('it is not JSON');
+    expect(await errorOf('{} --schema other')).toContain("There is no subject 'other'");
+    expect(await errorOf('{} --schema orders-value --schema-version 9')).toContain('has no version 9');
+    expect(await errorOf('{} --key-schema orders-key')).toContain('needs the property `key`');
+    expect(await api.values('orders')).toEqual([]);
+    expect(await errorOf(`${PAID_JSON} --schema orders-value --schema-version 1`)).toBe('');
+    expect((await cli(running, 'schemas --search VALUE')).out).toMatch(
+      /TOPIC\norders-value +AVRO +2 +3 +kafka.orders\n$/,
+    );
+    expect(JSON.parse((await cli(running, 'schemas orders-value --schema-version 1')).out)).toEqual(ORDER);
+  });
+});
+
+async function browse(api: KafkaAdminApi, queue: string, count: number) {
+  const read = async () => (await api.call<Json<'BrowsePage'>>('GET', `queues/${queue}/browse`)).messages;
+  await expect.poll(() => read().catch(() => []), { timeout: 60_000 }).toHaveLength(count);
+  return read();
+}
+
+describe('a route', () => {
+  it('delivers JSON, filters by it, and dead-letters the original of what it cannot decode or deliver', async () => {
+    const { running, api, value, key } = await startWithOrders();
+    await api.create('sqs-queue', { name: 'orders', attributes: { MaximumMessageSize: '1024' } });
+    const filter = { body: { total: [{ numeric: ['>', 100] }] } };
+    await api.create('route', { name: 'json', from: ORDERS, to: 'sqs.orders', decode: true, filter });
+    expect(featuresInUse(running.broker.registry)).toContain('route-decoding');
+    const unknown = prefixed(77, avroOf(ORDER, PAID));
+    const large = prefixed(value.id, avroOf(ORDER, { ...PAID, order: 'x'.repeat(2000) }));
+    await produceTo(
+      running,
+      {
+        key: prefixed(key.id, avroOf(ORDER_KEY, { shop: 7 })),
+        value: prefixed(value.id, avroOf(ORDER, PAID)),
+      },
+      { value: prefixed(value.id, avroOf(ORDER, { ...PAID, total: 1 })) },
+      { value: unknown },
+      { value: large },
+      { value: avroOf(ORDER, PAID), headers: [{ name: '__value_schema_id', value: value.header }] },
+      { value: Buffer.from('{"total":101}') },
+    );
+    const delivered = await browse(api, 'sqs.orders', 3);
+    expect(delivered.map(({ body }) => body)).toEqual([PAID_JSON, PAID_JSON, '{"total":101}']);
+    expect([delivered[0]?.groupId, delivered[1]?.attributes['__value_schema_id']]).toEqual([
+      '{"shop":7}',
+      undefined,
+    ]);
+    const letters = await browse(api, 'routes.json.dead-letters', 2);
+    expect(letters.map(({ body }) => Buffer.from(body, 'base64'))).toEqual([unknown, large]);
+    expect(letters[0]?.attributes['polymq-reason']).toContain('schema 77, which the registry does not have');
+  });
+
+  it('without `decode` takes the bytes to another protocol, where they are still shown decoded', async () => {
+    const { running, api, value, key } = await startWithOrders();
+    await api.create('native-queue', { name: 'copies' });
+    await api.create('route', { from: ORDERS, to: 'copies' });
+    const headers = [{ name: '__value_schema_id', value: value.header }];
+    await produceTo(running, {
+      key: prefixed(key.id, avroOf(ORDER_KEY, { shop: 4711 })),
+      value: avroOf(ORDER, PAID),
+      headers,
+    });
+    expect((await browse(api, 'copies', 1))[0]?.decoded).toMatchObject({
+      body: PAID_JSON,
+      key: { text: '{"shop":4711}' },
+    });
+    expect((await cli(running, 'search copies --field state=PAID')).out).toContain('[Avro]');
+  });
+});
+
+describe('access rules', () => {
+  it("keep a schema from a user without a right to its subject, also if the user's own message names it", async () => {
+    const all = { Queues: true, EventsStore: true, Read: true, Write: true };
+    const rules = [
+      { ...all, ClientID: '^(?!guest$).*', Channel: '.*' },
+      { ...all, ClientID: 'guest', Channel: 'own|copies|routes\\..*|kafka\\.shared' },
+    ];
+    const { running, api, registryUrl, value } = await startWithOrders({
+      authorization: { enable: true, policyData: JSON.stringify(rules) },
+    });
+    const shared = await register(registryUrl, 'shared-value', '"int"');
+    const guest = new KafkaAdminApi(running, 'guest');
+    const messages = [prefixed(value.id, avroOf(ORDER, PAID)), prefixed(shared.id, '\x0e')].map((bytes) => ({
+      body: bytes.toString('base64'),
+      bodyEncoding: 'base64',
+    }));
+    await guest.call('POST', 'queues/own/messages', { messages });
+    const bodies = async (one: KafkaAdminApi) =>
+      (await browse(one, 'own', 2)).map(({ decoded }) => decoded?.body);
+    expect([await bodies(api), await bodies(guest)]).toEqual([
+      [PAID_JSON, '7'],
+      [undefined, '7'],
+    ]);
+    const found = async (one: KafkaAdminApi) =>
+      (await one.call<Json<'Trace'>>('GET', 'trace?text=PAID')).messages;
+    expect([(await found(api))?.length, (await found(guest))?.length]).toEqual([1, 0]);
+    expect(await guest.call('GET', 'subjects')).toMatchObject({
+      subjects: [{ name: 'shared-value' }],
+      total: 1,
+    });
+    await expect(guest.call('GET', 'subjects/orders-value')).rejects.toThrow('404');
+    await expect(
+      guest.call('POST', 'queues/own/publish', { body: '{}', schema: { subject: 'orders-value' } }),
+    ).rejects.toThrow('404');
+    await api.create('native-queue', { name: 'copies' });
+    await guest.create('route', { name: 'peek', from: 'own', to: 'copies', decode: true });
+    expect((await browse(guest, 'copies', 1))[0]?.body).toBe('7');
+    await browse(guest, 'routes.peek.dead-letters', 1);
+  });
+});

@@ -1,0 +1,57 @@
+import { useEffect, useId } from 'preact/hooks';
+import type { SubjectPage } from '../api/gen/responses.js';
+import { query } from '../lib/route.js';
+import { useApi } from '../lib/use-api.js';
+import { propertiesOf, type Draft, type SendTarget } from '../messages/draft.js';
+import { Labelled, TextField } from '../ui/inputs.js';
+
+const SUGGESTIONS_MAX = 200;
+
+/** The subjects with which the send form encodes. It is hidden while the registry has none. */
+export function SchemaFields(props: {
+  readonly resource: SendTarget;
+  readonly draft: Draft;
+  readonly change: (part: Partial<Draft>) => void;
+}) {
+  const { resource, draft, change } = props;
+  const { subject = '', version = '', message = '', keySubject = '' } = draft.schemas ?? {};
+  const hasKey = propertiesOf(resource).some(({ name }) => name === 'key');
+  const listId = useId();
+  const all = useApi<SubjectPage>(`subjects${query({ max: SUGGESTIONS_MAX })}`, 0).data?.subjects ?? [];
+  const related = useApi<SubjectPage>(
+    hasKey && all.length > 0 ? `subjects${query({ search: `${resource.name}-`, max: SUGGESTIONS_MAX })}` : undefined,
+    0,
+  ).data?.subjects;
+  useEffect(() => {
+    // A copy has its bytes already.
+    if (related === undefined || draft.original !== undefined || draft.schemas !== undefined) return;
+    const own = (part: string): string => related.find(({ name }) => name === `${resource.name}-${part}`)?.name ?? '';
+    change({ schemas: { subject: own('value'), keySubject: own('key') } });
+  }, [related]);
+  if (all.length === 0) return null;
+  const set = (name: keyof NonNullable<Draft['schemas']>) => (value: string) =>
+    change({ schemas: { ...draft.schemas, [name]: value } });
+  const subjectField = (label: string, help: string, value: string, setValue: (value: string) => void) => (
+    <Labelled label={label} help={help}>
+      {(control) => (
+        <input {...control} list={listId} spellcheck={false} value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+      )}
+    </Labelled>
+  );
+  const type = [...(related ?? []), ...all].find(({ name }) => name === subject)?.type ?? 'PROTOBUF';
+  return (
+    <>
+      <datalist id={listId}>
+        {all.map(({ name }) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+      {subjectField('Schema', 'The subject with which the JSON is encoded. Leave it empty to send the text as it is.', subject, set('subject'))}
+      {subject !== '' && <TextField label="Schema version" help="The default is the latest." value={version} set={set('version')} />}
+      {subject !== '' && (type === 'PROTOBUF' || message !== '') && (
+        <TextField label="Message type" help="Of a Protobuf schema. The default is the first." value={message} set={set('message')} />
+      )}
+      {hasKey && subjectField('Key schema', 'The subject with which the key is encoded, if there is a key.', keySubject, set('keySubject'))}
+    </>
+  );
+}
