@@ -8,6 +8,7 @@ import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import type { Log } from '../../base/log.js';
 import type { Faults } from '../../core/faults/faults.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { Pieces } from '../../transport/http1/pieces.js';
 import type { Authentication } from './access/authentication.js';
 import type { AwsConfig } from './config.js';
@@ -54,6 +55,7 @@ export interface AwsServices {
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;
+  readonly strict: StrictMode;
   readonly config: AwsConfig;
   readonly authentication: Authentication;
   readonly queues: QueueRegistry;

@@ -78,6 +78,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       broker,
       grants: createGrants(broker),
       faults: context.faults,
+      strict: context.strict,
       placement,
       events: context.events,
       clients,

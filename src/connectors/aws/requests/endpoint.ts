@@ -1,22 +1,19 @@
 import { Slice } from '../../../base/slices.js';
 import { LinkedList } from '../../../base/linked-list.js';
 import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
-import { logRefusal } from '../../../base/refusal-log.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { Lockstep } from '../../../transport/http/lockstep.js';
-import { AccessDenied, type Origin } from '../../../core/access/resource.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { accessError, requireAccess } from '../access/requirements.js';
+import { AccessDenied } from '../../../core/access/resource.js';
+import { accessError } from '../access/requirements.js';
 import type { AwsRouting } from '../cluster/routing.js';
 import { isReservedPath, unservedPath } from '../inspection/paths.js';
-import { checkSignatureHead, isSmallForm, serviceToRefuse } from '../access/early-authentication.js';
+import { isSmallForm, serviceToRefuse } from '../access/early-authentication.js';
 import { COMMON_ERRORS, toAwsError, missingParameter } from '../errors.js';
 import type { Service } from '../errors.js';
-import type { AwsServices, Call, Operation } from '../operation.js';
+import type { AwsServices } from '../operation.js';
 import { OperationDurations } from './operation-durations.js';
 import { findOperation, headOf, mayComeUnsigned } from './query-operation.js';
-import { RequestCall } from './request-call.js';
 import type { CallHost, Exchange } from './request-call.js';
 import { SQS_OPERATIONS } from '../sqs/operations/index.js';
 import { getCallerIdentity } from '../sts/operations/get-caller-identity.js';
@@ -25,11 +22,10 @@ import { AwsError } from '../wire/error.js';
 import { JsonLimitError, parseJsonInput, queryErrorHeader, writeJsonError } from '../wire/json.js';
 import { readQuery } from '../wire/query.js';
 import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../wire/query-json.js';
-import { accessKeyOf, jsonRequest, pathOf, queryRequest } from '../wire/request.js';
+import { jsonRequest, pathOf, queryRequest } from '../wire/request.js';
 import { writeXmlAnswer, writeXmlError } from '../wire/xml.js';
-import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
+import { callerConfig } from '../namespaces/caller-namespace.js';
 import {
-  isSend,
   reportRefusedEntries,
   reportRefusedRequest,
   unreadOperationOf,
@@ -39,8 +35,8 @@ import type { Claim } from '../services/lazy-services.js';
 import type { RunningService } from '../services/service.js';
 import { replyServiceError, serviceError } from '../services/service-errors.js';
 import type { BatchResult } from './batch.js';
-import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
-import { brokerForCall, withAudit } from '../access/call-broker.js';
+import { Signers } from '../access/signers.js';
+import { Calls } from './calls.js';
 import { awaitQuota } from './quota.js';
 
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
@@ -54,22 +50,9 @@ const JSON_TYPE = 'application/x-amz-json-1.0';
 /** The content type of Query responses to clients that accept JSON. */
 const PLAIN_JSON_TYPE = 'application/json';
 const XML_TYPE = 'text/xml';
-/** The access keys that are stored as a message's sender id. AWS's own have only letters and digits. */
-const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
-const ANONYMOUS = 'anonymous';
 const PEM_TYPE = 'application/x-pem-file';
 /** The number of digits in the last part of a UUID. */
 const REQUEST_COUNT_DIGITS = 12;
-
-function senderOf(accessKey: string): string {
-  return ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
-}
-
-function originOfExchange(exchange: Exchange): Origin | undefined {
-  return 'forwarded' in exchange
-    ? originOfConnection(exchange.forwarded.connection)
-    : originOfSocket(exchange.socket);
-}
 
 /** Closes the connection without an answer, if that is what an injected fault asks for. */
 function droppedByFault(exchange: Exchange, error: unknown): boolean {
@@ -95,10 +78,8 @@ export class AwsEndpoint implements CallHost {
   readonly durations = new OperationDurations();
   readonly #forwardedSlice = new Slice();
   readonly #lockstep = new Lockstep();
-  /** The services with each client's broker in place of the connector's. */
-  readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
-  #lastServices: AwsServices | undefined;
-  readonly #signers = new WeakMap<Exchange, string>();
+  readonly #signers: Signers;
+  readonly #calls: Calls;
   #draining = false;
   /** Set in a cluster with several partitions. */
   routing: AwsRouting | undefined;
@@ -106,6 +87,8 @@ export class AwsEndpoint implements CallHost {
   constructor(services: AwsServices, place: () => OwnPlace) {
     this.#services = services;
     this.place = place;
+    this.#signers = new Signers(services);
+    this.#calls = new Calls(this, services, this.#signers);
     this.#requestIdPrefix = services.ids.uuid().slice(0, -REQUEST_COUNT_DIGITS);
   }
 
@@ -120,19 +103,9 @@ export class AwsEndpoint implements CallHost {
     for (const poll of this.#polls.values()) poll.abort();
   }
 
-  /**
-   * The listener's head step. If the body has already arrived, the request is left to the full check, which also runs
-   * before parsing.
-   */
+  /** The listener's head step. */
   head(exchange: HttpExchange): undefined {
-    const { authentication } = this.#services;
-    if (!authentication.required || exchange.hasBodyArrived) return undefined;
-    const refuse = (error: AwsError): void => {
-      logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', error.message);
-      void authentication.reportFailure(exchange, originOfSocket(exchange.socket));
-      this.#refuse(exchange, error);
-    };
-    checkSignatureHead(authentication, exchange, refuse, this.#services.lazy.claimOf(exchange)?.api.name);
+    this.#signers.checkHead(exchange, (error) => this.#refuse(exchange, error));
     return undefined;
   }
 
@@ -165,23 +138,13 @@ export class AwsEndpoint implements CallHost {
     const config = callerConfig(this.#services.config, { exchange });
     let operationName = '';
     try {
-      if (this.#isChecked(exchange)) await this.#authenticate(exchange, api.name);
+      if (this.#signers.isChecked(exchange)) await this.#signers.verify(exchange, api.name);
       const service: RunningService = await lazy.get(name);
       if (slice.mustQueue()) await slice.next();
       if (service.read === undefined) throw new TypeError(`The service '${name}' reads no requests`);
       const { operation, input } = service.read(exchange);
       operationName = operation.name;
-      const accessKey = this.#accessKeyOf(exchange);
-      const senderId = senderOf(accessKey);
-      const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined;
-      const call = new RequestCall(this, exchange, {
-        services: withAudit(this.#servicesIn(config), client, operation.name),
-        client,
-        input,
-        senderId,
-        signed: accessKey !== '',
-        path: pathOf(exchange.url),
-      });
+      const call = this.#calls.ofLazyService(exchange, config, operation.name, input);
       if (clients.quotas !== undefined) await awaitQuota(clients.quotas, exchange, operation.name, call);
       const start = performance.now();
       const result = await operation.run(call);
@@ -203,20 +166,14 @@ export class AwsEndpoint implements CallHost {
     return 'slice' in exchange ? exchange.slice : this.#forwardedSlice;
   }
 
-  /** The services with a caller's configuration. The last result is kept, because most requests have the same region. */
-  #servicesIn(config: AwsServices['config']): AwsServices {
-    if (this.#lastServices?.config !== config) this.#lastServices = { ...this.#services, config };
-    return this.#lastServices;
-  }
-
   async #reserved(exchange: Exchange): Promise<void> {
     try {
       if (!this.#services.config.developerEndpoints) throw unservedPath(exchange.method, exchange.url, false);
-      if (this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
+      if (this.#signers.isChecked(exchange)) await this.#signers.verify(exchange, undefined);
       const { serveInspectionRoute } = await import('../inspection/routes.js');
       // Every caller may ask who it is. Each route checks the access rules itself.
       await serveInspectionRoute(exchange, this.#requestIdOf(exchange), (parameters) =>
-        this.#call(exchange, { service: 'sts', operation: getCallerIdentity }, { input: {} }, parameters),
+        this.#calls.of(exchange, { service: 'sts', operation: getCallerIdentity }, { input: {} }, parameters),
       );
     } catch (error) {
       const service = exchange.url.includes('/_aws/sns/') ? 'sns' : 'sqs';
@@ -236,7 +193,7 @@ export class AwsEndpoint implements CallHost {
     const { service, operation } = unreadOperationOf(exchange);
     const send = this.#services.authentication.required
       ? undefined
-      : this.#observedSend(exchange, service, operation);
+      : this.#calls.observedSend(exchange, service, operation);
     if (send !== undefined) reportRefusedRequest(send, error);
     this.#refuse(exchange, error, 'sqs');
   }
@@ -265,7 +222,7 @@ export class AwsEndpoint implements CallHost {
     const { service, operation: name } = jsonRequest(target);
     let send: SendRequest | undefined;
     try {
-      if (this.#isChecked(exchange)) await this.#authenticate(exchange, 'sqs');
+      if (this.#signers.isChecked(exchange)) await this.#signers.verify(exchange, 'sqs');
       await this.#lockstep.step();
       if (isLarge(exchange) && slice.mustQueue()) await slice.next();
       const operation = service === undefined ? undefined : SQS_OPERATIONS.get(name);
@@ -275,7 +232,7 @@ export class AwsEndpoint implements CallHost {
           `The operation ${name.slice(0, 100)} is not known.`,
         );
       }
-      send = this.#observedSend(exchange, 'sqs', name);
+      send = this.#calls.observedSend(exchange, 'sqs', name);
       const request = parseJsonInput(exchange.body);
       if (request === undefined) {
         throw new AwsError(COMMON_ERRORS.serialization, 'The request body is not a JSON structure.');
@@ -283,7 +240,7 @@ export class AwsEndpoint implements CallHost {
       send &&= { ...send, input: request.input };
       await this.#lockstep.step();
       if (slice.mustQueue()) await slice.next();
-      const call = this.#call(exchange, { service: 'sqs', operation }, request);
+      const call = this.#calls.of(exchange, { service: 'sqs', operation }, request);
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);
       const forwarded = this.routing?.forward(exchange, { service: 'sqs', operation: name, requestId, call });
@@ -308,7 +265,8 @@ export class AwsEndpoint implements CallHost {
     if (isLarge(exchange) && slice.mustQueue()) await slice.next();
     const isVerifiedFirst = !isSmallForm(exchange);
     try {
-      if (isVerifiedFirst && this.#isChecked(exchange)) await this.#authenticate(exchange, undefined);
+      if (isVerifiedFirst && this.#signers.isChecked(exchange))
+        await this.#signers.verify(exchange, undefined);
     } catch (error) {
       this.#refuse(exchange, this.#toAwsError(exchange, 'sqs', '', error));
       return;
@@ -331,17 +289,17 @@ export class AwsEndpoint implements CallHost {
     }
     let send: SendRequest | undefined;
     try {
-      if (this.#isChecked(exchange) && (isVerifiedFirst || !mayComeUnsigned(request, exchange)))
-        await this.#authenticate(exchange, service, isVerifiedFirst);
+      if (this.#signers.isChecked(exchange) && (isVerifiedFirst || !mayComeUnsigned(request, exchange)))
+        await this.#signers.verify(exchange, service, isVerifiedFirst);
       await this.#lockstep.step();
       if (isLarge(exchange) && slice.mustQueue()) await slice.next();
       const operation = findOperation(request, exchange);
-      send = this.#observedSend(exchange, service, name, request.parameters);
+      send = this.#calls.observedSend(exchange, service, name, request.parameters);
       const input = readQuery(request.parameters, operation.input);
       send &&= { ...send, input };
       await this.#lockstep.step();
       if (slice.mustQueue()) await slice.next();
-      const call = this.#call(exchange, { service, operation }, { input }, request.parameters);
+      const call = this.#calls.of(exchange, { service, operation }, { input }, request.parameters);
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, name, call);
       const forwarded = this.routing?.forward(exchange, { service, operation: name, requestId, call });
@@ -367,106 +325,12 @@ export class AwsEndpoint implements CallHost {
     }
   }
 
-  /** A forwarded request was checked by the node that received it. */
-  #isChecked(exchange: Exchange): exchange is HttpExchange {
-    return this.#services.authentication.required && !('forwarded' in exchange);
-  }
-
-  /** Rejects with AWS's errors if the request's signature is invalid. */
-  async #authenticate(
-    exchange: HttpExchange,
-    service: string | undefined,
-    isHeadOnly = false,
-  ): Promise<void> {
-    const { authentication } = this.#services;
-    const origin = originOfSocket(exchange.socket);
-    try {
-      if (isHeadOnly) authentication.checkHead(exchange, service);
-      else this.#signers.set(exchange, authentication.check(exchange, service, origin));
-    } catch (caught) {
-      if (!(caught instanceof AwsError)) throw caught;
-      logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
-      await authentication.reportFailure(exchange, origin);
-      throw caught;
-    }
-  }
-
-  /** The access key that a request names. It selects the caller's rights, so it must be the one whose signature was verified. */
-  #accessKeyOf(exchange: Exchange, parameters?: ReadonlyMap<string, string>): string {
-    const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
-    if (accessKey === '' || !this.#isChecked(exchange) || this.#signers.get(exchange) === accessKey)
-      return accessKey;
-    throw new AwsError(
-      COMMON_ERRORS.incompleteSignature,
-      'The request names an access key that has not signed it.',
-    );
-  }
-
   #requestIdOf(exchange: Exchange): string {
     if ('forwarded' in exchange) return exchange.forwarded.requestId;
     return (
       this.#requestIdPrefix +
       String(++this.#requests % 10 ** REQUEST_COUNT_DIGITS).padStart(REQUEST_COUNT_DIGITS, '0')
     );
-  }
-
-  /** Builds the operation's call. Throws AccessDenied if the client may not run the operation. */
-  #call(
-    exchange: Exchange,
-    { service, operation }: { readonly service: Service; readonly operation: Operation },
-    { input, hasPlainStrings }: Pick<Call, 'input' | 'hasPlainStrings'>,
-    parameters?: ReadonlyMap<string, string>,
-  ): Call {
-    const accessKey = this.#accessKeyOf(exchange, parameters);
-    const senderId = senderOf(accessKey);
-    const path = pathOf(exchange.url);
-    const { clients } = this.#services;
-    const config = callerConfig(this.#services.config, { exchange, parameters });
-    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : undefined);
-    const client = clients.hasRules ? caller : undefined;
-    // The access rules do not apply to an unsigned request for an operation that allows one.
-    const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;
-    const shared = this.#servicesWith(caller.broker);
-    let services = config === shared.config ? shared : { ...shared, config };
-    if (client !== undefined) {
-      const asked = { services, service, operation: operation.name, input, path };
-      if (!open) requireAccess(client, asked);
-      const broker = brokerForCall(client, asked);
-      if (broker !== services.broker) services = { ...services, broker };
-    }
-    noteCaller(this.#services, { exchange, parameters, operation: operation.name, input });
-    return new RequestCall(this, exchange, {
-      services,
-      client,
-      input,
-      hasPlainStrings,
-      senderId,
-      signed: accessKey !== '',
-      path,
-    });
-  }
-
-  /** An authenticated request that sends messages, still without its input. Undefined for any other, and while nothing is traced. */
-  #observedSend(
-    exchange: Exchange,
-    service: Service,
-    operation: string,
-    parameters?: ReadonlyMap<string, string>,
-  ): SendRequest | undefined {
-    if (!this.#services.events.isObserved || !isSend(operation)) return undefined;
-    const config = callerConfig(this.#services.config, { exchange, parameters });
-    const services = config === this.#services.config ? this.#services : { ...this.#services, config };
-    const senderId = senderOf(accessKeyOf(exchange.header('authorization'), parameters));
-    return { services, service, operation, senderId, input: {}, path: pathOf(exchange.url) };
-  }
-
-  #servicesWith(broker: Broker): AwsServices {
-    let services = this.#servicesByBroker.get(broker);
-    if (services === undefined) {
-      services = { ...this.#services, broker };
-      this.#servicesByBroker.set(broker, services);
-    }
-    return services;
   }
 
   async whileConnected<T>(exchange: Exchange, work: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -1,0 +1,125 @@
+import type { Origin } from '../../../core/access/resource.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { brokerForCall, withAudit } from '../access/call-broker.js';
+import { requireAccess } from '../access/requirements.js';
+import type { Signers } from '../access/signers.js';
+import type { AwsConfig } from '../config.js';
+import type { Service } from '../errors.js';
+import { callerConfig, noteCaller } from '../namespaces/caller-namespace.js';
+import type { AwsServices, Call, Operation } from '../operation.js';
+import { accessKeyOf, pathOf } from '../wire/request.js';
+import type { Input } from './input.js';
+import { isSend, type SendRequest } from './refused-sends.js';
+import { RequestCall, type CallHost, type Exchange } from './request-call.js';
+
+/** The access keys that are stored as a message's sender id. AWS's own have only letters and digits. */
+const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
+const ANONYMOUS = 'anonymous';
+
+/** Turns a request into the call of an operation, with its caller's identity, namespace and rights. */
+export class Calls {
+  readonly #host: CallHost;
+  readonly #services: AwsServices;
+  readonly #signers: Signers;
+  /** The services with each client's broker in place of the connector's. */
+  readonly #servicesByBroker = new WeakMap<Broker, AwsServices>();
+  #lastServices: AwsServices | undefined;
+
+  constructor(host: CallHost, services: AwsServices, signers: Signers) {
+    this.#host = host;
+    this.#services = services;
+    this.#signers = signers;
+  }
+
+  /** Builds the operation's call. Throws AccessDenied if the client may not run the operation. */
+  of(
+    exchange: Exchange,
+    { service, operation }: { readonly service: Service; readonly operation: Operation },
+    { input, hasPlainStrings }: Pick<Call, 'input' | 'hasPlainStrings'>,
+    parameters?: ReadonlyMap<string, string>,
+  ): Call {
+    const accessKey = this.#signers.accessKeyOf(exchange, parameters);
+    const senderId = senderOf(accessKey);
+    const path = pathOf(exchange.url);
+    const { clients } = this.#services;
+    const config = callerConfig(this.#services.config, { exchange, parameters });
+    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : undefined);
+    const client = clients.hasRules ? caller : undefined;
+    // The access rules do not apply to an unsigned request for an operation that allows one.
+    const open = accessKey === '' && operation.allowsUnsigned?.(input) === true;
+    const shared = this.#servicesWith(caller.broker);
+    let services = config === shared.config ? shared : { ...shared, config };
+    if (client !== undefined) {
+      const asked = { services, service, operation: operation.name, input, path };
+      if (!open) requireAccess(client, asked);
+      const broker = brokerForCall(client, asked);
+      if (broker !== services.broker) services = { ...services, broker };
+    }
+    noteCaller(this.#services, { exchange, parameters, operation: operation.name, input });
+    return new RequestCall(this.#host, exchange, {
+      services,
+      client,
+      input,
+      hasPlainStrings,
+      senderId,
+      signed: accessKey !== '',
+      path,
+    });
+  }
+
+  /** Builds the call of a service that is loaded on first use. Its operations check the access rules themselves. */
+  ofLazyService(exchange: Exchange, config: AwsConfig, operation: string, input: Input): Call {
+    const { clients } = this.#services;
+    const accessKey = this.#signers.accessKeyOf(exchange);
+    const senderId = senderOf(accessKey);
+    const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined;
+    return new RequestCall(this.#host, exchange, {
+      services: withAudit(this.#servicesIn(config), client, operation),
+      client,
+      input,
+      senderId,
+      signed: accessKey !== '',
+      path: pathOf(exchange.url),
+    });
+  }
+
+  /** An authenticated request that sends messages, still without its input. Undefined for any other, and while nothing is traced. */
+  observedSend(
+    exchange: Exchange,
+    service: Service,
+    operation: string,
+    parameters?: ReadonlyMap<string, string>,
+  ): SendRequest | undefined {
+    if (!this.#services.events.isObserved || !isSend(operation)) return undefined;
+    const config = callerConfig(this.#services.config, { exchange, parameters });
+    const services = config === this.#services.config ? this.#services : { ...this.#services, config };
+    const senderId = senderOf(accessKeyOf(exchange.header('authorization'), parameters));
+    return { services, service, operation, senderId, input: {}, path: pathOf(exchange.url) };
+  }
+
+  #servicesWith(broker: Broker): AwsServices {
+    let services = this.#servicesByBroker.get(broker);
+    if (services === undefined) {
+      services = { ...this.#services, broker };
+      this.#servicesByBroker.set(broker, services);
+    }
+    return services;
+  }
+
+  /** The services with a caller's configuration. The last result is kept, because most requests have the same region. */
+  #servicesIn(config: AwsConfig): AwsServices {
+    if (this.#lastServices?.config !== config) this.#lastServices = { ...this.#services, config };
+    return this.#lastServices;
+  }
+}
+
+function senderOf(accessKey: string): string {
+  return ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
+}
+
+function originOfExchange(exchange: Exchange): Origin | undefined {
+  return 'forwarded' in exchange
+    ? originOfConnection(exchange.forwarded.connection)
+    : originOfSocket(exchange.socket);
+}
