@@ -33,7 +33,7 @@ export const HEAVY = files([
   'system/browser/users',
   'system/clients/amqp/{management-lists,rabbitmq,shovels}',
   'system/clients/amqp10/clients',
-  'system/clients/aws/{other-sdks,other-services}',
+  'system/clients/aws/{event-ruler,other-sdks,other-services}',
   'system/clients/gcp/*',
   'system/clients/h2spec',
   'system/clients/kafka/{admin-tools,connect,console-tools,groups,kafka-go,streams,transactions}',

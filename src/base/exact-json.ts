@@ -92,5 +92,46 @@ export function stringifyExactJson(value: unknown): string {
     const exact = exactNumberAt(this, key);
     return exact === undefined ? one : MARK + exact;
   });
-  return text.replace(MARKED, '$1');
+  return unmarkNumbers(text);
+}
+
+/** Finds every JSON text that has a long number, and few others. */
+const MAYBE_LONG_NUMBER = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE][+-]?\d{3})/;
+
+/**
+ * Returns `value`, which was parsed from `text`, or a copy in which each long number is a marked string. A number is long if a 64-bit
+ * float would change its digits. Two marked strings are equal if their numbers were written alike.
+ */
+export function markLongNumbers<T>(value: T, text: string): T {
+  if (value === undefined || !MAYBE_LONG_NUMBER.test(text)) return value;
+  const marked = text.replace(TOKEN, (token) =>
+    !token.startsWith('"') && isLongNumber(token) ? `"${MARK}${token}"` : token,
+  );
+  return marked.length === text.length ? value : (JSON.parse(marked) as T);
+}
+
+/** Reads a decimal number as `markLongNumbers` does. */
+export function numberOrMarked(text: string): number | string {
+  return isLongNumber(text) ? MARK + text : Number(text);
+}
+
+/** The text of the number that a marked string stands for. Undefined for any other value. */
+export function markedNumberOf(value: unknown): string | undefined {
+  return typeof value === 'string' && value.startsWith(MARK) ? value.slice(MARK.length) : undefined;
+}
+
+/** Writes the marked strings in JSON text as numbers again. */
+export function unmarkNumbers(json: string): string {
+  return json.replace(MARKED, '$1');
+}
+
+function isLongNumber(text: string): boolean {
+  if (text.length < 16 && !/e/i.test(text)) return false;
+  const nearest = String(Number(text));
+  return nearest !== text && significantDigits(nearest) !== significantDigits(text);
+}
+
+function significantDigits(text: string): string | undefined {
+  const [mantissa = ''] = text.split(/e/i);
+  return /[1-9](?:\d*[1-9])?/.exec(mantissa.replace('.', ''))?.[0];
 }

@@ -89,6 +89,9 @@ function javaLibraries(name: string, project: string): typeof JAVA_SDK {
 /** Spring Cloud Azure's JMS starter. */
 export const SERVICE_BUS_JMS_JARS = javaLibraries('service-bus-jms', 'test/system/clients/service-bus/jms');
 
+/** AWS's Event Ruler, the library behind EventBridge's patterns. */
+export const RULER_JARS = javaLibraries('event-ruler', 'test/system/clients/aws/ruler');
+
 /** What the Java test kit is compiled against, and what its scenarios run with. */
 export const KIT_JARS = {
   build: javaLibraries('kit-build', 'kits/java'),

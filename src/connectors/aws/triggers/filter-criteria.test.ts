@@ -44,6 +44,15 @@ describe("a trigger's filter", () => {
     expect(() => filterOf(pattern)).toThrow(message);
   });
 
+  it("matches as EventBridge's patterns do", async () => {
+    const inOneElement = filterOf({ body: { items: { sku: ['a'], count: [2] } } });
+    expect(await inOneElement(recordOf({ items: [{ sku: 'a', count: 2 }] }))).toBe(true);
+    expect(await inOneElement(recordOf({ items: [{ sku: 'a' }, { count: 2 }] }))).toBe(false);
+    expect(await filterOf({ body: { k: [{ numeric: ['>', 0] }] } })(recordOf({ k: 1e-9 }))).toBe(true);
+    const longId = { body: '{"id":9007199254740993}' } as SqsRecord;
+    expect(await filterOf({ body: { id: [9007199254740992] } })(longId)).toBe(false);
+  });
+
   it('lets other work run between costly messages', async () => {
     const filter = filterOf({ body: { k: upTo(1000).map((i) => ({ prefix: `p${i}` })) } });
     let hasRun = false;

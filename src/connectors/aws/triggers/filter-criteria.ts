@@ -1,40 +1,48 @@
 import { Slice } from '../../../base/slices.js';
 import { tryParseBoundedObject } from '../../../base/json-depth.js';
+import { StepLimitError } from '../../../base/step-budget.js';
+import { compilePattern, type EventPattern } from '../events/patterns/compile-pattern.js';
+import { EventFields } from '../events/patterns/event-fields.js';
+import { matches } from '../events/patterns/pattern.js';
 import { AttributeError } from '../sns/attribute-error.js';
 import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
-import { compileFilter, type FilterPolicy } from '../sns/filters/filter-policy.js';
-import { FilterValues } from '../sns/filters/filter-values.js';
-import { AwsError } from '../wire/error.js';
+import { filterBudget } from '../sns/filters/filter-values.js';
 import type { TriggerSettings } from './schema.js';
 import type { SqsRecord } from './sqs-event.js';
 
 /** Whether the handler is to get a record. */
 export type RecordFilter = (record: SqsRecord) => Promise<boolean>;
 
-/** Compiles a trigger's patterns, which have the syntax of Lambda's event filters. Throws an Error that starts with `place`. */
+/** Compiles a trigger's patterns, which match as EventBridge's do. Throws an Error that starts with `place`. */
 export function recordFilter({ filterCriteria }: TriggerSettings, place: string): RecordFilter | undefined {
-  const policies = filterCriteria?.filters.map(({ pattern }, i) =>
+  const patterns = filterCriteria?.filters.map(({ pattern }, i) =>
     compile(pattern, `${place}: filterCriteria.filters[${i}].pattern`),
   );
-  if (policies === undefined) return undefined;
+  if (patterns === undefined) return undefined;
   const slice = new Slice();
   return async (record) => {
     if (slice.mustQueue()) await slice.next();
-    const text = JSON.stringify({ ...record, body: tryParseBoundedObject(record.body) ?? record.body });
-    const values = new FilterValues([]);
+    const text = recordJson(record);
+    const fields = new EventFields(JSON.parse(text) as object, text, filterBudget(1, text.length));
     try {
-      return policies.some((policy) => values.passes(policy, text));
+      return patterns.some((pattern) => matches(pattern, fields));
     } catch (error) {
       // The message is too costly to match. It goes to the handler, because a message that does not match is deleted.
-      if (error instanceof AwsError) return true;
+      if (error instanceof StepLimitError) return true;
       throw error;
     }
   };
 }
 
-function compile(pattern: string, place: string): FilterPolicy {
+/** A body that is a JSON object goes in as it was written, so that its numbers keep their digits. */
+function recordJson({ body, ...others }: SqsRecord): string {
+  const bodyJson = tryParseBoundedObject(body) === undefined ? JSON.stringify(body) : body;
+  return `${JSON.stringify({ ...others, body: null }).slice(0, -'null}'.length)}${bodyJson}}`;
+}
+
+function compile(pattern: string, place: string): EventPattern {
   try {
-    return compileFilter(checkFilterPolicy(pattern, 'body', LAMBDA_PATTERNS) || '{}', 'body');
+    return compilePattern(checkFilterPolicy(pattern, 'body', LAMBDA_PATTERNS) || '{}');
   } catch (error) {
     if (!(error instanceof AttributeError)) throw error;
     throw new Error(`${place} is invalid: ${error.message.replace(/^FilterPolicy: /, '')}`, { cause: error });

@@ -3,8 +3,9 @@ import type { ServiceOperation } from '../../services/service.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
 import { checked } from '../constraints.js';
 import { invalid } from '../errors.js';
+import { compilePattern } from '../patterns/compile-pattern.js';
 import { EventFields } from '../patterns/event-fields.js';
-import { checkPattern, compilePattern, matches } from '../patterns/pattern.js';
+import { checkPattern, matches } from '../patterns/pattern.js';
 import { readEvent } from '../routing/event.js';
 
 const REQUIRED_FIELDS = ['account', 'source', 'time', 'region', 'detail-type'];
@@ -23,7 +24,10 @@ export const testEventPattern: ServiceOperation = {
       throw invalid('Parameter Event is not valid.');
     try {
       return {
-        Result: matches(compilePattern(pattern), new EventFields(event.fields, filterBudget(1, text.length))),
+        Result: matches(
+          compilePattern(pattern),
+          new EventFields(event.fields, text, filterBudget(1, text.length)),
+        ),
       };
     } catch (error) {
       throw error instanceof StepLimitError

@@ -1,6 +1,7 @@
+import { markLongNumbers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
-import { comparableLeaf, type Leaf } from '../../sns/filters/filter-rules.js';
+import type { Leaf } from '../../sns/filters/filter-rules.js';
 
 /** Steps to visit one value, or to look up one key. */
 const VISIT_STEPS = 3;
@@ -29,9 +30,9 @@ export class EventFields {
   readonly #event: object;
   readonly #byPath = new Map<string, Field>();
 
-  /** The event must not be nested deeper than `JSON_DEPTH_MAX`. */
-  constructor(event: object, budget: StepBudget) {
-    this.#event = event;
+  /** The event was parsed from `text`, and must not be nested deeper than `JSON_DEPTH_MAX`. */
+  constructor(event: object, text: string, budget: StepBudget) {
+    this.#event = markLongNumbers(event, text);
     this.budget = budget;
   }
 
@@ -72,7 +73,7 @@ export class EventFields {
       for (const element of value) this.#add(element, position, field);
     } else if (!isObject(value)) {
       if (position !== undefined) field.positions[field.values.length] = position;
-      field.values.push(comparableLeaf(value as Leaf));
+      field.values.push(value as Leaf);
     }
   }
 }

@@ -1,6 +1,7 @@
 import { isObject } from '../../../../base/json.js';
-import type { Condition, FilterPolicy } from '../../sns/filters/filter-policy.js';
-import { comparableLeaf, type Leaf } from '../../sns/filters/filter-rules.js';
+import { isIpv6Address, type Condition } from '../../sns/filters/filter-policy.js';
+import type { Leaf } from '../../sns/filters/filter-rules.js';
+import type { EventPattern } from './compile-pattern.js';
 import type { EventFields } from './event-fields.js';
 
 /** A value or a prefix, of which a field must have one for a condition to hold. */
@@ -24,7 +25,7 @@ export class PatternIndex {
   readonly #byPath = new Map<string, PathIndex>();
   readonly #unlisted: number[] = [];
 
-  constructor(patterns: readonly FilterPolicy[]) {
+  constructor(patterns: readonly EventPattern[]) {
     const options = patterns.map((pattern) => pattern.root.conditions.flatMap((one) => keysOf(pattern, one)));
     const nameOf = (key: Key): string => `${key.path} ${String(key.value)}`;
     const uses = new Map<string, number>();
@@ -70,12 +71,13 @@ export class PatternIndex {
   }
 }
 
-/** One list with the keys of a condition, or none if it has other operators. */
-function keysOf({ paths }: FilterPolicy, condition: Condition): (readonly Key[])[] {
+/** One list with the keys of a condition, or none if it can match in another way or be replaced. */
+function keysOf({ paths, repeated }: EventPattern, condition: Condition): (readonly Key[])[] {
+  if (repeated.has(condition.path) || condition.rules.some(isIpv6Address)) return [];
   const path = paths[condition.path] ?? '';
   const keys: Key[] = [];
   for (const rule of condition.rules) {
-    if (!isObject(rule)) keys.push({ path, value: comparableLeaf(rule as Leaf), isPrefix: false });
+    if (!isObject(rule)) keys.push({ path, value: rule as Leaf, isPrefix: false });
     else if (typeof rule['prefix'] === 'string') keys.push({ path, value: rule['prefix'], isPrefix: true });
     else return [];
   }

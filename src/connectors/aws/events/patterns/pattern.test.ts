@@ -1,11 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { jsonAt, compactJson } from '../routing/json-path.js';
+import { awsRefusalOf } from './aws-refusals.js';
+import { compilePattern } from './compile-pattern.js';
 import { EventFields } from './event-fields.js';
 import { PatternIndex } from './pattern-index.js';
-import { checkPattern, compilePattern, explain, matches } from './pattern.js';
+import { checkPattern, explain, matches } from './pattern.js';
 
-const fieldsOf = (event: object, steps = 1e6) => new EventFields(event, new StepBudget(steps));
+const fieldsOf = (event: object, steps = 1e6) =>
+  new EventFields(event, JSON.stringify(event), new StepBudget(steps));
 
 function compiled(pattern: object) {
   checkPattern(JSON.stringify(pattern));
@@ -98,6 +101,75 @@ describe('an event pattern', () => {
     const pattern = { ...Object.fromEntries(names.map((name) => [name, { v: [1] }])), z: { x: [1], y: [1] } };
     const event = { ...Object.fromEntries(names.map((name) => [name, [...many]])), z: [{ x: 1 }, { y: 1 }] };
     expect(() => matches(compiled(pattern), fieldsOf(event))).toThrow(StepLimitError);
+  });
+});
+
+/** A pattern, an event and the answer of Event Ruler 2.0.1. They are text, so that they keep long numbers and repeated keys. */
+const RULER_ANSWERS: readonly (readonly [pattern: string, event: string, isMatch: boolean])[] = [
+  ['{"a":[{"numeric":[">",0.000248]}]}', '{"a":0.000249}', true],
+  ['{"a":[{"numeric":[">",0]}]}', '{"a":1e-9}', true],
+  ['{"a":[0.1234567]}', '{"a":0.1234568}', false],
+  ['{"a":[300]}', '{"a":3.000000000000000000e2}', true],
+  ['{"a":[1234567890123456789]}', '{"a":1234567890123456789}', true],
+  ['{"a":[1234567890123456789]}', '{"a":1234567890123456788}', false],
+  ['{"a":[1234567890123456789]}', '{"a":"1234567890123456789"}', false],
+  ['{"a":[{"numeric":[">",0]}]}', '{"a":1234567890123456789}', false],
+  ['{"a":[{"prefix":""}]}', '{"a":1234567890123456789}', false],
+  ['{"a":[{"anything-but":9007199254740992}]}', '{"a":9007199254740993}', true],
+  ['{"a":{"b":[1],"c":[{"exists":false}]}}', '{"a":[{"b":1},{"b":2,"c":1}]}', true],
+  ['{"a":{"b":[2],"c":[{"exists":false}]}}', '{"a":[{"b":1},{"b":2,"c":1}]}', false],
+  ['{"a":{"c":[1],"b":[{"exists":false}]}}', '{"a":[{"c":1},{"c":2,"b":1}]}', false],
+  ['{"a":[1],"$or":[{"a":[2]},{"b":[1]}]}', '{"a":2}', true],
+  ['{"a":[1],"$or":[{"a":[2]},{"b":[1]}]}', '{"a":2,"b":1}', true],
+  ['{"$or":[{"a":[2]},{"b":[1]}],"a":[1]}', '{"a":1}', true],
+  ['{"a.b":[1],"a":{"b":[2]}}', '{"a":{"b":2}}', true],
+  ['{"a":{"b":[1]},"a":{"c":[1]}}', '{"a":{"c":1}}', false],
+  ['{"$or":[{"a":[1]},{"b":[1]}],"$or":[{"c":[1]},{"d":[1]}]}', '{"c":1}', false],
+  ['{"a":[{"exactly":"x"}]}', '{"a":"x"}', true],
+  ['{"a":["2001:db8::1"]}', '{"a":"2001:DB8:0:0:0:0:0:1"}', true],
+  ['{"a":[{"cidr":"::/8"}]}', '{"a":"10.0.0.1"}', false],
+];
+
+describe("compared with AWS's Event Ruler", () => {
+  const fieldsOfText = (text: string) =>
+    new EventFields(JSON.parse(text) as object, text, new StepBudget(1e6));
+
+  it.each(RULER_ANSWERS)('%s and %s give %s', (text, event, isMatch) => {
+    checkPattern(text);
+    const pattern = compilePattern(text);
+    expect(awsRefusalOf(text)).toBeUndefined();
+    expect(matches(pattern, fieldsOfText(event))).toBe(isMatch);
+    if (isMatch) expect(new PatternIndex([pattern]).candidates(fieldsOfText(event))).toEqual([0]);
+  });
+
+  it.each([
+    ['{"a":[1234567890123456789]}', '{"a":1234567890123456788}', 'a = 1234567890123456789'],
+    ['{"a":[1],"a":[2]}', '{"a":1234567890123456788}', 'a = 2'],
+  ])('explains why %s misses %s', (pattern, event, wanted) => {
+    expect(explain(compilePattern(pattern), fieldsOfText(event))).toBe(
+      `${wanted} did not match: the event has a = 1234567890123456788`,
+    );
+  });
+
+  it('still ignores an invalid member whose key is repeated, because a stored pattern may have one', () => {
+    expect(matches(compilePattern('{"a":5,"a":[{"cidr":"x"}],"a":[1]}'), fieldsOf({ a: 1 }))).toBe(true);
+  });
+
+  const choice = (name: string) => `"${name}":{"$or":[${Array(11).fill('{"a":[1]}').join()}]}`;
+
+  it.each([
+    ['{}', 'Empty objects'],
+    ['{"$or":[{},{"a":[1]}]}', 'Empty objects'],
+    ['{"$or":["x"]}', 'at least 2 Objects'],
+    ['{"$or":[{"a":{"prefix":["x"]}},{"b":[1]}]}', 'reserved fieldName'],
+    ['{"a":[{"cidr":"10.0.0.1/32"}]}', 'must be < 32'],
+    ['{"a":[{"cidr":"::1/128"}]}', 'must be < 128'],
+    ['{"a":[{"anything-but":["x",5]}]}', 'mixed type'],
+    ['{"a":[{"numeric":[">",1234567890123456789]}]}', 'Cannot compare number'],
+    [`{${['x', 'y', 'z'].map(choice).join()}}`, 'over 1000'],
+  ])('knows that AWS refuses case %#', (text, reason) => {
+    checkPattern(text);
+    expect(awsRefusalOf(text)).toContain(reason);
   });
 });
 

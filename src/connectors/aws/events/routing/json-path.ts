@@ -43,7 +43,7 @@ export function jsonAt(json: string, path: string, spend: (chars: number) => voi
 }
 
 /** The members of an object with their keys as JSON strings, or the elements of an array with their indexes. */
-function* membersOf(json: string): Iterable<readonly [key: string, value: string]> {
+export function* membersOf(json: string): Iterable<readonly [key: string, value: string]> {
   const isArray = json.startsWith('[');
   if (!isArray && !json.startsWith('{')) return;
   for (let at = 1, index = 0; at < json.length - 1; index++) {

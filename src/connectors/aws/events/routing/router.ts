@@ -157,7 +157,7 @@ export class Router {
     const ruleSet = this.#ruleSetOf(bus);
     const matching =
       arrival.rule === undefined
-        ? (ruleSet?.matching(new EventFields(event.fields, budget)) ?? [])
+        ? (ruleSet?.matching(new EventFields(event.fields, event.text, budget)) ?? [])
         : [arrival.rule];
     const rules = onlyRules === undefined ? matching : matching.filter(({ key }) => onlyRules.has(key));
     const { config, clock } = this.#services;

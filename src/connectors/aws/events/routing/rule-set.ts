@@ -3,12 +3,12 @@ import type { ChannelName } from '../../../../core/channel-name.js';
 import type { MissedRoute, MissedRoutes } from '../../../../core/ports/observer.js';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import type { AwsConfig } from '../../config.js';
-import type { FilterPolicy } from '../../sns/filters/filter-policy.js';
 import { filterBudget } from '../../sns/filters/filter-values.js';
 import { partsOfRuleKey } from '../names.js';
+import { compilePattern, type EventPattern } from '../patterns/compile-pattern.js';
 import { EventFields } from '../patterns/event-fields.js';
 import { PatternIndex } from '../patterns/pattern-index.js';
-import { compilePattern, explain, matches } from '../patterns/pattern.js';
+import { explain, matches } from '../patterns/pattern.js';
 import type { RuleRecord } from '../records.js';
 import { channelOf } from '../targets/access.js';
 import { destinationOf } from '../targets/target.js';
@@ -25,11 +25,11 @@ export interface Rule {
 }
 
 interface PatternRule extends Rule {
-  readonly pattern: FilterPolicy;
+  readonly pattern: EventPattern;
 }
 
 /** A rule is compiled once, however often its bus's other rules change. */
-const COMPILED = new WeakMap<RuleRecord, FilterPolicy>();
+const COMPILED = new WeakMap<RuleRecord, EventPattern>();
 
 /** The rules of one bus that have a pattern, at one moment. Traces keep it, and ask it why an event missed a rule. */
 export class RuleSet implements MissedRoutes {
@@ -71,7 +71,7 @@ export class RuleSet implements MissedRoutes {
 
   /** `text` is the event's. The rules that the index could not exclude come first, because they are the closest. */
   read(text: string, isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[] {
-    const event = new EventFields(JSON.parse(text) as object, filterBudget(1, text.length));
+    const event = new EventFields(JSON.parse(text) as object, text, filterBudget(1, text.length));
     const routes: MissedRoute[] = [];
     let explained = 0;
     let others = 0;

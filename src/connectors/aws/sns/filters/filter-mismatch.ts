@@ -1,3 +1,4 @@
+import { unmarkNumbers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import { StepBudget } from '../../../../base/step-budget.js';
 import { failedConditions, type FilterPolicy } from './filter-policy.js';
@@ -38,9 +39,10 @@ export function mismatchOf(
 
 /** JSON text that is right in its first `SHOWN_CHARS_MAX` characters, and cheap for a value of any size. */
 function startOfJson(value: unknown): string {
-  return JSON.stringify(value, (_, part: unknown) =>
+  const json = JSON.stringify(value, (_, part: unknown) =>
     typeof part === 'string' || Array.isArray(part) ? part.slice(0, SHOWN_CHARS_MAX) : part,
   );
+  return unmarkNumbers(json);
 }
 
 function shortened(text: string): string {

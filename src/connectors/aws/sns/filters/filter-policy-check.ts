@@ -140,6 +140,7 @@ function checkRule(rule: unknown, dialect: FilterDialect): void {
       checkText(operator, wraps ? operand['equals-ignore-case'] : operand, dialect);
       return;
     }
+    case 'exactly':
     case 'equals-ignore-case':
     case 'wildcard':
       checkText(operator, operand, dialect);

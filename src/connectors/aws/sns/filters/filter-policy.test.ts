@@ -67,6 +67,13 @@ describe('on attributes', () => {
     ['equal to the millionth in an array', [100.123456789, 500], list([100.1234567, 50]), true],
     ['below by less than a millionth', [{ numeric: ['<', 1.0000009] }], number('1.0000001'), false],
     ['anything but, to the millionth', [{ 'anything-but': 0.12345678 }], number('0.12345679'), false],
+    ['above by a millionth', [{ numeric: ['>', 0.000248] }], number('0.000249'), true],
+    ['a millionth apart', [0.000248], number('0.000249'), false],
+    ['long ids that a float confuses', [9007199254740992], number('9007199254740993'), false],
+    ['a long id in a range', [{ numeric: ['>', 0] }], number('9007199254740993'), true],
+    ['a long id is no text', [{ prefix: '' }], number('9007199254740993'), false],
+    ['exactly', [{ exactly: 'x' }], text('x'), true],
+    ['an address of the other version', [{ cidr: '::/8' }], text('10.0.0.1'), false],
     ['great numbers whole', [{ numeric: ['<', 1e300] }], number('1e299'), true],
     ['below', [{ numeric: ['<', 10] }], number('-3'), true],
     ['at least', [{ numeric: ['>=', 10] }], number('10'), true],
@@ -340,4 +347,10 @@ describe('against the reference', () => {
     });
     fc.assert(property, { numRuns: 800, seed: 3 });
   });
+});
+
+it('tells long ids in a body apart', () => {
+  const filter = compileFilter('{"id":[1234567890123456789]}', 'body');
+  expect(new FilterValues([]).passes(filter, '{"id":1234567890123456789}')).toBe(true);
+  expect(new FilterValues([]).passes(filter, '{"id":1234567890123456788}')).toBe(false);
 });

@@ -1,6 +1,8 @@
+import { isIP } from 'node:net';
+import { markLongNumbers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
-import { comparableLeaf, compileRule, type Leaf, type Test } from './filter-rules.js';
+import { compileRule, operandOf, type Leaf, type Test } from './filter-rules.js';
 
 /** Which part of a message a policy is about. */
 export type FilterScope = 'attributes' | 'body';
@@ -55,61 +57,58 @@ export function alternativesOf(key: string, value: unknown): readonly Json[] | u
     : alternatives;
 }
 
-interface Compilation {
-  readonly paths: Map<string, number>;
-  readonly isEventPattern: boolean;
-}
-
-/**
- * Compiles the text of a policy that was checked before (`checkFilterPolicy`). In an EventBridge pattern, `null` and the empty string
- * exist, `anything-but` matches `null`, and a backslash escapes a wildcard's star.
- */
-export function compileFilter(
-  text: string,
-  scope: FilterScope,
-  { isEventPattern = false } = {},
-): FilterPolicy {
+/** Compiles the text of a policy that was checked before (`checkFilterPolicy`). */
+export function compileFilter(text: string, scope: FilterScope): FilterPolicy {
   const paths = new Map<string, number>();
-  const root = compileGroup(JSON.parse(text) as Json, '', { paths, isEventPattern });
+  const root = compileGroup(markLongNumbers(JSON.parse(text) as Json, text), '', paths);
   return { scope, paths: [...paths.keys()], root };
 }
 
-function compileGroup(policy: Json, above: string, compilation: Compilation): Group {
+function compileGroup(policy: Json, above: string, paths: Map<string, number>): Group {
   const conditions: Condition[] = [];
   const choices: (readonly Group[])[] = [];
   for (const [key, value] of Object.entries(policy)) {
     const alternatives = alternativesOf(key, value);
     if (alternatives !== undefined) {
-      choices.push(alternatives.map((one) => compileGroup(one, above, compilation)));
+      choices.push(alternatives.map((one) => compileGroup(one, above, paths)));
       continue;
     }
     const path = above === '' ? key : `${above}.${key}`;
     if (isObject(value)) {
-      const inner = compileGroup(value, path, compilation);
+      const inner = compileGroup(value, path, paths);
       for (const condition of inner.conditions) conditions.push(condition);
       for (const choice of inner.choices) choices.push(choice);
     } else {
-      const { paths, isEventPattern } = compilation;
-      conditions.push(compileCondition(value as readonly unknown[], indexOf(paths, path), isEventPattern));
+      conditions.push(compileCondition(value as readonly unknown[], indexOf(paths, path), false));
     }
   }
   return { conditions, choices };
 }
 
-function indexOf(paths: Map<string, number>, path: string): number {
+export function indexOf(paths: Map<string, number>, path: string): number {
   const index = paths.get(path) ?? paths.size;
   paths.set(path, index);
   return index;
 }
 
-function compileCondition(rules: readonly unknown[], path: number, isEventPattern: boolean): Condition {
+/**
+ * In an EventBridge pattern, `null` and the empty string exist, `anything-but` matches `null`, a backslash escapes a wildcard's star,
+ * and an IPv6 address matches its other spellings.
+ */
+export function compileCondition(
+  rules: readonly unknown[],
+  path: number,
+  isEventPattern: boolean,
+): Condition {
   const exact = new Set<Leaf>();
   const tests: Test[] = [];
   let whenPresent = false;
   let whenAbsent = false;
   for (const rule of rules) {
-    if (!isObject(rule)) exact.add(comparableLeaf(rule as Leaf));
-    else if ('exists' in rule) {
+    if (!isObject(rule)) {
+      exact.add(operandOf(rule, isEventPattern));
+      if (isEventPattern && isIpv6Address(rule)) tests.push(compileRule({ cidr: `${rule}/128` }, true));
+    } else if ('exists' in rule) {
       if (rule['exists'] === true) whenPresent = true;
       else whenAbsent = true;
     } else {
@@ -121,9 +120,13 @@ function compileCondition(rules: readonly unknown[], path: number, isEventPatter
   return { path, rules, exact, tests, whenPresent, whenAbsent };
 }
 
+export function isIpv6Address(rule: unknown): rule is string {
+  return typeof rule === 'string' && /^[\da-f:]+$/i.test(rule) && isIP(rule) === 6;
+}
+
 /**
- * Whether a message matches the filter. `values` holds the values under each filter path, with numbers made
- * `comparable`. `anyKey` says whether the message has any key at all. Throws `StepLimitError`.
+ * Whether a message matches the filter. `values` holds the values under each filter path, passed through
+ * `comparableLeaf`. `anyKey` says whether the message has any key at all. Throws `StepLimitError`.
  */
 export function satisfies(
   filter: FilterPolicy,

@@ -1,12 +1,13 @@
 import { BlockList, isIP } from 'node:net';
+import { markedNumberOf } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { StepBudget } from '../../../../base/step-budget.js';
 import { textFinder } from '../../../../base/text-search.js';
 
-/** A JSON scalar that a filter can match. */
+/** A JSON scalar that a filter can match. A number that a float cannot hold is a string of `markLongNumbers`. */
 export type Leaf = string | number | boolean | null;
 
-/** Numbers have been passed through `comparable`. A test spends steps for the work that grows with its input. */
+/** For SNS, values have been passed through `comparableLeaf`. A test spends steps for the work that grows with its input. */
 export type Test = (value: Exclude<Leaf, null>, budget: StepBudget) => boolean;
 
 type TextTest = (value: string, budget: StepBudget) => boolean;
@@ -17,27 +18,42 @@ const CIDR_STEPS = 100;
 const COMPARED_CHARS_PER_STEP = 16;
 const SCANNED_CHARS_PER_STEP = 2;
 
-/** AWS compares numbers cut to six decimal places. Numbers of this magnitude or more are compared as is. */
+/** SNS compares numbers cut to six decimal places. Numbers of this magnitude or more are compared as is. */
 const COMPARED_BELOW = 1e9;
 const MILLIONTHS = 1e6;
 
-/** Rounds a number down to the precision at which filters compare it. */
-export function comparable(value: number): number {
-  if (Number.isInteger(value) || Math.abs(value) >= COMPARED_BELOW) return value;
-  return Math.floor(value * MILLIONTHS) / MILLIONTHS;
-}
-
+/** Rounds a number down to the precision at which SNS's filters compare it. EventBridge compares all digits. */
 export function comparableLeaf(value: Leaf): Leaf {
-  return typeof value === 'number' ? comparable(value) : value;
+  const number = numberOf(value);
+  if (number === undefined || Math.abs(number) >= COMPARED_BELOW) return value;
+  // The product can fall just below a whole number, as with 0.000249, so rounding it down would lose a millionth.
+  const nearest = Math.round(number * MILLIONTHS);
+  return (nearest / MILLIONTHS <= number ? nearest : nearest - 1) / MILLIONTHS;
 }
 
-/** Compiles a checked rule with one operator other than `exists`, such as `{ "prefix": "a" }`. `hasEscapes` is for wildcards. */
-export function compileRule(rule: Readonly<Record<string, unknown>>, hasEscapes: boolean): Test {
+/** The nearest float. Undefined for a value that is not a number. */
+function numberOf(value: unknown): number | undefined {
+  if (typeof value === 'number') return value;
+  const text = markedNumberOf(value);
+  return text === undefined ? undefined : Number(text);
+}
+
+function isText(value: Leaf): value is string {
+  return typeof value === 'string' && markedNumberOf(value) === undefined;
+}
+
+/** A value of a policy or an event pattern, in the form in which it is compared. */
+export function operandOf(value: unknown, isEventPattern: boolean): Leaf {
+  return isEventPattern ? (value as Leaf) : comparableLeaf(value as Leaf);
+}
+
+/** Compiles a checked rule with one operator other than `exists`, such as `{ "prefix": "a" }`. */
+export function compileRule(rule: Readonly<Record<string, unknown>>, isEventPattern: boolean): Test {
   const [operator = '', operand] = Object.entries(rule)[0] ?? [];
-  if (operator === 'anything-but') return anythingBut(operand, hasEscapes);
-  if (operator === 'numeric') return numericRange(operand as readonly unknown[]);
-  const holds = textTest(operator, operand, hasEscapes);
-  return (value, budget) => typeof value === 'string' && holds(value, budget);
+  if (operator === 'anything-but') return anythingBut(operand, isEventPattern);
+  if (operator === 'numeric') return numericRange(operand as readonly unknown[], isEventPattern);
+  const holds = textTest(operator, operand, isEventPattern);
+  return (value, budget) => isText(value) && holds(value, budget);
 }
 
 function textTest(operator: string, operand: unknown, hasEscapes: boolean): TextTest {
@@ -49,6 +65,8 @@ function textTest(operator: string, operand: unknown, hasEscapes: boolean): Text
       const equals = ignoresCase ? equalsIgnoringCase(wanted) : equalsExactly(wanted);
       return operator === 'prefix' ? atStart(wanted.length, equals) : atEnd(wanted.length, equals);
     }
+    case 'exactly':
+      return equalsExactly(wanted);
     case 'equals-ignore-case':
       return equalsIgnoringCase(wanted);
     case 'wildcard':
@@ -85,9 +103,9 @@ function equalsIgnoringCase(text: string): TextTest {
   };
 }
 
-function anythingBut(operand: unknown, hasEscapes: boolean): Test {
+function anythingBut(operand: unknown, isEventPattern: boolean): Test {
   if (!isObject(operand)) {
-    const unwanted = new Set((listOf(operand) as readonly Leaf[]).map(comparableLeaf));
+    const unwanted = new Set(listOf(operand).map((one) => operandOf(one, isEventPattern)));
     return (value, budget) => {
       if (!unwanted.has(value)) return true;
       if (typeof value === 'string') budget.spend(Math.ceil(value.length / COMPARED_CHARS_PER_STEP));
@@ -95,10 +113,10 @@ function anythingBut(operand: unknown, hasEscapes: boolean): Test {
     };
   }
   const [operator = '', texts] = Object.entries(operand)[0] ?? [];
-  const tests = listOf(texts).map((text) => textTest(operator, text, hasEscapes));
+  const tests = listOf(texts).map((text) => textTest(operator, text, isEventPattern));
   return (value, budget) => {
     budget.spend(tests.length);
-    return typeof value !== 'string' || !tests.some((holds) => holds(value, budget));
+    return !isText(value) || !tests.some((holds) => holds(value, budget));
   };
 }
 
@@ -106,11 +124,15 @@ function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
 }
 
-function numericRange(terms: readonly unknown[]): Test {
+/** In an event pattern, a number that a float cannot hold is in no range. */
+function numericRange(terms: readonly unknown[], isEventPattern: boolean): Test {
   const bounds: ((value: number) => boolean)[] = [];
   for (let i = 0; i + 1 < terms.length; i += 2)
-    bounds.push(comparison(String(terms[i]), comparable(Number(terms[i + 1]))));
-  return (value) => typeof value === 'number' && bounds.every((holds) => holds(value));
+    bounds.push(comparison(String(terms[i]), numberOf(operandOf(terms[i + 1], isEventPattern)) ?? NaN));
+  return (value) => {
+    const number = isEventPattern ? value : numberOf(value);
+    return typeof number === 'number' && bounds.every((holds) => holds(number));
+  };
 }
 
 function comparison(operator: string, bound: number): (value: number) => boolean {
@@ -130,16 +152,14 @@ function comparison(operator: string, bound: number): (value: number) => boolean
 
 function inNetwork(cidr: string): TextTest {
   const [address = '', bits = ''] = cidr.split('/');
+  const version = isIP(address);
+  const family = version === 6 ? 'ipv6' : 'ipv4';
   const network = new BlockList();
-  network.addSubnet(address, Number(bits), versionOf(address));
+  network.addSubnet(address, Number(bits), family);
   return (value, budget) => {
     budget.spend(CIDR_STEPS);
-    return value.length <= ADDRESS_CHARS_MAX && isIP(value) > 0 && network.check(value, versionOf(value));
+    return value.length <= ADDRESS_CHARS_MAX && isIP(value) === version && network.check(value, family);
   };
-}
-
-function versionOf(address: string): 'ipv4' | 'ipv6' {
-  return isIP(address) === 6 ? 'ipv6' : 'ipv4';
 }
 
 /** The texts between the stars of a wildcard. With `hasEscapes`, `\*` is a star and `\\` a backslash. */

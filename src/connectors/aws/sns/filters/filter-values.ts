@@ -1,3 +1,4 @@
+import { markLongNumbers, numberOrMarked } from '../../../../base/exact-json.js';
 import { isObject, tryParseJson } from '../../../../base/json.js';
 import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
 import { invalidSnsParameter } from '../../errors.js';
@@ -5,7 +6,7 @@ import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { mismatchOf } from './filter-mismatch.js';
 import { satisfies } from './filter-policy.js';
 import type { FilterPolicy } from './filter-policy.js';
-import { comparable, type Leaf } from './filter-rules.js';
+import { comparableLeaf, type Leaf } from './filter-rules.js';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */
 const STEPS_BASE = 300_000;
@@ -87,7 +88,7 @@ export class FilterValues {
   #bodyOf(text: string): unknown {
     if (this.#bodyText !== text) {
       this.#bodyText = text;
-      this.#body = tryParseJson(text);
+      this.#body = markLongNumbers(tryParseJson(text), text);
       this.#bodyHasKeys = isObject(this.#body) && Object.keys(this.#body).length > 0;
       this.#byPath = undefined;
     }
@@ -114,9 +115,9 @@ function valuesByName(attributes: readonly MessageAttribute[]): Map<string, read
     if (typeof value !== 'string') continue;
     if (dataType === 'String.Array' || dataType === 'Number.Array') {
       const leaves: Leaf[] = [];
-      addLeaves(leaves, tryParseJson(value));
+      addLeaves(leaves, markLongNumbers(tryParseJson(value), value));
       out.set(name, leaves);
-    } else out.set(name, [dataType.startsWith('Number') ? comparable(Number(value)) : value]);
+    } else out.set(name, [dataType.startsWith('Number') ? comparableLeaf(numberOrMarked(value)) : value]);
   }
   return out;
 }
@@ -129,10 +130,8 @@ function addLeaves(out: Leaf[], value: unknown, budget?: StepBudget): void {
     budget?.spend(1);
     if (Array.isArray(one)) {
       for (const element of one as readonly unknown[]) rest.push(element);
-    } else if (typeof one === 'number') {
-      out.push(comparable(one));
-    } else if (one === null || typeof one === 'string' || typeof one === 'boolean') {
-      out.push(one);
+    } else if (one !== undefined && !isObject(one)) {
+      out.push(comparableLeaf(one as Leaf));
     }
   }
 }
