@@ -23,7 +23,7 @@ describe('the AWS error for each kind of core error', () => {
     ['sns', 'invalid-argument', 'InvalidParameter', 400],
     ['sns', 'precondition', 'ServiceUnavailable', 503],
     ['sns', 'lease-lost', 'InvalidParameter', 400],
-    ['sns', 'limit', 'Throttled', 429],
+    ['sns', 'limit', 'InvalidParameter', 400],
     ['sns', 'forbidden', 'AuthorizationError', 403],
     ['sns', 'unauthenticated', 'InvalidClientTokenId', 403],
     ['sns', 'unavailable', 'ServiceUnavailable', 503],

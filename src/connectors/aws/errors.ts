@@ -75,7 +75,6 @@ export const SNS_ERRORS = {
   resourceNotFound: modelled('ResourceNotFoundException', 'ResourceNotFound', 404),
   subscriptionLimitExceeded: modelled('SubscriptionLimitExceededException', 'SubscriptionLimitExceeded', 403),
   tagLimitExceeded: modelled('TagLimitExceededException', 'TagLimitExceeded'),
-  throttled: modelled('ThrottledException', 'Throttled', 429),
   tooManyEntriesInBatchRequest: modelled(
     'TooManyEntriesInBatchRequestException',
     'TooManyEntriesInBatchRequest',
@@ -109,7 +108,8 @@ export const ERROR_OF_KIND: Readonly<Record<Service, Readonly<Record<ErrorKind, 
     'invalid-argument': SNS_ERRORS.invalidParameter,
     precondition: COMMON_ERRORS.serviceUnavailable,
     'lease-lost': SNS_ERRORS.invalidParameter,
-    limit: SNS_ERRORS.throttled,
+    // The SDKs would retry SNS's `Throttled`, but the same request fails again.
+    limit: SNS_ERRORS.invalidParameter,
     forbidden: SNS_ERRORS.authorizationError,
     unauthenticated: COMMON_ERRORS.unrecognizedClient,
     unavailable: COMMON_ERRORS.serviceUnavailable,

@@ -26,7 +26,8 @@ export const EVENTS_ERROR_OF_KIND: Readonly<Record<ErrorKind, AwsErrorKind>> = {
   'invalid-argument': EVENTS_ERRORS.validation,
   precondition: COMMON_ERRORS.serviceUnavailable,
   'lease-lost': EVENTS_ERRORS.validation,
-  limit: EVENTS_ERRORS.limitExceeded,
+  // The SDKs take LimitExceededException for throttling and retry it, but the same request fails again.
+  limit: EVENTS_ERRORS.validation,
   forbidden: EVENTS_ERRORS.accessDenied,
   unauthenticated: COMMON_ERRORS.unrecognizedClient,
   unavailable: COMMON_ERRORS.serviceUnavailable,
