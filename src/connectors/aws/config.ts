@@ -10,6 +10,7 @@ import {
   inStrictMode,
   listSetting,
   portSetting,
+  relaxedInDev,
   setting,
   switchSetting,
   wholeSetting,
@@ -158,27 +159,33 @@ export const awsConfigSchema = v.object({
     ),
     true,
   ),
-  captureDeliveries: inDev(
+  captureDeliveries: relaxedInDev(
     switchSetting(
       'Accept SNS SMS, e-mail and mobile push, and keep what would be sent in memory for inspection. Nothing is sent. ' +
         'Not available in a cluster.',
     ),
     true,
   ),
-  developerEndpoints: inDev(
+  developerEndpoints: relaxedInDev(
     switchSetting(
       "Serve LocalStack's `/_aws/sqs/…` and `/_aws/sns/…` routes, which show messages and confirmation tokens.",
     ),
     true,
   ),
-  purgeWaitSeconds: inDev(
-    wholeSetting([0, 3_600], 60, 'Seconds after a PurgeQueue before the same queue can be purged again.'),
-    0,
+  purgeWaitSeconds: inStrictMode(
+    inDev(
+      wholeSetting([0, 3_600], 60, 'Seconds after a PurgeQueue before the same queue can be purged again.'),
+      0,
+    ),
+    60,
   ),
-  recreateWaitSeconds: wholeSetting(
-    [0, 3_600],
-    0,
-    'Seconds before the name of a deleted queue can be used again. AWS waits 60 seconds.',
+  recreateWaitSeconds: inStrictMode(
+    wholeSetting(
+      [0, 3_600],
+      0,
+      'Seconds before the name of a deleted queue can be used again. AWS waits 60 seconds.',
+    ),
+    60,
   ),
   inFlightMax: wholeSetting(
     [1],

@@ -26,6 +26,7 @@ import type { Signing } from './webhooks/signing.js';
 import type { Webhooks } from './webhooks/webhooks.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import type { Grants } from '../../core/access/grants.js';
+import type { RelaxedSettings } from '../kit/relaxed-settings.js';
 
 /** Plain counters, read at scrape time. */
 export interface AwsCounters {
@@ -56,6 +57,7 @@ export interface AwsServices {
   readonly ids: IdSource;
   readonly log: Log;
   readonly strict: StrictMode;
+  readonly relaxed: RelaxedSettings;
   readonly config: AwsConfig;
   readonly authentication: Authentication;
   readonly queues: QueueRegistry;

@@ -79,6 +79,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       grants: createGrants(broker),
       faults: context.faults,
       strict: context.strict,
+      relaxed: context.relaxed,
       placement,
       events: context.events,
       clients,
@@ -266,7 +267,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     const { attempts, captures, queues, webhooks } = this.#services;
     captures.clear();
     attempts.keepOnly(() => false);
-    queues.forgetPurges();
+    queues.forgetWaits();
     await Promise.all([webhooks.restart(), this.#services.lazy.clear()]);
   }
 

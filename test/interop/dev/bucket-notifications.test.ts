@@ -279,6 +279,14 @@ describe('bucket notifications', () => {
     ]);
   });
 
+  it('need a destination that exists in strict mode, and otherwise get a warning', async () => {
+    const xml = toQueue(ALL, `${QUEUE}2`);
+    expect(await configure(await start({ STRICT_ENABLE: 'true' }), xml)).toMatchObject({ status: 400 });
+    const dev = await start();
+    expect(await configure(dev, xml)).toMatchObject({ status: 200 });
+    expect(dev.logged).toContainEqual(expect.stringContaining('(s3-destination-missing)'));
+  });
+
   it('refuse what S3 refuses, and keep the previous configuration', async () => {
     const dev = await start({ CONNECTORS_AWS_LENIENT: 'false' });
     await configure(dev, toQueue());

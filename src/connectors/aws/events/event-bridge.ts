@@ -33,8 +33,10 @@ import {
 } from './routing/event.js';
 import { Router, type Arrival } from './routing/router.js';
 import type { Job } from './targets/attempts.js';
-import { isPassing, type HandOverOptions } from './targets/hand-over.js';
+import { isPassing } from './targets/hand-over.js';
 import { destinationOf, permanentFailure, type Attempt } from './targets/target.js';
+import { actsAsAws } from '../lenience.js';
+import { EVENTS_POINTS } from './strict-points.js';
 
 /** The buses that one event may pass. It never passes one twice. */
 const BUSES_PER_EVENT_MAX = 5;
@@ -130,10 +132,13 @@ export class EventBridge implements RunningService {
     );
   }
 
-  /** Gives the targets of a scheduled rule the event of one occurrence. A repeated call for the same time is ignored for an hour. */
-  fireScheduledRule(key: string, time: number, options?: HandOverOptions): Promise<void> {
+  /**
+   * Gives the targets of a scheduled rule the event of one occurrence. A repeated call for the same time is ignored for an hour.
+   * For `scheduledAt`, see `Pending`.
+   */
+  fireScheduledRule(key: string, time: number, scheduledAt: number | undefined): Promise<void> {
     const record = this.#services.broker.registry.get<RuleRecord>(RULE_KIND, key)?.value;
-    if (record === undefined) return this.router.put([], options);
+    if (record === undefined) return Promise.resolve();
     const config = configFor(configOfKey(this.#services.config, key), record);
     const parts = {
       source: 'aws.events',
@@ -144,10 +149,16 @@ export class EventBridge implements RunningService {
     };
     const event = newEvent({ ...this.#services, config }, parts);
     const { bus, name } = partsOfRuleKey(key);
-    return this.router.put(
-      [{ bus, event, senderId: `rule ${name}`, rule: { key, name, record }, once: `${name} ${time}` }],
-      options,
-    );
+    return this.router.put([
+      {
+        bus,
+        event,
+        senderId: `rule ${name}`,
+        rule: { key, name, record },
+        once: `${name} ${time}`,
+        scheduledAt,
+      },
+    ]);
   }
 
   /** Turns a message that another protocol has sent to a bus's queue into an event. */
@@ -179,6 +190,11 @@ export class EventBridge implements RunningService {
       return permanentFailure('NO_RESOURCE', `the event bus '${nameOfKey(key)}' does not exist`);
     if (buses.includes(key))
       return permanentFailure('LOOP_DETECTED', `the event has already passed the bus '${nameOfKey(key)}'`);
+    if (buses.length > 1 && this.#refusesSecondHop(queue, senderId, key))
+      return permanentFailure(
+        'THIRD_ACCOUNT_HOP_DETECTED',
+        'an event can be sent to an event bus target only once',
+      );
     if (buses.length >= BUSES_PER_EVENT_MAX)
       return permanentFailure('LOOP_DETECTED', `an event may pass at most ${BUSES_PER_EVENT_MAX} buses`);
     const event = this.#eventOf(job, key);
@@ -189,13 +205,19 @@ export class EventBridge implements RunningService {
       event,
       senderId,
       note: handOver.note,
+      scheduledAt: handOver.scheduledAt,
       buses,
       parent: { resource: queue, id },
     });
   }
 
+  #refusesSecondHop(queue: ChannelName, sender: string, bus: string): boolean {
+    const problem = `AWS would not deliver an event from ${sender} to the bus '${nameOfKey(bus)}', because it has already come from another bus.`;
+    return actsAsAws(this.#services.strict, EVENTS_POINTS['events-second-bus-hop'], queue, problem);
+  }
+
   #eventOf(
-    { handOver: { target, payload, traceHeader, parameters = {}, buses = [] } }: Job,
+    { handOver: { target, payload, traceHeader, parameters = {}, buses = [], scheduledAt: time } }: Job,
     bus: string,
   ): BusEvent | undefined {
     if (target.EventBridgeParameters === undefined) {
@@ -212,7 +234,7 @@ export class EventBridge implements RunningService {
     const config = configFor(configOfKey(this.#services.config, bus), { region: target.Arn.split(':')[3] });
     return (
       detail &&
-      newEvent({ ...this.#services, config }, { source, detailType, detail, resources, traceHeader })
+      newEvent({ ...this.#services, config }, { source, detailType, detail, resources, time, traceHeader })
     );
   }
 

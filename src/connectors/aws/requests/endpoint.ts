@@ -170,6 +170,11 @@ export class AwsEndpoint implements CallHost {
     try {
       if (!this.#services.config.developerEndpoints) throw unservedPath(exchange.method, exchange.url, false);
       if (this.#signers.isChecked(exchange)) await this.#signers.verify(exchange, undefined);
+      this.#services.relaxed.warn(
+        'CONNECTORS_AWS_DEVELOPER_ENDPOINTS',
+        true,
+        "A client uses LocalStack's /_aws/ routes.",
+      );
       const { serveInspectionRoute } = await import('../inspection/routes.js');
       // Every caller may ask who it is. Each route checks the access rules itself.
       await serveInspectionRoute(exchange, this.#requestIdOf(exchange), (parameters) =>

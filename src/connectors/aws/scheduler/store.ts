@@ -14,6 +14,8 @@ import { groupArn, groupChannel, partsOfScheduleKey, scheduleArn, scheduleKey } 
 import { findGroup, SCHEDULE_KIND, type GroupRecord, type ScheduleRecord } from './records.js';
 import { readInput, readSettings, scheduleNames, type ScheduleSettings } from './schedule-input.js';
 import { sendingsOf } from './targets.js';
+import { checkScheduleStrictly } from './strict-checks.js';
+import { SCHEDULER_POINTS } from './strict-points.js';
 
 const PAGE_MAX = 100;
 const TAGS_MAX = 50;
@@ -75,22 +77,30 @@ export function requireSchedule(call: Call, need: 'see' | 'manage'): RegistryEnt
 }
 
 /** The settings of a request. The client needs write access to all that the schedule will send to. */
-export function permittedSettings({ input, client, services }: Call, key: string): ScheduleSettings {
+export function permittedSettings(call: Call, key: string): ScheduleSettings {
+  const { input, client, services } = call;
   const { config } = services;
   const settings = readSettings(input);
   for (const { target } of sendingsOf(settings.Target, namespaceOf(config, key))) {
     requireTargetAccess(client, config, target);
     warnIfUnsupported(services, target);
   }
+  checkScheduleStrictly(call, key, settings);
   return settings;
 }
 
 /** `current` with the request's `Tags`. */
-export function withTags(current: GroupRecord['tags'], { input }: Call): GroupRecord['tags'] {
+export function withTags(current: GroupRecord['tags'], { input, services }: Call): GroupRecord['tags'] {
   const { Tags } = readInput(v.object({ Tags: v.optional(tagList, []) }), input);
   const tags = { ...current, ...Object.fromEntries(Tags.map(({ Key, Value }) => [Key, Value])) };
   if (Object.keys(tags).length > TAGS_MAX)
     throw invalid(`A schedule group can have at most ${TAGS_MAX} tags.`);
+  const empty = Tags.find(({ Value }) => Value === '');
+  if (empty !== undefined) {
+    const group = `schedule group ${String(input['Name'] ?? input['ResourceArn'])}`;
+    const problem = `The tag '${empty.Key}' of the ${group} must have a value.`;
+    services.strict.hit(SCHEDULER_POINTS['scheduler-empty-tag'], group, problem, invalid);
+  }
   return tags;
 }
 

@@ -16,6 +16,14 @@ import { retryDelay } from '../sns/subscriptions/delivery-policy.js';
 import type { DeliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
 import { pause } from '../../kit/delivery/pause.js';
 import type { Slots } from '../../kit/delivery/slots.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import {
+  ASYNC_DROP_REASON,
+  ASYNC_RETRY_DELAYS_MS,
+  ASYNC_RUNS_MAX,
+  usesLambdaRetries,
+} from '../triggers/async-invocation.js';
+import { functionNameOfArn } from '../triggers/function-arn.js';
 
 /** The limit on one sender's requests in flight. */
 const SENDER_POSTS_MAX = 16;
@@ -40,6 +48,7 @@ export interface SenderContext {
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;
+  readonly strict: StrictMode;
   readonly http: OutgoingHttp;
   /** Limits the requests in flight of all senders together. */
   readonly slots: Slots;
@@ -161,11 +170,18 @@ export class WebhookSender {
 
   #outcomeOf(delivery: Delivery, { retry }: DeliveryPolicy, result: PostOutcome): Outcome {
     if (result.kind === 'aborted') return { kind: 'interrupted', isCounted: result.sent === true };
-    const details = postDetails(result, delivery.receiveCount, retry.numRetries + 1);
+    const name = result.kind === 'failed' ? functionNameOfArn(this.#queue.endpoint ?? '') : undefined;
+    const isAsync = name !== undefined && usesLambdaRetries(this.#context.strict, name);
+    const details = postDetails(
+      result,
+      delivery.receiveCount,
+      isAsync ? ASYNC_RUNS_MAX : retry.numRetries + 1,
+    );
     this.#report('delivered', delivery, details);
     if (result.kind === 'answered' && result.status >= 200 && result.status < 300) return { kind: 'done' };
     const { reason } = details;
     const policy = (): RetryDecision => {
+      if (isAsync) return this.#retryAsLambda(delivery, reason);
       if (!isTemporary(result))
         return this.#giveUp(delivery, result, `SNS does not retry this failure: ${reason}`);
       const seconds = retryDelay(retry, delivery.receiveCount);
@@ -174,6 +190,18 @@ export class WebhookSender {
       return { kind: 'retry', delayMs: this.#withJitter(seconds * 1_000) };
     };
     return { kind: 'failed', report: { reason }, policy };
+  }
+
+  #retryAsLambda({ receiveCount }: Delivery, reason: string): RetryDecision {
+    const { counters } = this.#context;
+    const delayMs = ASYNC_RETRY_DELAYS_MS[receiveCount - 1];
+    if (delayMs !== undefined) {
+      counters.retries++;
+      return { kind: 'retry', delayMs };
+    }
+    counters.dropped++;
+    this.#log('warn', 'Gave up on an SNS delivery to a function', { attempts: receiveCount, reason });
+    return { kind: 'drop', dropReason: 'delivery-failed', reason: `${ASYNC_DROP_REASON}: ${reason}` };
   }
 
   #report(event: PlainEventKind, { message }: Delivery, details: EventDetails): void {

@@ -8,7 +8,7 @@ import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import type { AllowList } from '../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
-import { deliveryChannel, topicArn } from '../names.js';
+import { SNS_PREFIX, deliveryChannel, topicArn } from '../names.js';
 import { configFor } from '../namespaces/namespaces.js';
 import type { WebhookServices } from './handshakes.js';
 import { deliveryPolicy } from '../sns/subscriptions/delivery-policy.js';
@@ -25,6 +25,8 @@ import type { SenderContext, WebhookQueue, PostTarget, Post, WebhookCounters } f
 import { Slots } from '../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
 import { endpointName } from '../../../transport/outgoing/post-events.js';
+import { actsAsAws } from '../lenience.js';
+import { SNS_POINTS } from '../sns/strict-points.js';
 
 /** The limits on requests in flight: to all endpoints together, and to one host. */
 const POSTS_MAX = 256;
@@ -62,6 +64,7 @@ export class Webhooks {
       clock,
       ids,
       log,
+      strict: services.strict,
       http: this.#http,
       slots: new Slots(POSTS_MAX),
       counters: this.counters,
@@ -242,10 +245,24 @@ class SubscriptionSender implements WebhookQueue {
           contentType: this.policy().contentType,
           raw,
         }),
-        ...(raw && attributeHeaders(content.attributes)),
+        ...(raw &&
+          content.attributes.length > 0 &&
+          !this.#dropsAttributes() &&
+          attributeHeaders(content.attributes)),
       },
       body: this.#bodyOf(delivery)?.toString('utf8') ?? '',
     };
+  }
+
+  #dropsAttributes(): boolean {
+    const { topic } = this.subscription.record;
+    const problem = `AWS would not send the attributes of the topic '${topic}' to the raw subscription ${this.endpoint}.`;
+    return actsAsAws(
+      this.#services.strict,
+      SNS_POINTS['sns-raw-http-attributes'],
+      SNS_PREFIX + topic,
+      problem,
+    );
   }
 
   deadLetter(delivery: Delivery, reason: string): OutgoingMessage | undefined {

@@ -4,7 +4,7 @@ import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
 import { keyOf, namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsServices, Call } from '../../operation.js';
-import { optionalText, type Input } from '../../requests/input.js';
+import { optionalText } from '../../requests/input.js';
 import type { ServiceOperation } from '../../services/service.js';
 import { busKeyOf, namedBus } from '../buses.js';
 import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
@@ -21,6 +21,7 @@ import {
   type RuleRecord,
 } from '../records.js';
 import { ruleCreation } from '../rules.js';
+import { checkPatternStrictly } from '../strict-checks.js';
 
 /* An archive is a log, and a managed rule on its bus that appends the matching events to it. */
 
@@ -49,13 +50,16 @@ function namedArchive(call: Call, needed: Needed): Archive {
 }
 
 /** The settings that the request lists. */
-function readSettings(input: Input): Partial<ArchiveRecord> {
+function readSettings({ input, services }: Call): Partial<ArchiveRecord> {
   const settings = checked(input, (the) => ({
     description: the.optional('Description', DESCRIPTION),
     retentionDays: the.integer('RetentionDays', 0, RETENTION_DAYS_MAX),
     pattern: optionalText(input, 'EventPattern'),
   }));
-  if (settings.pattern) checkPattern(settings.pattern);
+  if (settings.pattern) {
+    checkPattern(settings.pattern);
+    checkPatternStrictly(services, `archive ${String(input['ArchiveName'])}`, settings.pattern);
+  }
   return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 }
 
@@ -114,7 +118,7 @@ export const createArchive = changing('CreateArchive', async (call) => {
     throw invalid(
       'Parameter EventSourceArn is not valid. Reason: The event bus is in another account or region.',
     );
-  const value = { bus: bus.key, createdAt: clock.now(), retentionDays: 0, ...readSettings(input) };
+  const value = { bus: bus.key, createdAt: clock.now(), retentionDays: 0, ...readSettings(call) };
   const name = managedRuleName(key);
   if (broker.registry.get(ARCHIVE_KIND, key) !== undefined)
     throw alreadyExists(`Archive ${nameOfKey(key)} already exists.`);
@@ -139,7 +143,7 @@ export const createArchive = changing('CreateArchive', async (call) => {
 
 export const updateArchive = changing('UpdateArchive', async (call) => {
   const { services } = call;
-  const settings = readSettings(call.input);
+  const settings = readSettings(call);
   if (Object.keys(settings).length === 0)
     throw invalid('At least one of EventPattern, RetentionDays or Description must be provided.');
   const archive = namedArchive(call, 'manage');

@@ -110,7 +110,7 @@ async function storeRule(
   const call = callOf(subject, {});
   const { config } = call.services;
   const Targets = rule.targets?.map((target, i) => targetInput(config, rule.bus, target, i)) ?? [];
-  const targets = Targets.length === 0 ? [] : withTargets(call, [], readTargets({ Targets }));
+  const targets = Targets.length === 0 ? [] : withTargets(call, subject.key, [], readTargets({ Targets }));
   if (targets.length < Targets.length) throw invalid('Two targets of the rule have the same id.');
   await run(subject, putRule, {
     ...ruleNames(subject),

@@ -18,6 +18,7 @@ import {
 } from '../records.js';
 import { checkEndpoint } from './auth-parameters.js';
 import { connectionArn } from './connections.js';
+import { checkEndpointStrictly } from '../strict-checks.js';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
@@ -89,6 +90,8 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   // A destination decides where its connection's secrets are sent.
   requireRight(call, 'write', connectionResource(connection));
   checkHost(services, checkEndpoint('InvocationEndpoint', given.endpoint));
+  if (given.endpoint !== before?.value.endpoint)
+    checkEndpointStrictly(call, destinationResource(key), given.endpoint);
   if (connectionOf(services, { connection, connectionId }) === undefined)
     throw notFound(`Connection '${nameOfKey(connection)}' does not exist.`);
   if (before === undefined && broker.registry.get(DESTINATION_KIND, key) !== undefined)

@@ -11,6 +11,7 @@ import { connectionResource, eventsArn } from '../names.js';
 import { changing, ownEntries, requireRight, sees, type Needed } from '../operation.js';
 import { CONNECTION_KIND, type ConnectionRecord } from '../records.js';
 import { AUTHORIZATION_TYPE, readAuth, shownAuth } from './auth-parameters.js';
+import { checkEndpointStrictly } from '../strict-checks.js';
 
 const CONNECTIONS_MAX = 3_000;
 
@@ -69,6 +70,7 @@ export const createConnection = changing('CreateConnection', async (call) => {
   const key = keyOf(config, name);
   requireRight(call, 'manage', connectionResource(key));
   const auth = readAuth(given.authorizationType, optionalStructure(call.input, 'AuthParameters') ?? {});
+  checkEndpointStrictly(call, connectionResource(key), auth.OAuthParameters?.AuthorizationEndpoint);
   if (broker.registry.get(CONNECTION_KIND, key) !== undefined)
     throw alreadyExists(`Connection ${name} already exists.`);
   if (broker.registry.count(CONNECTION_KIND) >= CONNECTIONS_MAX)
@@ -99,6 +101,12 @@ export const updateConnection = changing('UpdateConnection', (call) => {
     auth: readAuth(authorizationType, given ?? {}, before.auth),
     authorizedAt: now,
   };
+  if (authorized)
+    checkEndpointStrictly(
+      call,
+      connectionResource(connection.key),
+      authorized.auth.OAuthParameters?.AuthorizationEndpoint,
+    );
   return store(call, {
     ...connection,
     value: { ...before, description, authorizationType, ...authorized, modifiedAt: now },

@@ -6,6 +6,7 @@ import { busArn, busChannel } from '../names.js';
 import { changing, requireRight } from '../operation.js';
 import { BUS_KIND } from '../records.js';
 import { readTags } from '../tags.js';
+import { checkNewBusStrictly, checkTagsStrictly } from '../strict-checks.js';
 
 /** CreateEventBus: creates the bus with the queue of its pending deliveries. */
 export const createEventBus = changing('CreateEventBus', async (call) => {
@@ -20,8 +21,10 @@ export const createEventBus = changing('CreateEventBus', async (call) => {
   const key = namedBusKey(call, 'Name');
   requireRight(call, 'manage', busChannel(key));
   if (findBus(services, key) !== undefined) throw alreadyExists(`Event bus ${name} already exists.`);
+  checkNewBusStrictly(services, key);
+  const tags = checkTagsStrictly(services, busChannel(key), readTags(input));
   const now = services.clock.now();
-  const value = { createdAt: now, modifiedAt: now, settings: readBusSettings(input), tags: readTags(input) };
+  const value = { createdAt: now, modifiedAt: now, settings: readBusSettings(input), tags };
   await services.broker.change(busChanges(services, { kind: BUS_KIND, key, version: 0, value }));
   return { EventBusArn: busArn(services.config, key), ...value.settings };
 });

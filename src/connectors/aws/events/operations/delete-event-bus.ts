@@ -6,6 +6,7 @@ import { changing, requireRight } from '../operation.js';
 import { BUS_KIND, RULE_KIND } from '../records.js';
 import { rulesOf } from '../rules.js';
 import { deliveryQueueRemoval } from '../targets/delivery-queue.js';
+import { checkBusDeletionStrictly } from '../strict-checks.js';
 
 /** DeleteEventBus: deletes the bus with its rules and its pending deliveries. Its archives stay. A missing bus is no error. */
 export const deleteEventBus = changing('DeleteEventBus', async (call) => {
@@ -15,6 +16,7 @@ export const deleteEventBus = changing('DeleteEventBus', async (call) => {
   if (isDefaultBus(key)) throw invalid('Cannot delete event bus default.');
   const bus = findBus(services, key);
   if (bus === undefined) return;
+  checkBusDeletionStrictly(call, key);
   await services.broker.change([
     { do: 'remove', kind: BUS_KIND, key, expected: bus.version },
     ...Array.from(rulesOf(services, key).from(''), (rule): Change => ({

@@ -14,11 +14,14 @@ import { busChannel, DEFAULT_BUS } from '../names.js';
 import { requireRight } from '../operation.js';
 import { EVENT_BYTES_MAX, newEvent, readDetail } from '../routing/event.js';
 import type { Arrival } from '../routing/router.js';
+import { actsAsAws } from '../../lenience.js';
+import { EVENTS_POINTS } from '../strict-points.js';
 
 const ENTRIES_MAX = 10;
 const DETAIL_TYPE_CHARS_MAX = 128;
 const SOURCE_CHARS_MAX = 256;
 const TRACE_HEADER_CHARS_MAX = 500;
+const RESOURCE_CHARS_MAX = 2_048;
 /** What AWS counts for an entry's time. */
 const TIME_BYTES = 14;
 
@@ -92,6 +95,18 @@ function readEntry(call: Call, entry: Input): Arrival | FailedEntry {
   const detail = readDetail(text);
   if (detail === undefined) return { ErrorCode: 'MalformedDetail', ErrorMessage: 'Detail is malformed.' };
   const [resources, time] = [textsOf(entry, 'Resources'), optionalTime(entry, 'Time')];
+  if (resources.some(({ length }) => length > RESOURCE_CHARS_MAX))
+    services.strict.hit(
+      EVENTS_POINTS['events-resource-length'],
+      busChannel(bus),
+      `One of the Resources of an event from '${source}' has more than ${RESOURCE_CHARS_MAX} characters.`,
+      invalid,
+    );
+  if (source.startsWith('aws.')) {
+    const problem = `AWS would fail an event with the source '${source}', because only its own services may use aws. as a prefix.`;
+    if (actsAsAws(services.strict, EVENTS_POINTS['events-reserved-source'], busChannel(bus), problem))
+      return { ErrorCode: 'NotAuthorizedForSourceException', ErrorMessage: 'Not authorized for the source.' };
+  }
   return {
     bus,
     senderId,

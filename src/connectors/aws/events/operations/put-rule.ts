@@ -10,6 +10,7 @@ import { checkPattern } from '../patterns/pattern.js';
 import { RULE_KIND, type RuleRecord } from '../records.js';
 import { namedRuleKey, ruleCreation, ruleToChange, scheduledAtOf, updateRule } from '../rules.js';
 import { readTags } from '../tags.js';
+import { checkRuleStrictly, checkTagsStrictly } from '../strict-checks.js';
 
 const STATES = ['ENABLED', 'DISABLED', 'ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS'];
 
@@ -37,6 +38,7 @@ export const putRule = changing('PutRule', async (call) => {
   if (schedule !== undefined && !isRuleSchedule(schedule))
     throw invalid('Parameter ScheduleExpression is not valid.');
   const before = broker.registry.get(RULE_KIND, key) && ruleToChange(call, key);
+  checkRuleStrictly(services, key, pattern, before?.value);
   const fields = { ...given, scheduledAt: scheduledAtOf(clock.now(), before?.value, schedule) };
   if (before !== undefined) await updateRule(services, before, fields);
   else
@@ -44,7 +46,7 @@ export const putRule = changing('PutRule', async (call) => {
       ruleCreation(services, bus, name, {
         ...fields,
         targets: [],
-        tags: readTags(input),
+        tags: checkTagsStrictly(services, `rule ${key}`, readTags(input)),
         ...creatorRegion(config),
       }),
     );

@@ -6,6 +6,6 @@ import { namedRuleKey, ruleToChange, updateRule } from '../rules.js';
 export const putTargets = changing('PutTargets', async (call) => {
   const given = readTargets(call.input);
   const rule = ruleToChange(call, namedRuleKey(call, 'Rule'));
-  await updateRule(call.services, rule, { targets: withTargets(call, rule.value.targets, given) });
+  await updateRule(call.services, rule, { targets: withTargets(call, rule.key, rule.value.targets, given) });
   return { FailedEntryCount: 0, FailedEntries: [] };
 });

@@ -1,7 +1,11 @@
 import { changing } from '../operation.js';
 import { readTags, taggedResource } from '../tags.js';
+import { checkTagsStrictly } from '../strict-checks.js';
 
 export const tagResource = changing('TagResource', (call) => {
   const resource = taggedResource(call, true);
-  return resource.store(readTags(call.input, resource.tags));
+  const tags = readTags(call.input, resource.tags);
+  return resource.store(
+    checkTagsStrictly(call.services, String(call.input['ResourceARN']), tags, resource.tags),
+  );
 });

@@ -7,18 +7,20 @@ import { compilePattern } from '../patterns/compile-pattern.js';
 import { EventFields } from '../patterns/event-fields.js';
 import { checkPattern, matches } from '../patterns/pattern.js';
 import { readEvent } from '../routing/event.js';
+import { checkPatternStrictly } from '../strict-checks.js';
 
 const REQUIRED_FIELDS = ['account', 'source', 'time', 'region', 'detail-type'];
 
 export const testEventPattern: ServiceOperation = {
   name: 'TestEventPattern',
-  run({ input }) {
+  run({ input, services }) {
     const [pattern, text] = checked(
       input,
       (the) =>
         [the.text('EventPattern', { max: Infinity }), the.text('Event', { max: 1024 * 1024 })] as const,
     );
     checkPattern(pattern);
+    checkPatternStrictly(services, 'TestEventPattern', pattern);
     const event = readEvent(text);
     if (event === undefined || !REQUIRED_FIELDS.every((name) => name in event.fields))
       throw invalid('Parameter Event is not valid.');

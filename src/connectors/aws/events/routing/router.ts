@@ -39,6 +39,8 @@ export interface Arrival {
   readonly onlyRules?: ReadonlySet<string> | undefined;
   /** For a scheduled event: the rule that gets it, whatever its pattern. */
   readonly rule?: Rule | undefined;
+  /** See `Pending.scheduledAt`. */
+  readonly scheduledAt?: number | undefined;
   /** Makes the hand-over to each target idempotent. */
   readonly once?: string | undefined;
 }
@@ -181,6 +183,7 @@ export class Router {
           traceHeader: event.traceHeader,
           buses,
           note: arrival.note,
+          scheduledAt: arrival.scheduledAt,
           once: once && `${once} ${target.Id}`,
         });
       }

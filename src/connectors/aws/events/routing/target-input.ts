@@ -39,7 +39,15 @@ export function undeclaredPlaceholder(
   paths: Readonly<Record<string, string>>,
 ): string | undefined {
   const names = Array.from(template.matchAll(PLACEHOLDER), ([, name = '']) => name);
-  return names.find((name) => !PREDEFINED.has(name) && !Object.hasOwn(paths, name));
+  return names.find((name) => !isPlaceholderName(name, paths));
+}
+
+export function isPlaceholderName(name: string, paths: Readonly<Record<string, string>>): boolean {
+  return PREDEFINED.has(name) || Object.hasOwn(paths, name);
+}
+
+export function withPlaceholdersAs(template: string, text: string): string {
+  return template.replace(PLACEHOLDER, text);
 }
 
 /** Builds what the targets of one event get. Its methods throw `StepLimitError` when the budget runs out. */

@@ -11,6 +11,14 @@ import { AwsError } from '../../wire/error.js';
 import { isPassing } from './hand-over.js';
 import { deliveryCall, queueMessage } from './queue-message.js';
 import { destinationOf, permanentFailure, type Attempt, type HandOver } from './target.js';
+import {
+  ASYNC_DROP_REASON,
+  ASYNC_RETRY_DELAYS_MS,
+  ASYNC_RUNS_MAX,
+  usesLambdaRetries,
+} from '../../triggers/async-invocation.js';
+import { pendingMessage } from './delivery-queue.js';
+import { publishedOnTime } from './late-sends.js';
 
 /** AWS's defaults and maximums of a retry policy. */
 export const RETRIES_MAX = 185;
@@ -54,7 +62,8 @@ async function publishToTopic({ services, delivery, handOver }: Job, key: string
   const { target, parameters, payload } = handOver;
   const input = { MessageGroupId: target.SqsParameters?.MessageGroupId, ...parameters, Message: payload };
   try {
-    const publication = { ...readPublication(call, topic, input), note: handOver.note };
+    const read = { ...readPublication(call, topic, input), note: handOver.note };
+    const publication = publishedOnTime(services, handOver, topic, read);
     const [published] = await deliver(call, topic, [publication]);
     const copyIds = { [delivery.sequence]: published?.MessageId ?? '' };
     return {
@@ -80,6 +89,8 @@ async function invokeFunction(job: Job, name: string): Promise<Attempt> {
     const timeoutMs = handler.waitMs() ?? TIMEOUT_SECONDS_MAX * 1000;
     const invocation = await handler.invoke(handOver.payload, timeoutMs, signals.stopping);
     if (invocation.kind === 'aborted') return { kind: 'interrupted', isCounted: invocation.sent === true };
+    if (invocation.kind === 'failed' && usesLambdaRetries(services.strict, name))
+      return await retryAsLambda(job, invocation);
     const reason = reportCall(job, invocation);
     if (invocation.kind === 'succeeded') return { kind: 'done' };
     const code = invocation.kind === 'failed' ? 'ERROR_FROM_TARGET' : 'CONNECTION_FAILURE';
@@ -89,14 +100,28 @@ async function invokeFunction(job: Job, name: string): Promise<Attempt> {
   }
 }
 
+/** The payload is stored again with the number of errors, because the receive count also has the attempts that found the function down. */
+async function retryAsLambda(job: Job, result: PostResult): Promise<Attempt> {
+  const { services, delivery, handOver } = job;
+  const functionErrors = (handOver.functionErrors ?? 0) + 1;
+  const reason = reportCall(job, result, { number: functionErrors, of: ASYNC_RUNS_MAX });
+  const delayMs = ASYNC_RETRY_DELAYS_MS[functionErrors - 1];
+  if (delayMs === undefined) return permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`);
+  const again = { ...pendingMessage({ ...handOver, functionErrors }), policy: { delayMs } };
+  const [sent] = await services.broker.send([again], { acks: [delivery], allOrNothing: true, isMove: true });
+  if (sent?.ok === false) throw sent.error;
+  return { kind: 'settled' };
+}
+
 /** Puts the result of an HTTP request into the trace, and returns it in words. */
 export function reportCall(
   { services: { events, clock }, delivery, handOver }: Job,
   result: PostResult,
+  run?: { readonly number: number; readonly of: number },
 ): string {
   const { queue: resource, id: messageId, target } = handOver;
   const attemptsMax = (target.RetryPolicy?.MaximumRetryAttempts ?? RETRIES_MAX) + 1;
-  const details = postDetails(result, delivery.receiveCount, attemptsMax);
+  const details = postDetails(result, run?.number ?? delivery.receiveCount, run?.of ?? attemptsMax);
   if (events.isObserved) {
     const content = () => events.viewOf(resource).contentOf(delivery.message);
     events.report({

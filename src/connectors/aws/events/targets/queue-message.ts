@@ -5,6 +5,7 @@ import type { Input } from '../../requests/input.js';
 import { checkMessage, prepareMessage } from '../../sqs/messages/outgoing-message.js';
 import { AwsError } from '../../wire/error.js';
 import { permanentFailure, type Failure, type HandOver } from './target.js';
+import { sentOnTime } from './late-sends.js';
 
 const SENDER_ID = 'events.amazonaws.com';
 
@@ -34,7 +35,8 @@ export function queueMessage(
     const { payload } = handOver;
     const known = last.known?.payload === payload ? last.known : undefined;
     const checked = checkMessage(call, queue, { ...input, MessageBody: payload }, known?.body);
-    const { message, bodyMd5: md5 } = prepareMessage(call, checked, known?.md5);
+    const { message: prepared, bodyMd5: md5 } = prepareMessage(call, checked, known?.md5);
+    const message = sentOnTime(services, handOver, queue, prepared);
     last.known = known ?? { payload, body: checked.body, md5 };
     const { note } = handOver;
     if (!services.events.isObserved) return note === undefined ? message : { ...message, note };

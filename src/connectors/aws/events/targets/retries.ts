@@ -77,7 +77,8 @@ function deadLetterOf(
 ): OutgoingMessage | Failure | undefined {
   const { target, deadLetterAttributes } = handOver;
   const key = queueKeyOfArn(services.config, target.DeadLetterConfig?.Arn ?? '');
-  if (key === undefined) return undefined;
+  // A function that has run has taken the event, whatever happens to it afterwards.
+  if (key === undefined || handOver.functionErrors !== undefined) return undefined;
   const texts = {
     ...deadLetterAttributes,
     TARGET_ARN: target.Arn,
@@ -96,7 +97,7 @@ function deadLetterOf(
     MessageGroupId: target.SqsParameters?.MessageGroupId ?? 'default',
     MessageDeduplicationId: services.ids.uuid(),
   };
-  return queueMessage(services, handOver, key, {
+  return queueMessage(services, { ...handOver, scheduledAt: undefined }, key, {
     input: { MessageAttributes: Object.fromEntries(attributes), ...fifoIds },
   });
 }

@@ -45,6 +45,10 @@ export interface Pending {
   readonly note?: string | undefined;
   /** The keys of the buses that the event has passed. */
   readonly buses?: readonly string[] | undefined;
+  /** In a jump of the test clock: the time of the schedule or scheduled rule that caused the payload, in Unix ms. See `late-sends.ts`. */
+  readonly scheduledAt?: number | undefined;
+  /** In strict mode: how often the target's function has run and failed. */
+  readonly functionErrors?: number | undefined;
   /** Why the target's input could not be built. The payload is then the event, which is dead-lettered or dropped. */
   readonly failure?: Failure | undefined;
 }

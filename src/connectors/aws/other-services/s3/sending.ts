@@ -7,6 +7,7 @@ import type { AwsServices } from '../../operation.js';
 import { wants, type Destination } from './configuration.js';
 import { busEvent, eventMessage, testMessage, type Cause, type ObjectEvent } from './events.js';
 import { invalidArgument } from './xml.js';
+import { S3_POINTS } from './strict-points.js';
 
 /** Lambda keeps the event of an asynchronous invocation this long. */
 const EVENT_AGE_SECONDS_MAX = 6 * 60 * 60;
@@ -30,11 +31,11 @@ export function checkDestination(services: AwsServices, { arn, service }: Destin
   const lack =
     service === 'lambda' ? "is not in the list `functions` of Polymq's configuration" : 'does not exist';
   const reason = `The destination ${kind} ${lack}`;
-  refuseUnlessLenient(
-    services,
-    invalidArgument(`${UNUSABLE}: ${reason}`, arn, reason),
-    `the bucket '${bucket}' notifies the ${kind} '${key}', which ${lack}`,
-  );
+  refuseUnlessLenient(services, invalidArgument(`${UNUSABLE}: ${reason}`, arn, reason), {
+    point: S3_POINTS['s3-destination-missing'],
+    resource: `bucket ${bucket}`,
+    what: `the bucket '${bucket}' notifies the ${kind} '${key}', which ${lack}`,
+  });
 }
 
 export function sendTestEvents(services: AwsServices, cause: Cause): Promise<void> {

@@ -19,8 +19,8 @@ export interface Occurrence {
   readonly entry: RegistryEntry;
   /** The scheduled time. */
   readonly time: number;
-  /** It fires because of a jump of the test clock. */
-  readonly isInJump: boolean;
+  /** If it fires because of a jump of the test clock: when it would have fired in real time, within its flexible window. */
+  readonly scheduledAt: number | undefined;
 }
 
 /** What the engine keeps in memory for one entry. The timetable is built again when it is needed, which saves memory. */

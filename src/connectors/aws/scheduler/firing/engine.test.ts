@@ -9,6 +9,7 @@ import { PROGRESS_KIND } from '../records.js';
 import type { Source } from './agenda.js';
 import { Engine } from './engine.js';
 import { JUMP_OCCURRENCES_MAX } from './jumps.js';
+import { StrictMode } from '../../../../core/strict/strict-mode.js';
 
 const KIND = 'test.schedule';
 
@@ -38,7 +39,10 @@ async function rig(periods: readonly number[]) {
     },
   };
   const warn = vi.fn();
-  const engine = new Engine({ broker, clock, log: { ...silentLog, warn } }, [source]);
+  const engine = new Engine(
+    { broker, clock, log: { ...silentLog, warn }, strict: new StrictMode(false, silentLog) },
+    [source],
+  );
   const settle = async (): Promise<boolean> => {
     await nextTurn();
     while (clock.work.size > 0) await Promise.all(clock.work);

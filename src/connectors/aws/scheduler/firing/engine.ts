@@ -28,7 +28,7 @@ interface Taken extends Occurrence {
  */
 export class Engine {
   readonly counters = { fired: 0, late: 0, errors: 0 };
-  readonly #services: Pick<AwsServices, 'broker' | 'clock' | 'log'>;
+  readonly #services: Pick<AwsServices, 'broker' | 'clock' | 'log' | 'strict'>;
   readonly #sources: readonly Source[];
   readonly #agenda = new Agenda();
   readonly #jumps: Jumps;
@@ -41,10 +41,13 @@ export class Engine {
   #wakeAt = Infinity;
   #saveAt = -Infinity;
 
-  constructor(services: Pick<AwsServices, 'broker' | 'clock' | 'log'>, sources: readonly Source[]) {
+  constructor(
+    services: Pick<AwsServices, 'broker' | 'clock' | 'log' | 'strict'>,
+    sources: readonly Source[],
+  ) {
     this.#services = services;
     this.#sources = sources;
-    this.#jumps = new Jumps(services.clock, services.log);
+    this.#jumps = new Jumps(services.clock, services.log, !services.strict.isOn);
     services.clock.onRewind?.(() => {
       this.#saveAt = -Infinity;
       this.#disarm();
@@ -127,7 +130,7 @@ export class Engine {
   }
 
   #nextFiringAt(): number {
-    return Math.max(this.#agenda.nextTime, this.#jumps.notBefore);
+    return this.#jumps.firingAt(this.#agenda.nextTime);
   }
 
   #arm(): void {
@@ -182,7 +185,7 @@ export class Engine {
     const { broker, clock } = this.#services;
     const now = clock.now();
     const batch: Taken[] = [];
-    while (batch.length < BATCH_MAX && this.#jumps.notBefore <= now) {
+    while (batch.length < BATCH_MAX && this.#nextFiringAt() <= now) {
       const item = this.#agenda.takeDue(now);
       if (item === undefined) break;
       const entry = broker.registry.get(item.source.kind, item.key);
@@ -192,7 +195,8 @@ export class Engine {
       const isInJump = this.#jumps.covers(first);
       const time = isInJump && this.#jumps.admit() ? first : lastTimeUpTo(timetable, first, now);
       if (time > first) this.counters.late++;
-      batch.push({ item, entry, time, isInJump, before: item.doneUntil });
+      const scheduledAt = isInJump ? firingTimeOf(timetable, time) : undefined;
+      batch.push({ item, entry, time, scheduledAt, before: item.doneUntil });
       item.doneUntil = time;
       this.#plan(item, timetable);
     }

@@ -1,11 +1,12 @@
 import type { Clock } from '../../../../base/clock.js';
 import type { Log } from '../../../../base/log.js';
+import { DEFAULT_RETENTION_MS } from '../../events/targets/late-sends.js';
 
 /** The occurrences that one jump fires singly. After them, each schedule fires once more, with its last time in the jump. */
 export const JUMP_OCCURRENCES_MAX = 10_000;
 /**
- * A longer jump fires its earlier occurrences this long before its end. At their own times, their messages would pass the four days of
- * SQS's retention before the test could receive them. A day is enough for any retry policy to end.
+ * Without strict mode, a jump that outlasts SQS's retention fires its earlier occurrences this long before its end. At their own times,
+ * their messages would be deleted before the test could receive them. A day is enough for any retry policy to end.
  */
 const JUMP_LEAD_MS = 24 * 60 * 60 * 1000;
 
@@ -16,18 +17,24 @@ export class Jumps {
   /** The end of the latest jump. It is kept afterwards, because the jump does not wait for slow targets for ever. */
   #end = -Infinity;
   #occurrencesLeft = 0;
+  readonly #mayDefer: boolean;
+  /** The latest jump has an occurrence whose message would not survive it. */
+  #isDeferring = false;
 
-  constructor(clock: Clock, log: Log) {
+  constructor(clock: Clock, log: Log, mayDefer: boolean) {
+    this.#mayDefer = mayDefer;
     this.#clock = clock;
     this.#log = log;
     clock.onRewind?.(() => (this.#end = -Infinity));
   }
 
-  /** The earliest time at which anything may fire. */
-  get notBefore(): number {
+  /** When to fire the earliest occurrence, which is due at `time`. */
+  firingAt(time: number): number {
     this.#notice();
-    if (this.#clock.jumpEnd === undefined) return -Infinity;
-    return this.#occurrencesLeft > 0 ? this.#end - JUMP_LEAD_MS : this.#end;
+    if (this.#clock.jumpEnd === undefined) return time;
+    if (this.#occurrencesLeft === 0) return Math.max(time, this.#end);
+    this.#isDeferring ||= this.#mayDefer && time <= this.#end - DEFAULT_RETENTION_MS;
+    return this.#isDeferring ? Math.max(time, this.#end - JUMP_LEAD_MS) : time;
   }
 
   covers(time: number): boolean {
@@ -49,6 +56,7 @@ export class Jumps {
     const { jumpEnd } = this.#clock;
     if (jumpEnd === undefined || jumpEnd === this.#end) return;
     this.#end = jumpEnd;
+    this.#isDeferring = false;
     this.#occurrencesLeft = JUMP_OCCURRENCES_MAX;
   }
 }

@@ -4,7 +4,6 @@ import { isTable } from '../../../../input/schemas/read.js';
 import { RULE_KIND, type RuleRecord } from '../../events/records.js';
 import { handOver } from '../../events/targets/hand-over.js';
 import type { HandOver } from '../../events/targets/target.js';
-import { FIFO_SUFFIX } from '../../names.js';
 import { configFor, namespaceOf } from '../../namespaces/namespaces.js';
 import type { AwsServices } from '../../operation.js';
 import { groupChannel, partsOfScheduleKey, scheduleArn } from '../names.js';
@@ -23,7 +22,8 @@ export function ruleSource({ lazy }: AwsServices): Source {
     laneOf: () => '',
     async fire(occurrences) {
       const events = await lazy.get('events');
-      for (const { entry, time } of occurrences) await events.fireScheduledRule(entry.key, time);
+      for (const { entry, time, scheduledAt } of occurrences)
+        await events.fireScheduledRule(entry.key, time, scheduledAt);
     },
   };
 }
@@ -54,7 +54,7 @@ export function scheduleSource(services: AwsServices): Source {
 
 function handOversOf(
   services: AwsServices,
-  { entry, time, isInJump }: Occurrence,
+  { entry, time, scheduledAt }: Occurrence,
   salt: string,
 ): readonly HandOver[] {
   const record = entry.value as ScheduleRecord;
@@ -88,8 +88,6 @@ function handOversOf(
     });
   return sendingsOf(record.settings.Target, namespace).map(({ target, payload, parameters }, i) => {
     const id = i === 0 ? execution : `${execution}-${i}`;
-    // A jump sends at one moment what is days apart, which a FIFO target must not take for duplicates.
-    const distinct = isInJump && target.Arn.endsWith(FIFO_SUFFIX) && { MessageDeduplicationId: id };
     const ofEvent = target.EventBridgeParameters !== undefined &&
       parameters === undefined && { Resources: [arn] };
     return {
@@ -97,11 +95,12 @@ function handOversOf(
       id,
       target,
       payload: payload === undefined ? notification() : filled(payload, values),
-      parameters: { ...distinct, ...ofEvent, ...filled(parameters, values) },
+      parameters: { ...ofEvent, ...filled(parameters, values) },
       sender: `schedule ${name}`,
       deadLetterAttributes: { SCHEDULE_ARN: arn, SCHEDULED_TIME: scheduled, EXECUTION_ID: execution },
       // Without it, a queue gets its messages at once, and so in order across groups. No other node can take over during a jump.
-      once: isInJump ? undefined : id,
+      once: scheduledAt === undefined ? id : undefined,
+      scheduledAt,
     };
   });
 }

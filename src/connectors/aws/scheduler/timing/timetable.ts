@@ -6,7 +6,7 @@ import { readExpression } from './expression.js';
 import { momentOf, offsetAt } from './time-zones.js';
 
 /** A client computes its start date a moment before the call. AWS allows it to be this far in the past. */
-const START_GRACE_MS = 5 * 60_000;
+export const START_GRACE_MS = 5 * 60_000;
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8.64e15;
 const SHOWN_TIMES = 5;
@@ -35,7 +35,7 @@ export function timetableOfSchedule({
   settings,
   revision,
   activeSince,
-}: ScheduleRecord): Timetable | undefined {
+}: Pick<ScheduleRecord, 'settings' | 'revision' | 'activeSince'>): Timetable | undefined {
   if (settings.State === 'DISABLED') return undefined;
   const start = settings.StartDate === undefined ? activeSince : Math.round(settings.StartDate * 1000);
   const after = timesOf(settings.ScheduleExpression, {

@@ -35,9 +35,14 @@ export interface CapturedCopy {
 }
 
 /** Throws InvalidParameter unless deliveries are captured, because Polymq sends none of them. */
-export function requireCapturing({ config }: Services, parameter: string, feature: string): void {
+export function requireCapturing({ config, relaxed }: Services, parameter: string, feature: string): void {
   if (!config.captureDeliveries)
     throw invalidSnsParameter(`${parameter} Reason: Polymq does not support ${feature}`);
+  relaxed.warn(
+    'CONNECTORS_AWS_CAPTURE_DELIVERIES',
+    true,
+    `A client uses ${feature}, which Polymq only captures.`,
+  );
 }
 
 /** Why a recipient gets no messages now. Undefined if it gets them. */

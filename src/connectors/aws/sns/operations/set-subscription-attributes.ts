@@ -10,6 +10,7 @@ import { checkFilterCount } from '../filters/filter-limits.js';
 import { replayChanges } from '../archive/replay-progress.js';
 import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
 import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
 
 /** SetSubscriptionAttributes: sets one attribute per call. An empty value removes it. */
 export const setSubscriptionAttributes = retriedOperation({
@@ -35,6 +36,7 @@ export const setSubscriptionAttributes = retriedOperation({
         now: clock.now(),
       },
     );
+    checkSubscriptionStrictly(call, topic, attributes, record.attributes);
     if (filter === undefined && attributes['FilterPolicy'] !== undefined) checkFilterCount(topics, topic);
     const begins = name === 'ReplayPolicy' && attributes[name] !== undefined;
     const ends = name === 'ReplayPolicy' && !begins && record.replay !== undefined;

@@ -9,8 +9,8 @@ import type { Call } from '../../operation.js';
 import { functionNameOfArn, LAMBDA } from '../../triggers/function-arn.js';
 import { DELIVERY_QUEUE } from '../../webhooks/delivery-queue.js';
 import { entryMap, scalar, structure } from '../../wire/shape.js';
-import { topicOf } from '../arn.js';
-import { captureConfirmation } from '../capture/capture.js';
+import { resourceKeyOf, topicOf } from '../arn.js';
+import { captureConfirmation, requireCapturing } from '../capture/capture.js';
 import { checkRecipient } from '../capture/recipients.js';
 import { checkFilterCount } from '../filters/filter-limits.js';
 import { replayChanges } from '../archive/replay-progress.js';
@@ -33,6 +33,7 @@ import {
 } from '../topics/topic-limits.js';
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
 import type { Topic } from '../topics/topic-registry.js';
+import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
@@ -76,6 +77,7 @@ export const subscribe = retriedOperation({
       archived: archives,
       now: services.clock.now(),
     });
+    checkSubscriptionStrictly(call, resourceKeyOf(call, input, 'TopicArn'), attributes);
     await implied?.create();
     if (isPosted(protocol) || isEmail(protocol)) await services.signing.ready();
     const { key, record } = await subscribeOnce(call, { protocol, endpoint, attributes });
@@ -178,7 +180,10 @@ function readProtocol({ input, services }: Call, fifo: boolean): string {
       `Invalid protocol type: ${protocol}. FIFO topics deliver to Amazon SQS queues only`,
     );
   }
-  if (isCaptured(protocol) && services.config.captureDeliveries) return protocol;
+  if (isCaptured(protocol)) {
+    requireCapturing(services, 'Protocol', `delivery to ${protocol}`);
+    return protocol;
+  }
   if (!isPosted(protocol)) {
     throw invalidSnsParameter(`Protocol Reason: Polymq does not support delivery to ${protocol}`);
   }

@@ -1,11 +1,14 @@
 import { isPlainJson } from '../../wire/json-text.js';
 import type { Content } from './publication.js';
+import { isLegalText } from '../../wire/text.js';
 
 /** The text of a message in UTF-8. */
 export interface ContentBytes {
   readonly bytes: Buffer;
   /** The text needs no escaping in JSON. */
   readonly plain: boolean;
+  /** Whether SQS allows all of its characters. Undefined until `isLegalForSqs` has been asked. */
+  isLegal?: boolean;
 }
 
 let last: (ContentBytes & { readonly content: Content }) | undefined;
@@ -17,4 +20,9 @@ export function contentBytes(content: Content): ContentBytes {
     last = { content, bytes, plain: isPlainJson(bytes) };
   }
   return last;
+}
+
+export function isLegalForSqs(content: Content): boolean {
+  const known = contentBytes(content);
+  return (known.isLegal ??= known.plain || isLegalText(content.text, known.bytes.length));
 }

@@ -14,7 +14,7 @@ import { attributeSize } from '../../wire/message-attributes.js';
 import { archivedEvent } from '../archive/archive.js';
 import { captureCopy, recipientProblem } from '../capture/capture.js';
 import type { CapturedCopy } from '../capture/capture.js';
-import { contentBytes } from './content-bytes.js';
+import { contentBytes, isLegalForSqs } from './content-bytes.js';
 import { textFor } from './publication.js';
 import type { Content, Publication } from './publication.js';
 import {
@@ -33,6 +33,8 @@ import { isTapName } from '../../../../core/channel-name.js';
 import type { Copies } from '../../../kit/portable/writer.js';
 import type { PublishGrant } from '../../../../core/access/grants.js';
 import { topicResource } from '../../access/requirements.js';
+import { actsAsAws } from '../../lenience.js';
+import { SNS_POINTS } from '../strict-points.js';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
@@ -342,6 +344,12 @@ function draftFor(
       dropReason: 'undeliverable',
       reason: `a raw delivery may have ${ATTRIBUTES_MAX} attributes, and the message has ${content.attributes.length}`,
     };
+  if (raw && !isLegalForSqs(content) && !isTapName(queueName)) {
+    const reason = `a raw message has characters that the queue '${queueName}' does not allow`;
+    const problem = `AWS would not deliver a message of the topic '${record.topic}': ${reason}.`;
+    if (actsAsAws(services.strict, SNS_POINTS['sns-raw-characters'], topicResource(record.topic), problem))
+      return { dropReason: 'undeliverable', reason };
+  }
   const body = queueBody(services, subscription, content);
   let bytes = body.length;
   if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);

@@ -12,6 +12,8 @@ import { isLegalId } from '../../wire/text.js';
 import { FilterValues } from '../filters/filter-values.js';
 import { readSnsAttributes } from './message-attributes.js';
 import type { Topic } from '../topics/topic-registry.js';
+import { compactJson, membersOf } from '../../events/routing/json-path.js';
+import { SNS_POINTS } from '../strict-points.js';
 
 const SUBJECT_CHARS_MAX = 100;
 // eslint-disable-next-line no-control-regex -- control characters are what a subject may not hold
@@ -78,6 +80,7 @@ export function readPublication(call: Call, topic: Target, input: Input, positio
   if (bytes > topic.messageBytesMax) throw invalidSnsParameter('Message too long');
   const ids = readFifoIds(topic, input, text);
   const structured = readStructure(text, optionalText(input, 'MessageStructure'), topic.structureKey);
+  if (structured !== undefined) checkStructureKeys(call, text, structured);
   return {
     messageId: call.services.ids.uuid(),
     timestamp: call.services.clock.now(),
@@ -178,6 +181,17 @@ function readStructure(
     throw invalidSnsParameter('Message Structure - No default entry in JSON message body');
   }
   return entries;
+}
+
+function checkStructureKeys({ services, input }: Call, text: string, structured: object): void {
+  if ([...membersOf(compactJson(text))].length === Object.keys(structured).length) return;
+  const target = optionalText(input, 'TopicArn') ?? optionalText(input, 'TargetArn') ?? 'SNS';
+  services.strict.hit(
+    SNS_POINTS['sns-message-structure-keys'],
+    target,
+    `Message Structure - Duplicate keys are not allowed (a message for ${target}).`,
+    invalidSnsParameter,
+  );
 }
 
 /** The message fields of Publish and of each PublishBatch entry. */

@@ -1,13 +1,14 @@
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { SNS_ERRORS } from '../../errors.js';
 import { refuseUnlessLenient } from '../../lenience.js';
-import { FIFO_SUFFIX } from '../../names.js';
+import { FIFO_SUFFIX, SNS_PREFIX } from '../../names.js';
 import type { Call } from '../../operation.js';
 import { AwsError } from '../../wire/error.js';
 import { resourceKeyOf } from '../arn.js';
 import { storeTopic } from './store-topic.js';
 import { checkTopicName, readTopicAttributes } from './topic-attributes.js';
 import { checkTopicCount } from './topic-limits.js';
+import { SNS_POINTS } from '../strict-points.js';
 
 /** A topic that a subscription names before it exists. */
 export interface ImpliedTopic {
@@ -30,11 +31,11 @@ export function impliedTopicOf(call: Call): ImpliedTopic | undefined {
     async create() {
       checkTopicName(nameOfKey(key), fifo);
       checkTopicCount(services.topics, fifo);
-      refuseUnlessLenient(
-        services,
-        new AwsError(SNS_ERRORS.notFound, 'Topic does not exist'),
-        `it subscribes to the topic '${key}', which did not exist and is created now`,
-      );
+      refuseUnlessLenient(services, new AwsError(SNS_ERRORS.notFound, 'Topic does not exist'), {
+        point: SNS_POINTS['sns-topic-missing'],
+        resource: SNS_PREFIX + key,
+        what: `it subscribes to the topic '${key}', which did not exist and is created now`,
+      });
       const attributes = readTopicAttributes(new Map(fifo ? [['FifoTopic', 'true']] : []));
       await storeTopic(services, key, { attributes, tags: {}, isImplied: true });
     },

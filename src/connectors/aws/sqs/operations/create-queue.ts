@@ -22,6 +22,7 @@ import { QUEUE_KIND } from '../queues/queue-registry.js';
 import type { QueueRecord } from '../queues/queue-registry.js';
 import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
 import { checkTags, tagMap } from '../queues/queue-tags.js';
+import { checkPolicyQuotas, noteCreation } from '../queues/strict-checks.js';
 
 /** CreateQueue: creates the registry entry and the channel atomically. A repeat returns the same URL. */
 export const createQueue = retriedOperation({
@@ -43,6 +44,8 @@ export const createQueue = retriedOperation({
     const answer = { QueueUrl: queueUrl(call.origin, services.config, name) };
     if (existsWith(call, name, attributes)) return answer;
     requireNameFree(services, name);
+    noteCreation(services, name);
+    checkPolicyQuotas(services, name, attributes.get('Policy'));
     const policy = attributes.get('RedrivePolicy');
     if (policy !== undefined && policy !== '') checkDeadLetterQueue(call, policy, { name, fifo });
     await services.broker.change(changesFor(call, name, { attributes, tags }));

@@ -12,7 +12,7 @@ export const deleteQueue = operation({
   output: undefined,
   async run(call) {
     const queue = queueOf(call);
-    const { broker } = call.services;
+    const { broker, queues, clock } = call.services;
     const changes: Change[] = [
       { do: 'remove', kind: QUEUE_KIND, key: queue.name },
       { do: 'remove', kind: MOVE_TASKS_KIND, key: queue.name },
@@ -22,5 +22,6 @@ export const deleteQueue = operation({
       changes.push({ do: 'delete-queue', channel: queue.channel });
     }
     await broker.change(changes);
+    queues.deleted.add(queue.name, clock.now());
   },
 });

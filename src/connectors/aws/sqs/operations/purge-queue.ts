@@ -3,6 +3,7 @@ import { operation } from '../../operation.js';
 import { AwsError } from '../../wire/error.js';
 import { queueOf } from '../queues/queue-registry.js';
 import { queueUrlOnly } from '../shapes.js';
+import { notePurge } from '../queues/strict-checks.js';
 
 /** PurgeQueue: deletes all messages, including delayed and in-flight ones. AWS allows it once a minute. */
 export const purgeQueue = operation({
@@ -18,6 +19,7 @@ export const purgeQueue = operation({
         `Only one PurgeQueue operation on ${queue.name} is allowed every ${config.purgeWaitSeconds} seconds.`,
       );
     }
+    notePurge(call.services, queue.name);
     await broker.purge(queue.channel, { ready: true, delayed: true, inFlight: true, client: call.senderId });
   },
 });

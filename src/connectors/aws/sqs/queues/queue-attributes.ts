@@ -14,7 +14,7 @@ import {
 } from './queue-attribute-table.js';
 
 /** How long a deduplication id is remembered. */
-const DEDUP_WINDOW_MS = 5 * 60 * 1000;
+export const DEDUP_WINDOW_MS = 5 * 60 * 1000;
 const POLICY_BYTES_MAX = 8_192;
 const STATEMENTS_MAX = 20;
 

@@ -7,6 +7,7 @@ import { queueKeyOfUrl } from '../../urls.js';
 import type { Call } from '../../operation.js';
 import { effectiveAttribute, numericAttribute } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
+import { RecentQueues } from './strict-checks.js';
 
 export const QUEUE_KIND = 'aws.queue';
 /** The most messages that one receive returns. */
@@ -41,6 +42,9 @@ export interface Queue {
 
 /** The queues created through the SQS API, which sees no others. */
 export class QueueRegistry {
+  /** For the warnings about requests that come sooner than AWS allows. */
+  readonly purged = new RecentQueues();
+  readonly deleted = new RecentQueues();
   readonly #broker: Broker;
   /** Cache of parsed queues by name. An entry is valid while the registry holds the same record. */
   readonly #read = new Map<string, Queue>();
@@ -71,7 +75,10 @@ export class QueueRegistry {
     this.#purgedAt.delete(name);
   }
 
-  forgetPurges(): void {
+  /** Ends the waits after purges and deletions. */
+  forgetWaits(): void {
+    this.purged.clear();
+    this.deleted.clear();
     this.#purgedAt.clear();
   }
 

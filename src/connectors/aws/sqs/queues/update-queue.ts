@@ -4,6 +4,7 @@ import { settingsBehindAlias, settingsOf } from './queue-attributes.js';
 import type { QueueAttributes } from './queue-attributes.js';
 import { QUEUE_KIND, queueOf } from './queue-registry.js';
 import type { Queue, QueueRecord } from './queue-registry.js';
+import { checkPolicyQuotas } from './strict-checks.js';
 
 /** Updates the record of the request's queue by compare-and-set, together with its channel settings. */
 export async function updateQueue(
@@ -18,6 +19,8 @@ export async function updateQueue(
       ...change(queue),
       modifiedAt: Math.floor(clock.now() / 1000),
     };
+    const policy = record.attributes['Policy'];
+    if (policy !== queue.record.attributes['Policy']) checkPolicyQuotas(call.services, queue.name, policy);
     const own = broker.resolve(queue.channel) === queue.channel;
     const settings = own
       ? settingsOf(record.attributes, queue.fifo, queue.name)

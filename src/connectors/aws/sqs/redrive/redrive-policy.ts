@@ -1,11 +1,12 @@
-import { refuseUnlessLenient } from '../../lenience.js';
+import { isFromAwsClient, isInOtherRegion, refuseUnlessLenient } from '../../lenience.js';
 import { tryParseBoundedObject } from '../../../../base/json-depth.js';
 import { invalidValue, queueDoesNotExist } from '../../errors.js';
-import { queueNameOfArn } from '../../names.js';
+import { queueChannel, queueNameOfArn } from '../../names.js';
 import { keyOfArn } from '../../namespaces/namespaces.js';
 import { prefixOfKey } from '../../../kit/access/namespaces.js';
 import type { Call } from '../../operation.js';
 import type { Queue } from '../queues/queue-registry.js';
+import { SQS_POINTS } from '../strict-points.js';
 
 const MAX_RECEIVE_COUNT_MAX = 1_000;
 const SOURCE_QUEUES_MAX = 10;
@@ -70,12 +71,9 @@ export function readRedriveAllowPolicy(text: string): string {
  * Checks that the dead-letter queue of a normalized RedrivePolicy is in the namespace of `source`, exists, has the same
  * type and allows `source`. Throws NonExistentQueue and InvalidParameterValue.
  */
-export function checkDeadLetterQueue(
-  { services, connection }: Call,
-  policy: string,
-  source: Pick<Queue, 'name' | 'fifo'>,
-): void {
-  const { config, queues } = services;
+export function checkDeadLetterQueue(call: Call, policy: string, source: Pick<Queue, 'name' | 'fifo'>): void {
+  const { services } = call;
+  const { config, queues, strict } = services;
   const { deadLetterTargetArn } = JSON.parse(policy) as { deadLetterTargetArn: string };
   const key = keyOfArn(config, deadLetterTargetArn);
   if (prefixOfKey(key) !== prefixOfKey(source.name)) {
@@ -85,19 +83,35 @@ export function checkDeadLetterQueue(
       'Dead-letter target must be in the same account and region as the source.',
     );
   }
+  const resource = queueChannel(source.name);
+  if (isInOtherRegion(call, deadLetterTargetArn))
+    strict.hit(
+      SQS_POINTS['sqs-dead-letter-queue-region'],
+      resource,
+      `The dead-letter queue of '${source.name}' must be in the region ${config.region}, but its ARN is ${deadLetterTargetArn}.`,
+      (problem) => invalidValue(policy, 'RedrivePolicy', problem),
+    );
   const target = queues.find(key);
   const subject = `the dead-letter queue '${key}' of '${source.name}'`;
   if (target === undefined) {
     // In the configuration and the admin API, a missing queue is a mistake and not a matter of order.
-    if (connection === undefined) throw queueDoesNotExist();
-    refuseUnlessLenient(services, queueDoesNotExist(), `${subject} does not exist yet`);
+    if (!isFromAwsClient(call)) throw queueDoesNotExist();
+    refuseUnlessLenient(services, queueDoesNotExist(), {
+      point: SQS_POINTS['sqs-dead-letter-queue-missing'],
+      resource,
+      what: `${subject} does not exist yet`,
+    });
     return;
   }
   if (target.fifo !== source.fifo) {
     refuseUnlessLenient(
       services,
       invalidValue(policy, 'RedrivePolicy', 'Dead-letter queue must be same type of queue as the source.'),
-      `${subject} must be a ${source.fifo ? 'FIFO' : 'standard'} queue too`,
+      {
+        point: SQS_POINTS['sqs-dead-letter-queue-type'],
+        resource,
+        what: `${subject} must be a ${source.fifo ? 'FIFO' : 'standard'} queue too`,
+      },
     );
   }
   const allow = target.record.attributes['RedriveAllowPolicy'];

@@ -1,0 +1,77 @@
+import { isObject, tryParseObject } from '../../../../base/json.js';
+import { statementsOf } from '../../access/policy-statements.js';
+import { SQS_ERRORS } from '../../errors.js';
+import { queueChannel } from '../../names.js';
+import type { AwsServices } from '../../operation.js';
+import { AwsError } from '../../wire/error.js';
+import { SQS_POINTS } from '../strict-points.js';
+
+const PRINCIPALS_MAX = 50;
+const CONDITIONS_MAX = 10;
+/** AWS's wait between two purges of a queue, and before the name of a deleted queue can be used again. */
+const WAIT_MS = 60_000;
+/** The queues whose last purge or deletion is remembered. */
+const RECENT_MAX = 10_000;
+
+/** Checks a queue's new `Policy` against AWS's quotas. */
+export function checkPolicyQuotas({ strict }: AwsServices, queue: string, policy: string | undefined): void {
+  for (const { Principal, Condition } of statementsOf(tryParseObject(policy ?? ''))) {
+    const principals = valuesOf(Principal).flat().length;
+    const conditions = valuesOf(Condition).flatMap(valuesOf).length;
+    if (principals > PRINCIPALS_MAX || conditions > CONDITIONS_MAX)
+      strict.hit(
+        SQS_POINTS['sqs-policy-quota'],
+        queueChannel(queue),
+        `A statement in the policy of '${queue}' has ${principals} principals and ${conditions} conditions. AWS allows ${PRINCIPALS_MAX} and ${CONDITIONS_MAX}.`,
+        (problem) => new AwsError(SQS_ERRORS.overLimit, problem),
+      );
+  }
+}
+
+function valuesOf(value: unknown): readonly unknown[] {
+  return isObject(value) ? Object.values(value) : [];
+}
+
+/** The queues to which something has happened within AWS's wait. */
+export class RecentQueues {
+  /** Unix ms, oldest first. */
+  readonly #times = new Map<string, number>();
+
+  add(name: string, now: number): void {
+    this.#times.delete(name);
+    this.#times.set(name, now);
+    for (const [oldest, time] of this.#times) {
+      if (time + WAIT_MS > now && this.#times.size <= RECENT_MAX) break;
+      this.#times.delete(oldest);
+    }
+  }
+
+  has(name: string, now: number): boolean {
+    return (this.#times.get(name) ?? -Infinity) + WAIT_MS > now;
+  }
+
+  clear(): void {
+    this.#times.clear();
+  }
+}
+
+/* Strict mode enforces the two waits through their settings, which a user can override. */
+
+export function notePurge({ strict, queues, clock }: AwsServices, name: string): void {
+  if (queues.purged.has(name, clock.now()))
+    strict.allowed(
+      SQS_POINTS['sqs-purged-recently'],
+      queueChannel(name),
+      `The queue '${name}' was purged twice within 60 seconds. AWS refuses that, and so does \`polymq serve\` unless you set CONNECTORS_AWS_PURGE_WAIT_SECONDS=0.`,
+    );
+  queues.purged.add(name, clock.now());
+}
+
+export function noteCreation({ strict, queues, clock }: AwsServices, name: string): void {
+  if (queues.deleted.has(name, clock.now()))
+    strict.allowed(
+      SQS_POINTS['sqs-deleted-recently'],
+      queueChannel(name),
+      `The queue '${name}' was created within 60 seconds of its deletion.`,
+    );
+}
