@@ -8,7 +8,7 @@ export interface StrictServer {
   /** The points of strict mode that the broker has warned about, in order. */
   readonly warned: readonly string[];
   /** In strict mode, expects the work to fail with this error. Otherwise expects it to succeed with a warning about this point alone. */
-  expectHit(point: string, work: Promise<unknown>, error: object): Promise<void>;
+  readonly expectHit: (point: string, work: Promise<unknown>, error: object) => Promise<void>;
 }
 
 /** A broker for one test, in strict mode or not. */

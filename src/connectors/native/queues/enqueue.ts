@@ -1,5 +1,5 @@
 import type { OutgoingMessage } from '../../../core/message.js';
-import { BrokerError, TooLarge } from '../../../core/errors.js';
+import { TooLarge, type BrokerError } from '../../../core/errors.js';
 import { NATIVE_LIMITS } from '../limits.js';
 import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
 import { queueMessageProblem } from '../rules.js';
