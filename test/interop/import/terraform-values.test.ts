@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { imported } from './rig.js';
+import { imported, polymq, written } from './rig.js';
 
 const VARIABLES = `variable "none" {
   type = list(string)
@@ -132,5 +132,43 @@ resource "aws_sqs_queue" "q" {
       'policy.json': '{"deadLetterTargetArn":"${arn}","maxReceiveCount":${count}}',
     });
     expect(connectors.aws.queues[1].deadLetter).toEqual({ queue: 'dead', maxReceiveCount: 2 });
+  });
+});
+
+describe('a placeholder in jsonencode', () => {
+  const target = (template: string) => ({
+    'main.tf': `resource "aws_sqs_queue" "q" { name = "q" }
+resource "aws_cloudwatch_event_rule" "r" {
+  name = "r"
+  event_pattern = jsonencode({ detail = { n = [{ numeric = [">", 1] }] } })
+}
+resource "aws_cloudwatch_event_target" "t" {
+  rule = "r"
+  arn = aws_sqs_queue.q.arn
+  input_transformer {
+    input_paths = { id = "$.id" }
+    input_template = ${template}
+  }
+}`,
+  });
+  const ENCODED = 'jsonencode({ id = "<id>" })';
+
+  it.each([
+    [ENCODED, true],
+    [String.raw`replace(replace(${ENCODED}, "\\u003c", "<"), "\\u003e", ">")`, false],
+  ])('is filled, with a note if AWS would not fill it: %s', async (template, hasNote) => {
+    const { connectors, error } = await imported(target(template));
+    const [rule] = connectors.aws.buses[0].rules;
+    expect(rule.pattern).toContain('">"');
+    expect(JSON.stringify(rule.targets)).toContain('<id>');
+    expect(error.includes('AWS never fills it')).toBe(hasNote);
+  });
+
+  it('stays escaped in strict mode', async () => {
+    const { out, error } = await polymq(['config', '--import', written(target(ENCODED))], {
+      STRICT_ENABLE: 'true',
+    });
+    expect(out + error).toMatch(/AWS never fills it\. Use a heredoc instead(?!\. Polymq)/);
+    expect(out).not.toContain('<id>');
   });
 });

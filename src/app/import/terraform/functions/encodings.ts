@@ -43,8 +43,11 @@ export const ENCODING_FUNCTIONS: Functions = {
     const data = tryJson(textOf(text));
     return data === undefined ? fail('jsondecode needs JSON') : fromPlain(data);
   },
-  // Terraform escapes `<`, `>` and `&`. They stay as they are here, because input templates and people read them.
-  jsonencode: ([value], { budget }) => identityOf(value, budget),
+  jsonencode: ([value], { budget }) =>
+    identityOf(value, budget).replace(
+      /[<>&\u2028\u2029]/g,
+      (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    ),
   urlencode: ([text]) =>
     encodeURIComponent(Buffer.from(textOf(text)).toString())
       .replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)

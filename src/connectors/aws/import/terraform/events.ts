@@ -3,6 +3,7 @@ import type { Table } from '../../../../input/schemas/read.js';
 import type { TerraformBlock, TerraformProject, TerraformResource } from '../../../kit/terraform.js';
 import type { Plan } from '../plan.js';
 import type { Common } from './common.js';
+import { unescaped } from './escapes.js';
 
 /** For each argument, the member of AWS's API. A nested block has members of its own, and `many` if it can be repeated. */
 interface Members {
@@ -169,12 +170,20 @@ const RESOURCES: Readonly<
 export const EVENT_TYPES: readonly string[] = Object.keys(RESOURCES);
 
 /** Adds the resources of EventBridge and Scheduler. The plan must already have the queues, topics and functions. */
-export function addEvents(project: TerraformProject, plan: Plan, common: Common): void {
+export function addEvents(project: TerraformProject, plan: Plan, common: Common, isStrict: boolean): void {
   for (const [type, [method, read]] of Object.entries(RESOURCES))
     project.each(type, (resource) => {
       const properties = read(resource, common);
       resource.skipRest(WITHOUT_EFFECT);
-      plan.events[method](resource.place, properties);
+      const keepsPlaceholder = (): boolean => {
+        const outcome = isStrict ? '' : '. Polymq fills it, except in strict mode';
+        plan.note(
+          resource.place,
+          `jsonencode escapes the < and > of a placeholder, so AWS never fills it. Use a heredoc instead${outcome}`,
+        );
+        return isStrict;
+      };
+      plan.events[method](resource.place, unescaped(properties, keepsPlaceholder));
     });
 }
 

@@ -80,7 +80,7 @@ export const terraform: TerraformMapping = {
     project.each('aws_lambda_function', (resource) => defineFunction(resource, plan));
     project.each('aws_sns_topic_subscription', (resource) => addSubscription(resource, plan));
     project.each('aws_lambda_event_source_mapping', (resource) => addTrigger(resource, plan));
-    addEvents(project, plan, common);
+    addEvents(project, plan, common, options.isOn?.('strict.enable') === true);
     return plan.finish();
   },
 };
