@@ -4,6 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { APPLICATION_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/applications.js';
 import { ENDPOINT_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/endpoints.js';
 import { SMS_OPERATIONS } from '../../src/connectors/aws/sns/sms/operations.js';
+import { ACL_HANDLERS } from '../../src/connectors/kafka/requests/admin/acls.js';
+import { CLIENT_QUOTA_HANDLERS } from '../../src/connectors/kafka/requests/admin/client-quotas.js';
+import { CONTROLLER_HANDLERS } from '../../src/connectors/kafka/requests/admin/controller.js';
+import { DELEGATION_TOKEN_HANDLERS } from '../../src/connectors/kafka/requests/admin/delegation-tokens.js';
+import { REPLICA_HANDLERS } from '../../src/connectors/kafka/requests/admin/replicas.js';
+import { SCRAM_USER_HANDLERS } from '../../src/connectors/kafka/requests/admin/scram-users.js';
+import { OTHER_GROUP_TYPE_HANDLERS } from '../../src/connectors/kafka/requests/groups/other-group-types.js';
 import { HANDLERS } from '../../src/connectors/kafka/requests/index.js';
 import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.js';
 
@@ -43,8 +50,20 @@ it("has a file for each of Kafka's requests", () => {
   const files = paths
     .filter((path) => path.startsWith(join('kafka', 'requests')))
     .map((path) => basename(path));
+  // These change nothing, and most have one line, so they are grouped by subject.
+  const grouped = [
+    ACL_HANDLERS,
+    CLIENT_QUOTA_HANDLERS,
+    CONTROLLER_HANDLERS,
+    DELEGATION_TOKEN_HANDLERS,
+    REPLICA_HANDLERS,
+    SCRAM_USER_HANDLERS,
+    OTHER_GROUP_TYPE_HANDLERS,
+  ].flatMap(Object.keys);
   // The two ways to alter settings share a file.
-  const requests = Object.keys(HANDLERS).filter((name) => name !== 'IncrementalAlterConfigs');
+  const requests = Object.keys(HANDLERS).filter(
+    (name) => name !== 'IncrementalAlterConfigs' && !grouped.includes(name),
+  );
   expect(files).toEqual(expect.arrayContaining(requests.map(fileOf)));
 });
 

@@ -47,6 +47,8 @@ export type ComputedAttribute = (resource: TerraformResource, options: ImportOpt
 export interface TerraformMapping {
   /** The resource types that it imports. `convert` is called only if the configuration has one of them. */
   readonly types: readonly string[];
+  /** Matches the other types that send or route messages. Each gets a note of its own, while unrelated types are summed up. */
+  readonly related: RegExp;
   /** By type and attribute. The type of a data source begins with `data.`. */
   readonly computed: Readonly<Record<string, Readonly<Record<string, ComputedAttribute>>>>;
   /**

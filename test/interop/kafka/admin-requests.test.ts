@@ -1,3 +1,4 @@
+import kafkajs from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type Log, silentLog } from '../../../src/base/log.js';
 import { FORMAT } from '../../../src/connectors/kafka/records/translator.js';
@@ -18,7 +19,12 @@ async function start(options: ServerOptions = {}) {
 it('tells kafkajs that there are no ACLs and no reassignments', async () => {
   const { server } = await start();
   const admin = await connected(kafkaOf(server, { retry: { retries: 0 } }).admin());
-  const any = { resourceType: 1, resourcePatternType: 1, operation: 1, permissionType: 1 };
+  const any = {
+    resourceType: kafkajs.AclResourceTypes.ANY,
+    resourcePatternType: kafkajs.ResourcePatternTypes.ANY,
+    operation: kafkajs.AclOperationTypes.ANY,
+    permissionType: kafkajs.AclPermissionTypes.ANY,
+  };
   await expect(admin.describeAcls(any)).rejects.toMatchObject({ type: 'SECURITY_DISABLED' });
   expect(await admin.listPartitionReassignments({})).toEqual({ topics: [] });
 });

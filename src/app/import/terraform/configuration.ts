@@ -66,6 +66,7 @@ export class Configuration implements Resources {
           ([{ prefix }, address, block]) => [type, `${placeOf(block)}: `, prefix + address] as const,
         ),
       ),
+      providers,
       this,
     );
   }

@@ -47,14 +47,10 @@ export interface Resources extends Reporting {
   has(type: string): boolean;
 }
 
-/** The types that send or route messages, so that a user must see each one that is left out. */
-const MESSAGING =
-  /(^|_)(sqs|sns|pubsub|servicebus|rabbitmq|kafka|cloudwatch_event|scheduler|pipes|notification|event_invoke|eventarc|eventgrid|eventhub)(_|$)/;
-const WITHOUT_EFFECT = /_iam_|_namespace$|authorization_rule$/;
-
 /** Lists the resources that no connector imports: one line for each type that concerns messaging, and one for all the others. */
 export function noteOthers(
   others: Iterable<readonly [type: string, prefix: string, address: string]>,
+  { mappings }: Providers,
   reporting: Reporting,
 ): void {
   const byType = new Map<string, { prefix: string; addresses: Set<string> }>();
@@ -64,7 +60,7 @@ export function noteOthers(
     group.addresses.add(address.replace(/\[("[^"]*"|\d+)\]/g, ''));
   }
   const unrelated = [...byType].flatMap(([type, { prefix, addresses }]) => {
-    if (!MESSAGING.test(type) || WITHOUT_EFFECT.test(type)) return Array.from(addresses, () => type);
+    if (!mappings.some(({ related }) => related.test(type))) return Array.from(addresses, () => type);
     reporting.note(`${prefix}${[...addresses].join(', ')}: skipped: Polymq does not import this type`);
     return [];
   });

@@ -59,6 +59,7 @@ export class Shown implements Resources {
     const others = [...this.#instances.values()].filter(({ type }) => !providers.imports(type));
     noteOthers(
       others.map(({ type, address }) => [type, '', address] as const),
+      providers,
       this,
     );
   }

@@ -121,6 +121,7 @@ const byName = { id: (resource: TerraformResource) => resource.required('name') 
 
 /** The provider cyrilgdn/rabbitmq. Its resources become a definitions file, which is then converted like any other. */
 export const terraform: TerraformMapping = {
+  related: /^rabbitmq_/,
   types: Object.keys(SECTIONS),
   computed: {
     rabbitmq_vhost: byName,

@@ -81,6 +81,7 @@ const idIn = (kind: Kind): Record<string, ComputedAttribute> => ({
 });
 
 export const terraform: TerraformMapping = {
+  related: /^google_(pubsub_(?!.*_iam_)|cloud_scheduler_|eventarc_|storage_notification)/,
   types: ['google_pubsub_schema', 'google_pubsub_topic', 'google_pubsub_subscription'],
   computed: {
     google_pubsub_schema: idIn('schemas'),

@@ -14,8 +14,7 @@ export function checkStrictly(
   topic: string,
   { maxTimestamp, decompressedBytes }: ValidBatch,
   rules: TopicRules,
-  strict: StrictMode,
-  clock: Clock,
+  { strict, clock }: { readonly strict: StrictMode; readonly clock: Clock },
 ): void {
   const storedBytes = BATCH_HEADER_BYTES + decompressedBytes;
   if (rules.asksForDecompression && storedBytes > rules.batchBytesMax)

@@ -114,7 +114,7 @@ async function produceTo(
     if (connection.hasFailedBatch)
       throw new KafkaError(CODES.unavailable, 'An earlier batch was not stored.');
     const batch = { channel, ...checkedBatch(records, valid, rules, call) };
-    checkStrictly(name, valid, rules, shared.strict, connection.context.clock);
+    checkStrictly(name, valid, rules, { strict: shared.strict, clock: connection.context.clock });
     connection.mute(client.quota?.charge({ messages: batch.count, bytes: batch.body.length }) ?? 0);
     const place = { transactionalId: request.transactionalId, topic: name, partition: index };
     const result = await shared.faults.produce(batch, call, () => store(batch, place, call));

@@ -22,6 +22,7 @@ const WITHOUT_EFFECT =
   /^(replication_factor|kafka_cluster|cluster_arn|rest_endpoint|credentials|region|configs_actual)$/;
 
 export const terraform: TerraformMapping = {
+  related: /^(confluent_)?kafka_/,
   types: Object.keys(TOPICS),
   computed: { kafka_topic: { id: (topic) => topic.required('name') } },
   convert(project) {

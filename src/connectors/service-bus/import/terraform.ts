@@ -80,6 +80,7 @@ const subscriptionId = {
 };
 
 export const terraform: TerraformMapping = {
+  related: /^azurerm_(eventgrid|eventhub|servicebus_(?!namespace|.*authorization_rule))/,
   types: [...KINDS.map((kind) => `azurerm_servicebus_${kind}`), RULE],
   computed: {
     azurerm_servicebus_namespace: namespaceId,

@@ -62,6 +62,7 @@ const ATTACHMENTS = [
 const DEFAULT_TIMEOUT_SECONDS = 3;
 
 export const terraform: TerraformMapping = {
+  related: /^aws_(sqs|sns|cloudwatch_event|scheduler|pipes)_|^aws_.*(_notification|event_invoke_config)$/,
   types: [
     'aws_sqs_queue',
     'aws_sns_topic',
