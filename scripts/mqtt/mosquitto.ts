@@ -126,7 +126,6 @@ export const MOSQUITTO: Suite = {
       tests: /PUBLISH ALLOWED PROPERTIES subscription-identifier.*got e0 82$/,
       cause: "The standard forbids a subscription identifier in a client's PUBLISH.",
     },
-    { tests: /^v3.1 .*got 20 0001$|2163 v3:.*got 20 0001$/, cause: 'MQTT 3.1 is refused.' },
   ],
   run: (folder) =>
     withBroker(CONFIG, async (port) => {

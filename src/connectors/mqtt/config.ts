@@ -74,7 +74,7 @@ const capabilities = v.object({
 const KUBEMQ = 'With CONNECTORS_MQTT_MAPPING=kubemq:';
 
 const mqtt = v.object({
-  enable: inDev(switchSetting('Serve MQTT 3.1.1 and 5.'), true),
+  enable: inDev(switchSetting('Serve MQTT 3.1, 3.1.1 and 5.'), true),
   port: optionalPortSetting(DEFAULT_PORTS.plain, 'Port of MQTT without TLS.'),
   tlsPort: optionalPortSetting(
     DEFAULT_PORTS.tls,
@@ -94,7 +94,7 @@ const mqtt = v.object({
     100_000,
     'Sessions, connected or not. Shared subscriptions have the same limit.',
   ),
-  maxSubscriptions: wholeSetting([1, 10_000], 1000, 'Subscriptions of one session.'),
+  maxSubscriptions: wholeSetting([1, 10_000], 5000, 'Subscriptions of one session.'),
   maxQueuedMessages: wholeSetting(
     [1],
     100_000,

@@ -15,3 +15,14 @@ export function newCounters() {
 }
 
 export type Counters = ReturnType<typeof newCounters>;
+
+/** The totals that only the `$SYS` topics show. */
+export class Traffic {
+  bytesReceived = 0;
+  bytesSent = 0;
+  packetsReceived = 0;
+  packetsSent = 0;
+  publishesReceived = 0;
+  payloadBytesReceived = 0;
+  payloadBytesSent = 0;
+}

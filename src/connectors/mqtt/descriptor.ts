@@ -50,7 +50,7 @@ const PROTOCOL: ProtocolDescription = {
   ],
 };
 
-/** MQTT 3.1.1 and 5. See docs/adr/0056-mqtt.md. */
+/** MQTT 3.1, 3.1.1 and 5. See docs/adr/0056-mqtt.md. */
 export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
   name: 'mqtt',
   protocols: [PROTOCOL],

@@ -2,7 +2,7 @@ import { realTime } from '../../base/clock.js';
 import { BrokerError } from '../../core/errors.js';
 import type { ServerContext } from '../kit/hosting/protocol.js';
 import type { MqttConfig } from './config.js';
-import { newCounters, type Counters } from './counters.js';
+import { newCounters, Traffic, type Counters } from './counters.js';
 import type { SubscriptionTree } from './publishing/subscriber.js';
 import { Queues } from './store/queues.js';
 import { Retained } from './store/retained.js';
@@ -26,6 +26,7 @@ export interface Parts {
   /** Reads the queues of sessions. The rules apply to each message's topic when it is delivered. */
   readonly reader: Pick<Broker, 'consume' | 'settle'>;
   readonly counters: Counters;
+  readonly traffic: Traffic;
   readonly queues: Queues;
   readonly state: StateMap;
   readonly writer: Writer;
@@ -64,6 +65,7 @@ export function createParts(config: MqttConfig, context: ServerContext): Parts {
     grants: createGrants(ownBroker),
     reader,
     counters,
+    traffic: new Traffic(),
     queues,
     state,
     writer,

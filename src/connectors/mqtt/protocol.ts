@@ -39,6 +39,10 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
     declare: () => applyDeclarations(resources, declarationsOf(config)),
     shared: {
       ...{ config, counters, writer, mapping, publisher, wills, subscriptions, sessions },
+      traffic: parts.traffic,
+      replays: services.replays,
+      systemTopics: services.systemTopics,
+      strict: context.strict,
       users: new Logins(context.identity, config.users),
       hasRules: context.clients.hasRules,
     },

@@ -15,6 +15,8 @@ import { recordsWith } from './store/queues.js';
 import { RETAINED_KEY, type RetainedMessage } from './store/retained.js';
 import { deleteState } from './store/state-map.js';
 import { SESSION_PREFIX } from './topics/names.js';
+import { RetainedReplays } from './publishing/retained-replays.js';
+import { SystemTopics } from './publishing/system-topics.js';
 
 export class Services {
   readonly parts: Parts;
@@ -25,6 +27,8 @@ export class Services {
   readonly subscriptions: Subscriptions;
   readonly sessions: Sessions;
   readonly taps: Taps;
+  readonly replays: RetainedReplays;
+  readonly systemTopics: SystemTopics;
   readonly #inbox: Inbox;
   /** What `restore` has found, and only the leader may act on. */
   #restored: { sessions: Session[]; wills: Will[]; staleKeys: string[] } | undefined;
@@ -39,6 +43,8 @@ export class Services {
     this.shares = new Shares(parts);
     this.subscriptions = new Subscriptions(parts, this.shares, this.mapping);
     this.sessions = new Sessions(parts, this.subscriptions, this.wills);
+    this.replays = new RetainedReplays(parts, this.publisher);
+    this.systemTopics = new SystemTopics(parts, this.sessions, this.shares);
     this.taps = new Taps(parts);
     this.#inbox = new Inbox(parts, this.publisher);
   }
@@ -110,6 +116,7 @@ export class Services {
     const { writer, queues, state, retained } = this.parts;
     await this.#inbox.stop();
     this.#stopTaps?.();
+    this.systemTopics.stop();
     this.#stopWatchingUsers?.();
     for (const session of this.sessions.list()) session.link?.fail(undefined);
     this.wills.endRetries();

@@ -1,15 +1,20 @@
 import type { MqttConfig } from './config.js';
-import type { Counters } from './counters.js';
+import type { Counters, Traffic } from './counters.js';
 import type { Services } from './services.js';
 import type { Writer } from './store/writer.js';
 import type { Logins } from '../kit/access/logins.js';
+import type { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** What all connections have in common. */
 export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscriptions' | 'sessions'> {
   readonly config: MqttConfig;
   readonly counters: Counters;
-  readonly publisher: Pick<Services['publisher'], 'grantTo' | 'publishForClient' | 'sendRetained'>;
+  readonly traffic: Traffic;
+  readonly replays: Services['replays'];
+  readonly systemTopics: Pick<Services['systemTopics'], 'sendTo'>;
+  readonly publisher: Pick<Services['publisher'], 'grantTo' | 'publishForClient'>;
   readonly writer: Pick<Writer, 'forget'>;
+  readonly strict: StrictMode;
   readonly users: Logins;
   readonly hasRules: boolean;
 }

@@ -13,7 +13,8 @@ import { shareChannel, topicChannel } from '../topics/names.js';
 import { encodeConnack, encodeDisconnect } from '../wire/encode.js';
 import { withValidCharacters } from '../wire/fields.js';
 import { Framer } from '../wire/framing.js';
-import type { Version } from '../wire/packets.js';
+import { decodePacket } from '../wire/decode.js';
+import { PACKET_TYPE, type Subscribe, type Version } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import { dispatch, reportOversize } from './dispatch.js';
 import { Output } from './output.js';
@@ -26,6 +27,7 @@ const LOGIN_BYTES_MAX = 64 * 1024;
 const SMALL_BYTES = 64 * 1024;
 /** Time for the client to read the last packet. Closing a socket that has unread input would reset it. */
 const LINGER_MS = 2000;
+const JOINED_SUBSCRIBES_MAX = 500;
 const REASON_LENGTH_MAX = 500;
 
 /** Reads the packets of one client and runs them in order. */
@@ -56,7 +58,7 @@ export class Connection implements KitSession {
     const needsLogin = context.isLoginRequired || !shared.users.isEmpty;
     this.context = context;
     this.shared = shared;
-    this.output = new Output(stream, maxBufferedBytes);
+    this.output = new Output(stream, maxBufferedBytes, shared.traffic);
     this.#stream = stream;
     const memory = holderOf(stream);
     memory.sayWhy = (reason) => this.fail(new MqttError(REASON.quotaExceeded, reason));
@@ -83,6 +85,19 @@ export class Connection implements KitSession {
     this.#framer.needsShortestLength = this.version === 5;
     this.#heardAt = realTime(this.context.clock).now();
     if (keepAliveSeconds > 0) this.#watch(keepAliveSeconds * 1500);
+  }
+
+  /** Takes the SUBSCRIBE packets that have arrived directly behind the current one. */
+  takeSubscribes(): readonly Subscribe[] {
+    const framer = this.#framer;
+    const packets: Subscribe[] = [];
+    while (framer.nextType === PACKET_TYPE.subscribe && packets.length < JOINED_SUBSCRIBES_MAX) {
+      const fields = framer.next();
+      if (fields === undefined) break;
+      this.shared.traffic.packetsReceived++;
+      packets.push(decodePacket(framer.first, fields, this.version) as Subscribe);
+    }
+    return packets;
   }
 
   /** Leaves out a reason string that would make the packet too large for the client. */
@@ -164,6 +179,7 @@ export class Connection implements KitSession {
   #onData(chunk: Buffer): void {
     if (this.#state !== 'open') return;
     this.#heardAt = realTime(this.context.clock).now();
+    this.shared.traffic.bytesReceived += chunk.length;
     this.#framer.push(chunk);
     if (!this.#isHeld) this.#read();
     else if (this.#framer.heldBytes > SMALL_BYTES) this.#stream.pause();

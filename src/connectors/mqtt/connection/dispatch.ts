@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../core/errors.js';
 import { OPERATIONS } from '../operations/index.js';
 import { reportRefused } from '../publishing/incoming.js';
-import { decodePacket, readVersion } from '../wire/decode.js';
+import { decodePacket, readProtocol } from '../wire/decode.js';
 import { Fields } from '../wire/fields.js';
 import { PacketTooLarge } from '../wire/framing.js';
 import { PACKET_TYPE, type Packet } from '../wire/packets.js';
@@ -14,6 +14,7 @@ type Operation = (peer: Peer, packet: Packet) => Promise<void> | undefined;
 /** Decodes a packet and runs its operation. If that returns a promise, the next packet waits for it. */
 export function dispatch(connection: Connection, first: number, fields: Fields): Promise<void> | undefined {
   const { peer } = connection;
+  connection.shared.traffic.packetsReceived++;
   if (peer === undefined) noteVersion(connection, first, fields);
   else if (first >> 4 === PACKET_TYPE.connect) throw protocolError('A connection can have only one CONNECT');
   const packet = decodePacket(first, fields, connection.version);
@@ -25,7 +26,7 @@ export function dispatch(connection: Connection, first: number, fields: Fields):
 function noteVersion(connection: Connection, first: number, { bytes, at, end }: Fields): void {
   if (first >> 4 !== PACKET_TYPE.connect) throw protocolError('The first packet must be a CONNECT');
   try {
-    connection.askedVersion = readVersion(new Fields(bytes, at, end));
+    connection.askedVersion = readProtocol(new Fields(bytes, at, end)).version;
   } catch (error) {
     if (error instanceof MqttError && error.reason === REASON.unsupportedProtocolVersion)
       connection.askedVersion = 4;

@@ -1,8 +1,11 @@
 import type { Duplex } from 'node:stream';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
+import type { Traffic } from '../counters.js';
 
 /** Packets are written when this many bytes have come together, and otherwise at the end of the event loop's turn. */
 const BATCH_BYTES = 64 * 1024;
+/** Retained messages fill only this part of a connection's buffer, so that the rest stays free for live messages with QoS 0. */
+const REPLAY_PART = 1 / 8;
 
 let due: Output[] = [];
 
@@ -17,12 +20,15 @@ export class Output {
   readonly #stream: Duplex;
   readonly #bytesMax: number;
   readonly #memory: Holder;
+  readonly #traffic: Traffic;
   #packets: Buffer[] | undefined;
   #bytes = 0;
   #waiters: (() => void)[] | undefined;
+  #onReplayRoom: (() => void) | undefined;
   #isClosed = false;
 
-  constructor(stream: Duplex, bytesMax: number) {
+  constructor(stream: Duplex, bytesMax: number, traffic: Traffic) {
+    this.#traffic = traffic;
     this.#stream = stream;
     this.#bytesMax = bytesMax;
     this.#memory = holderOf(stream);
@@ -37,8 +43,19 @@ export class Output {
     return !this.#isClosed && this.waitingBytes > this.#memory.bufferBytes(this.#bytesMax);
   }
 
+  get hasReplayRoom(): boolean {
+    return this.#isClosed || this.waitingBytes <= this.#memory.bufferBytes(this.#bytesMax) * REPLAY_PART;
+  }
+
+  /** Only one caller may wait at a time. */
+  whenReplayRoom(): Promise<void> {
+    return this.hasReplayRoom ? Promise.resolve() : new Promise((resolve) => (this.#onReplayRoom = resolve));
+  }
+
   write(packet: Buffer): void {
     if (this.#isClosed || packet.length === 0) return;
+    this.#traffic.packetsSent++;
+    this.#traffic.bytesSent += packet.length;
     if (packet.length >= BATCH_BYTES) this.flush();
     if (this.#packets === undefined) {
       this.#packets = [packet];
@@ -72,6 +89,10 @@ export class Output {
   }
 
   readonly #wake = (): void => {
+    if (this.#onReplayRoom !== undefined && this.hasReplayRoom) {
+      this.#onReplayRoom();
+      this.#onReplayRoom = undefined;
+    }
     const waiters = this.#waiters;
     if (waiters === undefined || this.isCongested) return;
     this.#waiters = undefined;

@@ -20,6 +20,7 @@ const TOO_LARGE: Drop = {
   dropReason: 'undeliverable',
   reason: "the packet would exceed the client's Maximum Packet Size",
 };
+const VERSION_NAMES = { 3: 'MQTT 3.1', 4: 'MQTT 3.1.1', 5: 'MQTT 5' };
 /** A longer topic gets no alias, because the connection would have to remember it. */
 const ALIASED_LENGTH_MAX = 1024;
 
@@ -29,18 +30,25 @@ export class Peer implements Link {
   readonly session: Session;
   readonly client: ProtocolClient;
   readonly receiveMaximum: number;
+  readonly isBridge: boolean;
   readonly #wantsProblems: boolean;
   readonly #aliasesMax: number;
   /** Topic aliases last as long as the connection, and each direction has its own. */
   #sentAliases: Map<string, number> | undefined;
   #receivedAliases: Map<number, string> | undefined;
 
-  constructor(connection: Connection, session: Session, client: ProtocolClient, { properties }: Connect) {
+  constructor(
+    connection: Connection,
+    session: Session,
+    client: ProtocolClient,
+    { properties, isBridge }: Connect,
+  ) {
     const { maxInflight, topicAliasMaximum } = connection.shared.config.capabilities;
     this.connection = connection;
     this.session = session;
     this.client = client;
     this.receiveMaximum = Math.min(properties.receiveMaximum ?? Infinity, maxInflight);
+    this.isBridge = isBridge;
     this.#wantsProblems = properties.requestProblemInformation !== 0;
     this.#aliasesMax = Math.min(properties.topicAliasMaximum ?? 0, topicAliasMaximum);
   }
@@ -50,7 +58,7 @@ export class Peer implements Link {
   }
 
   get library(): string {
-    return this.connection.version === 5 ? 'MQTT 5' : 'MQTT 3.1.1';
+    return VERSION_NAMES[this.connection.version] + (this.isBridge ? ' bridge' : '');
   }
 
   get isCongested(): boolean {
@@ -59,6 +67,14 @@ export class Peer implements Link {
 
   whenWritable(): Promise<void> {
     return this.connection.output.whenWritable();
+  }
+
+  get hasReplayRoom(): boolean {
+    return this.connection.output.hasReplayRoom;
+  }
+
+  whenReplayRoom(): Promise<void> {
+    return this.connection.output.whenReplayRoom();
   }
 
   mayRead(topic: string): boolean {
@@ -72,19 +88,20 @@ export class Peer implements Link {
     if (this.isCongested) return TOO_SLOW;
     if (this.#aliasesMax > 0 || subscriptionIds.length > 0)
       return this.send(copy.publishOf(retain, subscriptionIds));
-    return this.#write(copy.packetOf(this.connection.version, retain));
+    return this.#write(copy.packetOf(this.connection.version, retain), copy.message);
   }
 
   send(publish: OutgoingPublish): Drop | undefined {
     const { version } = this.connection;
     const { topic } = publish;
     if (this.#aliasesMax === 0 || topic.length > ALIASED_LENGTH_MAX)
-      return this.#write(encodePublish(version, publish));
+      return this.#write(encodePublish(version, publish), publish);
     const aliases = (this.#sentAliases ??= new Map<string, number>());
     const known = aliases.get(topic);
     const alias = known ?? (aliases.size < this.#aliasesMax ? aliases.size + 1 : 0);
-    const refusal = this.#write(encodePublish(version, publish, alias, known !== undefined));
-    if (refusal !== undefined) return alias === 0 ? refusal : this.#write(encodePublish(version, publish));
+    const refusal = this.#write(encodePublish(version, publish, alias, known !== undefined), publish);
+    if (refusal !== undefined)
+      return alias === 0 ? refusal : this.#write(encodePublish(version, publish), publish);
     if (alias > 0) aliases.set(topic, alias);
     return undefined;
   }
@@ -125,11 +142,12 @@ export class Peer implements Link {
     this.connection.fail(error);
   }
 
-  #write(packet: Buffer | undefined): Drop | undefined {
+  #write(packet: Buffer | undefined, { payload }: Pick<OutgoingPublish, 'payload'>): Drop | undefined {
     const { connection } = this;
     if (packet === undefined || packet.length > connection.packetBytesMax) return TOO_LARGE;
     connection.output.write(packet);
     connection.shared.counters.delivered_messages_total++;
+    connection.shared.traffic.payloadBytesSent += payload.length;
     return undefined;
   }
 }

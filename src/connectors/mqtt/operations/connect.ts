@@ -22,6 +22,8 @@ export async function connect(connection: Connection, packet: Connect): Promise<
       REASON.badAuthenticationMethod,
       'There is no extended authentication. Send a token as the password',
     );
+  if (packet.clientId === '' && version === 3)
+    throw new MqttError(REASON.clientIdentifierNotValid, 'MQTT 3.1 needs a client id');
   if (packet.clientId === '' && version === 4 && !cleanStart)
     throw new MqttError(REASON.clientIdentifierNotValid, 'A persistent session needs a client id');
   const client = await context.logIn(credentialsOf(shared.users, packet));
@@ -67,8 +69,12 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     },
   });
   const { peer } = connection;
-  if (peer?.session.link === peer && peer !== undefined)
-    await shared.subscriptions.deliver(peer.session, peer.session.listSubscriptions());
+  if (peer === undefined || peer.session.link !== peer) return;
+  const resumed = peer.session.listSubscriptions();
+  await Promise.all([
+    shared.subscriptions.deliver(peer.session, resumed),
+    shared.systemTopics.sendTo(peer, resumed),
+  ]);
 }
 
 /** Without a password, a client certificate may identify the client. */

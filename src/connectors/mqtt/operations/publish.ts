@@ -10,6 +10,7 @@ import { encodeAcknowledgement } from '../wire/encode.js';
 import type { Publish } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
+import { checkSystemTopic } from '../publishing/system-topics.js';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
 export function publish(peer: Peer, packet: Publish): Promise<void> | undefined {
@@ -25,6 +26,8 @@ function passOn(peer: Peer, packet: Publish): void {
   const { shared, replies } = connection;
   const { qos, packetId } = packet;
   const message = messageOf(peer, packet);
+  shared.traffic.publishesReceived++;
+  shared.traffic.payloadBytesReceived += message.payload.length;
   if (qos === 2 && isRepeat(peer, packetId)) return;
   const state =
     qos === 2 && session.isDurable ? putState(session.stateKey('received', packetId), PRESENT) : undefined;
@@ -57,6 +60,7 @@ function passOn(peer: Peer, packet: Publish): void {
   let grant: PublishGrant;
   try {
     grant = shared.publisher.grantTo(client, message.topic);
+    checkSystemTopic(shared.strict, message.topic);
   } catch (error) {
     done(error, false);
     return;
@@ -115,7 +119,7 @@ function confirm(peer: Peer, { qos, packetId }: Publish, isMatched: boolean): vo
 function refuse(peer: Peer, { qos, packetId }: Publish, error: unknown): void {
   const { kind } = error instanceof MqttError ? { kind: undefined } : BrokerError.from(error);
   const mustClose = dropsConnection(error) || kind === 'draining' || kind === 'internal';
-  if (mustClose || qos === 0 || peer.connection.version === 4) {
+  if (mustClose || qos === 0 || peer.connection.version !== 5) {
     peer.fail(error);
     return;
   }

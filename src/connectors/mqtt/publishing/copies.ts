@@ -92,7 +92,7 @@ export class DirectCopy {
 
   /** Without subscription identifiers and without a topic alias. */
   packetOf(version: Version, retain: boolean): Buffer | undefined {
-    return (this.#packets[(version - 4) * 2 + (retain ? 1 : 0)] ??= encodePublish(
+    return (this.#packets[(version === 5 ? 2 : 0) + (retain ? 1 : 0)] ??= encodePublish(
       version,
       this.publishOf(retain, []),
     ));

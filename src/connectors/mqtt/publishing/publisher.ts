@@ -1,4 +1,3 @@
-import { Slice } from '../../../base/slices.js';
 import type { Drop } from '../../../core/drop-reasons.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -213,52 +212,29 @@ export class Publisher {
     return [...subscribers, ...this.exchangeQueuesOf(message).map((channel) => ({ channel, via }))];
   }
 
-  /** Sends new subscriptions their retained messages, no faster than the client reads them. */
-  async sendRetained(subscriptions: readonly Subscription[], link: Link): Promise<void> {
-    if (subscriptions.length === 0) return;
-    const slice = new Slice();
-    for (const subscription of subscriptions) {
-      const topics = this.#parts.retained.topicsMatching(subscription.filter);
-      while (await slice.run(this.#sendRetainedSteps(topics, subscription, link))) await link.whenWritable();
-    }
-    await this.#parts.writer.whenIdle();
-  }
-
-  /** Returns true if it has stopped because the link is congested. */
-  *#sendRetainedSteps(
-    topics: Iterator<string | undefined, void>,
-    subscription: Subscription,
-    link: Link,
-  ): Generator<void, boolean> {
+  /** Sends a subscription the retained message of a topic. */
+  sendRetained(topic: string, subscription: Subscription, link: Link): void {
     const { context, retained, writer } = this.#parts;
     const { subscriber, subscriptionIds } = subscription;
-    for (;;) {
-      yield;
-      if (subscriber.link !== link) return false;
-      if (link.isCongested) return true;
-      const { done, value: topic } = topics.next();
-      if (done === true) return false;
-      if (topic === undefined) continue;
-      const { message, note } = retained.get(topic) ?? {};
-      if (message === undefined || note === undefined || !link.mayRead(topic)) continue;
-      const now = context.clock.now();
-      const trace = this.#traceOf(message, note.id, now);
-      const qos = qosFor(message, subscription);
-      if (qos === 0) {
-        const refusal = link.sendDirect(new DirectCopy(message, now), true, subscriptionIds);
-        this.#noteDirect(subscriber, refusal, trace);
-        continue;
-      }
-      const source = {
-        message,
-        clientId: note.clientId,
-        id: trace?.id ?? note.id,
-        provenance: trace?.provenance,
-        now,
-      };
-      const messages = [queuedCopy(source, subscriber, { qos, retain: true, subscriptionIds })];
-      writer.write({ messages, done: (error) => error && link.fail(error) });
+    const { message, note } = retained.get(topic) ?? {};
+    if (message === undefined || note === undefined || !link.mayRead(topic)) return;
+    const now = context.clock.now();
+    const trace = this.#traceOf(message, note.id, now);
+    const qos = qosFor(message, subscription);
+    if (qos === 0) {
+      const refusal = link.sendDirect(new DirectCopy(message, now), true, subscriptionIds);
+      this.#noteDirect(subscriber, refusal, trace);
+      return;
     }
+    const source = {
+      message,
+      clientId: note.clientId,
+      id: trace?.id ?? note.id,
+      provenance: trace?.provenance,
+      now,
+    };
+    const copy = queuedCopy(source, subscriber, { qos, retain: true, subscriptionIds });
+    writer.write({ messages: [copy], done: (error) => error && link.fail(error) });
   }
 
   #traceOf(message: Message, id: string | undefined, at: number): PublishTrace | undefined {

@@ -15,6 +15,10 @@ export interface Link {
   readonly isCongested: boolean;
   /** Resolves when it is no longer congested, or has closed. */
   whenWritable(): Promise<void>;
+  /** So little waits for the client that a retained message leaves room for live ones. */
+  readonly hasReplayRoom: boolean;
+  /** Resolves when it has that room, or has closed. Only one caller may wait at a time. */
+  whenReplayRoom(): Promise<void>;
   /** Whether the access rules let the client read this topic. */
   mayRead(topic: string): boolean;
   /** Returns why the message is dropped, or undefined if it was sent. */

@@ -16,7 +16,7 @@ import type { Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 
 /** Of all filters of a session. Its registry entry holds them, and may have 1 MiB. */
-const FILTERS_LENGTH_MAX = 256 * 1024;
+const FILTERS_LENGTH_MAX = 400_000;
 /** A reset deletes the queues of connected clients and creates them again. A queue that is still missing after this long ends the connection. */
 const MISSING_QUEUE_MS = 2000;
 /** The topic of a message that another protocol has put into a session's queue without naming one. */

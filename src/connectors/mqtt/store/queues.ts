@@ -83,6 +83,12 @@ export class Queues {
     return this.#broker.queueStats(channel)?.lastSequence ?? 0;
   }
 
+  /** What the queue holds, including the messages in flight. */
+  loadOf(channel: ChannelName): { messages: number; bytes: number } {
+    const { ready = 0, inFlight = 0, bytes = 0 } = this.#broker.queueStats(channel) ?? {};
+    return { messages: ready + inFlight, bytes };
+  }
+
   /** Makes the queue and its entry as given, and writes only what differs. */
   async save(channel: ChannelName, record: object, limits: Limits): Promise<void> {
     const stored = this.recordOf(channel);

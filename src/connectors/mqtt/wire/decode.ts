@@ -46,16 +46,22 @@ const DISCONNECT_REASONS = [
   0x00, 0x04, 0x80, 0x81, 0x82, 0x83, 0x90, 0x93, 0x94, 0x95, 0x96, 0x97, 0x98, 0x99,
 ];
 
+/** Mosquitto's addition to the protocol level, which its bridges set unless `try_private` is off. */
+const BRIDGE_FLAG = 0x80;
 const RETAIN_HANDLING = ['always', 'if-new', 'never'] as const;
 const PINGREQ = { type: 'pingreq' } as const;
 
-/** The version that a CONNECT asks for, which decides the form of a refusal. It reads the protocol's name and level. */
-export function readVersion(fields: Fields): Version {
+/** Reads the protocol's name and level from a CONNECT. The version decides the form of a refusal. */
+export function readProtocol(fields: Fields): Pick<Connect, 'version' | 'isBridge'> {
   const name = fields.text();
   const level = fields.u8();
-  if (name === 'MQTT' && (level === 4 || level === 5)) return level;
+  const version = level & ~BRIDGE_FLAG;
+  const isBridge = version !== level;
+  if (name === 'MQIsdp' && version === 3) return { version, isBridge };
+  // In MQTT 5, a bridge uses subscription options in place of the flag.
+  if (name === 'MQTT' && (version === 4 || (version === 5 && !isBridge))) return { version, isBridge };
   if (name !== 'MQTT' && name !== 'MQIsdp') throw malformed('The protocol name is not MQTT');
-  throw new MqttError(REASON.unsupportedProtocolVersion, 'Only MQTT 3.1.1 and 5 are supported');
+  throw new MqttError(REASON.unsupportedProtocolVersion, 'Only MQTT 3.1, 3.1.1 and 5 are supported');
 }
 
 /** Decodes a packet from its first byte and the bytes after its length. Throws MqttError. The result refers to those bytes. */
@@ -64,8 +70,9 @@ export function decodePacket(first: number, fields: Fields, version: Version): P
   if (type === PACKET_TYPE.publish) return readPublish(first, fields, version);
   const hasFlag =
     type === PACKET_TYPE.pubrel || type === PACKET_TYPE.subscribe || type === PACKET_TYPE.unsubscribe;
-  if ((first & 0x0f) !== (hasFlag ? 2 : 0))
-    throw malformed('The reserved flags of the fixed header are wrong');
+  // In MQTT 3.1, these three packets have the DUP flag when they are sent again.
+  const flags = first & (version === 3 && hasFlag ? 0x07 : 0x0f);
+  if (flags !== (hasFlag ? 2 : 0)) throw malformed('The reserved flags of the fixed header are wrong');
   const packet = readOther(type, fields, version);
   if (!fields.isDone) throw malformed('The packet has bytes after its last field');
   return packet;
@@ -112,14 +119,14 @@ function readPacketId(fields: Fields): number {
 }
 
 function readConnect(fields: Fields): Connect {
-  const version = readVersion(fields);
+  const { version, isBridge } = readProtocol(fields);
   const flags = fields.u8();
   const [hasWill, hasPassword, hasUserName] = [0x04, 0x40, 0x80].map((bit) => (flags & bit) !== 0);
   const qos = qosOf((flags >> 3) & 3);
   const retain = (flags & 0x20) !== 0;
   if ((flags & 0x01) !== 0) throw malformed('The reserved connect flag is set');
   if (!hasWill && (qos > 0 || retain)) throw malformed('The will has a QoS or a retain flag, but no message');
-  if (version === 4 && hasPassword && !hasUserName) throw malformed('There is a password but no user name');
+  if (version !== 5 && hasPassword && !hasUserName) throw malformed('There is a password but no user name');
   const keepAliveSeconds = fields.u16();
   const properties = propertiesOf(fields, version, ALLOWED.connect);
   if (properties.authenticationData !== undefined && properties.authenticationMethod === undefined)
@@ -134,16 +141,19 @@ function readConnect(fields: Fields): Connect {
         payload: fields.binary(),
       }
     : undefined;
+  // MQTT 3.1 allows the flag of a user name or a password without the field.
+  const isOmitted = (): boolean => version === 3 && fields.isDone;
   return {
     type: 'connect',
     version,
+    isBridge,
     cleanStart: (flags & 0x02) !== 0,
     keepAliveSeconds,
     properties,
     clientId,
     will,
-    userName: hasUserName ? fields.text() : undefined,
-    password: hasPassword ? fields.binary() : undefined,
+    userName: hasUserName && !isOmitted() ? fields.text() : undefined,
+    password: hasPassword && !isOmitted() ? fields.binary() : undefined,
   };
 }
 
@@ -167,7 +177,7 @@ function readPublish(first: number, fields: Fields, version: Version): Publish {
 }
 
 function readReason(fields: Fields, version: Version, allowed: readonly number[]): number {
-  if (version === 4 || fields.isDone) return REASON.success;
+  if (version !== 5 || fields.isDone) return REASON.success;
   const reason = fields.u8();
   if (!allowed.includes(reason))
     throw protocolError(`This packet cannot have the reason code 0x${reason.toString(16)}`);

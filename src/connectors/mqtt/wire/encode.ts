@@ -46,7 +46,8 @@ export function encodeConnack(
   isSessionPresent: boolean,
   properties: PropertyValues,
 ): Buffer {
-  const [first, flags] = [PACKET_TYPE.connack << 4, isSessionPresent ? 1 : 0];
+  // MQTT 3.1 has no Session Present flag.
+  const [first, flags] = [PACKET_TYPE.connack << 4, isSessionPresent && version > 3 ? 1 : 0];
   if (version === 5) return packetOf(first, Buffer.of(flags, reason), blockOf(properties));
   const code = RETURN_CODES[reason];
   return code === undefined ? NO_BYTES : Buffer.of(first, 2, flags, code);

@@ -35,6 +35,12 @@ export class Framer {
     return this.#chunk.length - this.#at + (this.#partial?.length ?? 0);
   }
 
+  /** The packet type of the next packet, if its first byte has arrived and `next` has not looked at it. */
+  get nextType(): number | undefined {
+    const first = this.#partial === undefined ? this.#chunk[this.#at] : undefined;
+    return first === undefined ? undefined : first >> 4;
+  }
+
   push(chunk: Buffer): void {
     const isUsedUp = this.#at === this.#chunk.length;
     this.#chunk = isUsedUp ? chunk : Buffer.concat([this.#chunk.subarray(this.#at), chunk]);

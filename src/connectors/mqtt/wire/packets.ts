@@ -1,7 +1,7 @@
 import type { Properties } from './properties.js';
 
-/** The protocol level: 4 is MQTT 3.1.1. */
-export type Version = 4 | 5;
+/** The protocol level: 3 is MQTT 3.1, and 4 is MQTT 3.1.1. */
+export type Version = 3 | 4 | 5;
 export type Qos = 0 | 1 | 2;
 
 export const PACKET_TYPE = {
@@ -35,6 +35,8 @@ interface Content {
 export interface Connect {
   readonly type: 'connect';
   readonly version: Version;
+  /** The client is another broker's bridge. */
+  readonly isBridge: boolean;
   readonly cleanStart: boolean;
   readonly keepAliveSeconds: number;
   readonly properties: Properties;
