@@ -17,6 +17,9 @@ export interface CommittedSettlement {
    * expires. It is parked again when a later lease ends or gets a `nack`.
    */
   readonly outcome: 'ack' | 'nack' | 'reject' | 'park';
+  /** For `nack`, as in a `Settlement`. */
+  readonly delayMs?: number | undefined;
+  readonly uncounted?: boolean | undefined;
   /** New content, which takes the old one's place first. The message keeps its sequence, times and number of deliveries. */
   readonly replacement?: Replacement | undefined;
   readonly report?: SettleReport | undefined;

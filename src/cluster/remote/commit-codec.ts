@@ -16,10 +16,12 @@ export function writeCommit(w: ByteWriter, names: NamesOut, commit: Commit): voi
   const { settlements = [], sends = [] } = commit;
   const plain: PlainCommit = {
     settlements: settlements.map(
-      ({ token: { channel, sequence, attempt }, outcome, report, replacement }) => ({
+      ({ token: { channel, sequence, attempt }, outcome, report, delayMs, uncounted, replacement }) => ({
         token: { channel, sequence, attempt },
         outcome,
         report,
+        delayMs,
+        uncounted,
         isReplaced: replacement !== undefined,
       }),
     ),

@@ -11,6 +11,7 @@ import type { Unacked } from './unacked.js';
 import { isStreamDelivery, UnackedDeliveries } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../config.js';
 import { AMQP_POINTS } from '../strict-points.js';
+import { retryOf } from '../mapping/delayed-retry.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {
@@ -67,7 +68,7 @@ export class Acknowledgements {
   ): number {
     if (receiveCount === RABBITMQ_4_DEFAULTS.quorumDeliveryLimit + 2) this.#onDefaultLimitPassed(queue);
     const tag = ++this.#lastTag;
-    this.#unacked.add(tag, { channel, sequence, attempt, queue, consumer });
+    this.#unacked.add(tag, { channel, sequence, attempt, receiveCount, queue, consumer });
     if (consumer !== undefined) {
       consumer.unacked++;
       this.#ofConsumers++;
@@ -113,8 +114,16 @@ export class Acknowledgements {
       transaction.settle({ tag, unacked, how });
       return;
     }
-    if (!isStreamDelivery(unacked)) host.settle(unacked, how);
+    this.#pass(unacked, how);
     this.#settled(unacked);
+  }
+
+  /** Passes a settlement to the broker. A stream keeps its messages, so it needs none. */
+  #pass(unacked: Unacked, how: SettleHow): void {
+    if (isStreamDelivery(unacked)) return;
+    const goesBack = how !== 'ack' && how !== 'reject';
+    const retry = goesBack ? retryOf(unacked.queue, how === 'requeue', unacked.receiveCount) : undefined;
+    this.#channel.host.settle(unacked, retry ?? how);
   }
 
   /**
@@ -164,7 +173,7 @@ export class Acknowledgements {
       host.writer.method(number, 'basic.cancel', { consumerTag, nowait: true });
     }
     for (const [held, unacked] of this.#unacked.of(consumer)) {
-      if (!isStreamDelivery(unacked)) host.settle(unacked, 'requeue');
+      this.#pass(unacked, 'requeue');
       this.#settled(unacked);
       // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
       this.#unacked.replace(held, { ...unacked, consumer: undefined, late: true });
@@ -197,7 +206,7 @@ export class Acknowledgements {
       // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
-      this.#channel.host.settle(unacked, 'requeue');
+      this.#pass(unacked, 'requeue');
       this.#settled(unacked);
     }
   }
@@ -214,7 +223,7 @@ export class Acknowledgements {
    */
   committed(settlements: readonly HeldSettlement[]): void {
     for (const { unacked, how } of settlements) {
-      if (how !== 'ack' && !isStreamDelivery(unacked)) this.#channel.host.settle(unacked, how);
+      if (how !== 'ack') this.#pass(unacked, how);
       this.#settled(unacked);
     }
   }

@@ -2,7 +2,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, MessageSelector } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/refused.js';
 import { AMQP_LIMITS } from '../config.js';
-import { deliveryParts } from '../mapping/delivery-parts.js';
+import { deliveryParts, isRedelivery } from '../mapping/delivery-parts.js';
 import { withEncodedValue } from '../mapping/value-bodies.js';
 import type { Queue } from '../topology/types.js';
 import type { MethodArgs, MethodName } from '../wire/methods.js';
@@ -290,8 +290,9 @@ export class AmqpChannel implements AckedChannel {
     const { frameMax } = this.host;
     const { route, properties, sections } = deliveryParts(delivery, queue, { countsFirst: false, frameMax });
     const content = this.#forClient({ route, properties, body, delivery, sections });
-    this.host.writer.deliver(this.number, consumer.tagBytes, tag, delivery.redelivered, content);
-    this.host.vhost.tracer?.delivered(this, content, queue, delivery.redelivered);
+    const redelivered = isRedelivery(delivery, queue);
+    this.host.writer.deliver(this.number, consumer.tagBytes, tag, redelivered, content);
+    this.host.vhost.tracer?.delivered(this, content, queue, redelivered);
     return body.length;
   }
 

@@ -19,6 +19,7 @@ import type { HeldBytes } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import type { Retry } from '../mapping/delayed-retry.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -63,7 +64,7 @@ export interface ChannelHost {
   /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;
   /** Settles a delivery. All settlements of one tick are passed to the broker together. */
-  settle(token: LeaseToken, how: SettleHow): void;
+  settle(token: LeaseToken, how: SettleHow | Retry): void;
   /** Passes the pending settlements to the broker now. */
   flushSettlements(): void;
   /** The body bytes in this connection's open transactions. */
@@ -85,11 +86,17 @@ export interface ChannelHost {
   closeChannel(channel: AmqpChannel, error: ReplyError): void;
 }
 
-export type SettleHow = 'ack' | 'requeue' | 'return-uncounted' | 'reject';
+/** `requeue` is for a failed delivery, and `return` for one that the client gives back. They differ only with delayed retries. */
+export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'reject';
 
-export const SETTLEMENTS: Readonly<Record<SettleHow, Settlement>> = {
+const SETTLEMENTS: Readonly<Record<SettleHow, Settlement>> = {
   ack: { kind: 'ack' },
   requeue: { kind: 'nack', to: 'origin' },
+  return: { kind: 'nack', to: 'origin' },
   'return-uncounted': { kind: 'nack', to: 'origin', uncounted: true },
   reject: { kind: 'reject' },
 };
+
+export function settlementOf(how: SettleHow | Retry): Settlement {
+  return typeof how === 'string' ? SETTLEMENTS[how] : { kind: 'nack', to: 'origin', ...how };
+}

@@ -13,6 +13,7 @@ const GAPS_PER_TAG_MAX = 8;
 /** A delivery that waits for its acknowledgement: the lease token, and whose prefetch it counts against. */
 export interface Unacked extends LeaseToken {
   readonly queue: Queue;
+  readonly receiveCount: number;
   /** Undefined for messages taken with basic.get. */
   readonly consumer: Consumer | undefined;
   /**

@@ -42,6 +42,7 @@ import type { Clients } from '../../kit/access/clients.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { Quota } from '../../kit/quotas/quota.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import type { Retry } from '../mapping/delayed-retry.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -158,7 +159,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     return this.#line.isMoving?.() === true;
   }
 
-  settle(token: LeaseToken, how: SettleHow): void {
+  settle(token: LeaseToken, how: SettleHow | Retry): void {
     this.#settlements.add(token, how);
   }
 

@@ -2,10 +2,11 @@ import { BrokerError } from '../../../core/errors.js';
 import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Faults } from '../../../core/faults/faults.js';
 import type { SettleHow } from '../channel/host.js';
-import { SETTLEMENTS } from '../channel/host.js';
+import { settlementOf } from '../channel/host.js';
 import type { ConnectionContext } from './context.js';
+import type { Retry } from '../mapping/delayed-retry.js';
 
-const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return-uncounted'];
+const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
 /**
  * The number of attempts, and the pause between them, while the leader of a queue's partition is
  * unreachable.
@@ -23,8 +24,11 @@ export class Settlements {
     ack: [],
     reject: [],
     requeue: [],
+    return: [],
     'return-uncounted': [],
   };
+  /** Delayed retries, grouped by their delay and by whether they count. */
+  #retries: Map<string, { readonly retry: Retry; readonly tokens: LeaseToken[] }> | undefined;
   #count = 0;
   /** Counted since the connection opened. */
   settled = 0;
@@ -34,9 +38,17 @@ export class Settlements {
     this.#onFailure = onFailure;
   }
 
-  add(token: LeaseToken, how: SettleHow): void {
-    this.#tokens[how].push(token);
+  add(token: LeaseToken, how: SettleHow | Retry): void {
     this.#count++;
+    if (typeof how === 'string') {
+      this.#tokens[how].push(token);
+      return;
+    }
+    this.#retries ??= new Map();
+    const key = `${how.delayMs} ${how.uncounted}`;
+    const group = this.#retries.get(key) ?? { retry: how, tokens: [] };
+    group.tokens.push(token);
+    this.#retries.set(key, group);
   }
 
   flush(): void {
@@ -51,6 +63,10 @@ export class Settlements {
       if (how === 'ack' && faults?.isActive === true) this.#acknowledgeWith(faults, tokens);
       else this.#settle(tokens, how, 1);
     }
+    const retries = this.#retries;
+    if (retries === undefined) return;
+    this.#retries = undefined;
+    for (const { retry, tokens } of retries.values()) this.#settle(tokens, retry, 1);
   }
 
   #acknowledgeWith({ calls }: Faults, tokens: readonly LeaseToken[]): void {
@@ -62,11 +78,11 @@ export class Settlements {
     });
   }
 
-  #settle(tokens: readonly LeaseToken[], how: SettleHow, attempt: number): void {
+  #settle(tokens: readonly LeaseToken[], how: SettleHow | Retry, attempt: number): void {
     const { broker, placement, clock } = this.#context;
     // The outcomes are ignored: a refused token means that the message was purged or its queue was
     // deleted.
-    broker.settle({ tokens, settlement: SETTLEMENTS[how] }).catch((caught: unknown) => {
+    broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
       // These message leases never expire. Without a retry, the other node would keep them even
       // after this connection has closed.
       const isAway =

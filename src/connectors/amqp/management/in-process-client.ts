@@ -9,7 +9,7 @@ import { Confirms } from '../channel/confirms.js';
 import { operationOf, runSettled } from '../channel/dispatch.js';
 import type { Limits } from '../access/limits.js';
 import type { ChannelHost, ClientCapabilities, SettleHow, SessionBroker } from '../channel/host.js';
-import { SETTLEMENTS } from '../channel/host.js';
+import { settlementOf } from '../channel/host.js';
 import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
 import type { AmqpConfig } from '../config.js';
@@ -28,6 +28,7 @@ import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Queue } from '../topology/types.js';
 import type { Grants } from '../../../core/access/grants.js';
+import type { Retry } from '../mapping/delayed-retry.js';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,
@@ -131,9 +132,9 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     this.vhost.tracer?.published(this.#channel, content, queues);
   }
 
-  settle(token: LeaseToken, how: SettleHow): void {
+  settle(token: LeaseToken, how: SettleHow | Retry): void {
     this.broker
-      .settle({ tokens: [token], settlement: SETTLEMENTS[how] })
+      .settle({ tokens: [token], settlement: settlementOf(how) })
       .catch((error: unknown) => this.onFailure(error));
   }
 

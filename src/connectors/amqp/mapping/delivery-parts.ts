@@ -5,6 +5,7 @@ import { withIntegerHeader } from './extra-header.js';
 import { foreignParts } from './foreign-message.js';
 import type { MessageParts } from './message-origin.js';
 import { partsOf } from './message-origin.js';
+import { delayedRetryOf } from './delayed-retry.js';
 
 /**
  * The exchange, routing key and properties of a delivery, in a content header of at most `frameMax` bytes. With `countsFirst`, a quorum queue
@@ -23,11 +24,28 @@ export function deliveryParts(
   switch (queue.type) {
     case 'classic':
       return parts;
-    case 'quorum':
-      return !countsFirst && delivery.receiveCount === 1
-        ? parts
-        : withIntegerHeader(parts, 'x-delivery-count', delivery.receiveCount - 1, frameMax);
+    case 'quorum': {
+      const { attempt, receiveCount } = delivery;
+      const counted =
+        countsFirst || receiveCount > 1
+          ? withIntegerHeader(parts, 'x-delivery-count', receiveCount - 1, frameMax)
+          : parts;
+      if (!isRetry(delivery, queue)) return counted;
+      // A dead letter's attempts include those in its earlier queues.
+      const acquired = delivery.reRoutedFrom === '' ? attempt - 1 : Math.max(receiveCount - 1, 1);
+      return withIntegerHeader(counted, 'x-acquired-count', acquired, frameMax);
+    }
     case 'stream':
       return withIntegerHeader(parts, 'x-stream-offset', delivery.sequence - 1, frameMax);
   }
+}
+
+/** The core does not set `redelivered` after an uncounted return, which a delayed retry can be. */
+export function isRedelivery(delivery: Delivery, queue: Queue): boolean {
+  return delivery.redelivered || isRetry(delivery, queue);
+}
+
+function isRetry({ attempt, redelivered, reRoutedFrom, delayedTo }: Delivery, queue: Queue): boolean {
+  if (attempt === 1 || delayedRetryOf(queue) === undefined) return false;
+  return redelivered || reRoutedFrom === '' || delayedTo > 0;
 }

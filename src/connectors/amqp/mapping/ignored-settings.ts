@@ -2,6 +2,7 @@ import type { Log, LogFields } from '../../../base/log.js';
 import type { Queue } from '../topology/types.js';
 import { fieldToJson } from './json-headers.js';
 import { isAtLeastOnce } from './queue-arguments.js';
+import { DELAYED_RETRY_KEYS, delayedRetryOf } from './delayed-retry.js';
 
 const BOUNDS_AND_DEAD_LETTERS = [
   'consumer-timeout',
@@ -24,7 +25,7 @@ const EFFECTIVE = {
   ),
   'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
   'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],
-  'policy key': [...BOUNDS_AND_DEAD_LETTERS, 'alternate-exchange'],
+  'policy key': [...BOUNDS_AND_DEAD_LETTERS, ...DELAYED_RETRY_KEYS, 'alternate-exchange'],
   'consumer flag': [],
   'link filter': [],
   'message annotation': [],
@@ -46,8 +47,10 @@ export class IgnoredSettings {
     this.#log = log;
   }
 
-  checkQueue(vhost: string, { name, arguments: table, effective }: Queue): void {
-    const names = [...table.keys()];
+  checkQueue(vhost: string, queue: Queue): void {
+    const { name, arguments: table, effective } = queue;
+    const used = delayedRetryOf(queue) === undefined ? [] : DELAYED_RETRY_KEYS.map((key) => `x-${key}`);
+    const names = [...table.keys()].filter((key) => !used.includes(key));
     const strategy = effective.get('x-dead-letter-strategy');
     if (strategy !== undefined && fieldToJson(strategy) === 'at-least-once' && !isAtLeastOnce(effective))
       names.push('x-dead-letter-strategy: at-least-once, without a dead-letter exchange and reject-publish');

@@ -3,6 +3,7 @@ import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
 import { isArgumentOf } from './queue-type.js';
 import type { PolicyDefinition, PolicyValue, QueueType } from '../topology/types.js';
+import { DELAYED_RETRY_TYPES } from './delayed-retry.js';
 
 interface Setting {
   /** Ends the sentence "… is not a valid". */
@@ -10,6 +11,8 @@ interface Setting {
   readonly isValid: (value: unknown) => boolean;
   /** Which value applies when a queue argument differs. Between two policies, `argument` lets the operator's win. */
   readonly merge: 'smaller' | 'argument';
+  /** Between two policies, the larger value applies, because it is a minimum. */
+  readonly isMinimum?: true;
   /** Whether an operator may set it. */
   readonly operator?: true;
   /**
@@ -51,6 +54,9 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   'dead-letter-exchange': choice('dead letter exchange name', isText),
   'dead-letter-routing-key': choice('dead letter routing key', isText),
   'dead-letter-strategy': choice('dead letter strategy', oneOf('at-most-once', 'at-least-once')),
+  'delayed-retry-max': operatorBound('delayed retry maximum delay', atLeast(1)),
+  'delayed-retry-min': { ...operatorBound('delayed retry minimum delay', atLeast(1)), isMinimum: true },
+  'delayed-retry-type': operatorChoice('delayed retry type', oneOf(...DELAYED_RETRY_TYPES)),
   'delivery-limit': operatorBound('delivery limit', Number.isSafeInteger),
   expires: operatorBound('queue expiry', atLeast(1, DURATION_MS_MAX)),
   'ha-mode': mirroring('ha-mode value', oneOf('all', 'exactly', 'nodes')),
@@ -105,7 +111,22 @@ export function definitionProblem(
     const { what, isValid } = settingOf(key) as Setting;
     if (!isValid(value)) return `${erlangTerm(value)} is not a valid ${what}`;
   }
-  return undefined;
+  return delayedRetryProblem(definition as PolicyDefinition);
+}
+
+function delayedRetryProblem(definition: PolicyDefinition): string | undefined {
+  const {
+    'delayed-retry-type': type = 'disabled',
+    'delayed-retry-min': min,
+    'delayed-retry-max': max,
+  } = definition;
+  if (min === undefined)
+    return type === 'disabled'
+      ? undefined
+      : `delayed-retry-min is required when delayed-retry-type is ${String(type)}`;
+  return max !== undefined && max < min
+    ? `delayed-retry-max (${String(max)}) must not be smaller than delayed-retry-min (${String(min)})`
+    : undefined;
 }
 
 /** How RabbitMQ shows a JSON value in its texts. */
@@ -128,10 +149,10 @@ export function mergedDefinition(user: PolicyDefinition, operator: PolicyDefinit
   const merged: Record<string, PolicyValue> = { ...operator };
   for (const [key, value] of Object.entries(user)) {
     const other = merged[key];
-    merged[key] =
-      other !== undefined && settingOf(key)?.merge === 'smaller'
-        ? smaller(key, value, other)
-        : (other ?? value);
+    const setting = settingOf(key);
+    if (other === undefined) merged[key] = value;
+    else if (setting?.isMinimum === true) merged[key] = Math.max(Number(value), Number(other));
+    else if (setting?.merge === 'smaller') merged[key] = smaller(key, value, other);
   }
   return merged;
 }

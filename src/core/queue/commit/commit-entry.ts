@@ -32,7 +32,7 @@ export class CommitEntry {
   write(): void {
     const { main } = this.#core.pipeline;
     const effects = new Effects({ deferred: () => main });
-    for (const { queue, sequence, given, content, delayedTo } of this.#plan.settlements) {
+    for (const { queue, sequence, given, content, delayedTo, uncounted } of this.#plan.settlements) {
       const { groupedQueue } = queue;
       if (content !== undefined && groupedQueue.settings.durable) {
         writeReplace(main, groupedQueue.base.id, sequence, content);
@@ -40,7 +40,7 @@ export class CommitEntry {
       }
       const sequences = [sequence];
       if (given.outcome === 'ack') effects.remove(groupedQueue, sequences);
-      else effects.requeue(groupedQueue, { sequences, newSequence: 0, delayedTo, uncounted: false });
+      else effects.requeue(groupedQueue, { sequences, newSequence: 0, delayedTo, uncounted });
     }
     for (const { queue, sequence } of this.#plan.cancellations)
       effects.remove(queue.groupedQueue, [sequence]);
@@ -86,7 +86,7 @@ export class CommitEntry {
   }
 
   #settle(settlement: PlannedSettlement, base: Position): void {
-    const { queue, slot, given, content, delayedTo } = settlement;
+    const { queue, slot, given, content, delayedTo, uncounted } = settlement;
     const { queues } = this.#core;
     if (given.outcome === 'ack') reportAcked(this.#core, queue.groupedQueue, [slot], given.report);
     else if (isReporting(this.#core)) this.#reportReturned(settlement);
@@ -101,7 +101,7 @@ export class CommitEntry {
       queues.replace(queue, slot, this.#positionOf(content, base), stored);
       this.#keep(slot, content);
     }
-    placeBack(this.#core, [slot], { newSequence: 0, delayedTo, uncounted: false });
+    placeBack(this.#core, [slot], { newSequence: 0, delayedTo, uncounted });
   }
 
   #positionOf(content: Uint8Array, base: Position): Position {

@@ -30,6 +30,7 @@ export interface PlannedSettlement extends PlannedMessage {
   readonly death: DeadLetterReason | undefined;
   /** As in a requeue record. Unused for an acknowledgement. */
   readonly delayedTo: number;
+  readonly uncounted: boolean;
 }
 
 /** A commit that has been checked. It is valid only in the tick in which it was made. */
@@ -109,7 +110,8 @@ export class CommitPlanner {
     const { outcome, replacement } = given;
     const message = this.#messageIn(slot);
     const { queue, sequence } = message;
-    const isSpent = outcome === 'nack' && this.#parts.deadLetters.overLimit(queue, slot);
+    const uncounted = outcome === 'nack' && given.uncounted === true;
+    const isSpent = outcome === 'nack' && !uncounted && this.#parts.deadLetters.overLimit(queue, slot);
     const death = outcome === 'reject' ? 'rejected' : isSpent ? 'max-receives' : undefined;
     const isReplaced = replacement !== undefined && outcome !== 'ack';
     return {
@@ -117,20 +119,22 @@ export class CommitPlanner {
       given,
       content: isReplaced ? encoded(queue, { ...replacement, channel: queue.name }, sequence) : undefined,
       death,
-      delayedTo: this.#delayEnd(message, outcome, death),
+      delayedTo: this.#delayEnd(message, given, death),
+      uncounted,
     };
   }
 
   #delayEnd(
     { queue, slot }: PlannedMessage,
-    outcome: CommittedSettlement['outcome'],
+    given: CommittedSettlement,
     death: DeadLetterReason | undefined,
   ): number {
     const { queues, clock } = this.#core;
     if (death !== undefined) return heldUntil({ reason: death, at: clock.now() });
-    if (outcome === 'park' || queues.isParked(slot)) return PARKED;
+    if (given.outcome === 'park' || queues.isParked(slot)) return PARKED;
     const { backoff } = queue.groupedQueue.settings;
-    const delayMs = backoff === undefined ? 0 : backoffMs(backoff, queues.table.receives(slot));
+    const backsOff = backoff !== undefined && given.uncounted !== true;
+    const delayMs = given.delayMs ?? (backsOff ? backoffMs(backoff, queues.table.receives(slot)) : 0);
     return delayMs > 0 ? clock.now() + delayMs : 0;
   }
 

@@ -2,8 +2,11 @@
 import { COMMITS } from '../../../../core/ports/store-features.js';
 import type { Unacked } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
-import { modified, type Modification } from '../messages/modified.js';
+import { modified } from '../messages/modified.js';
 import { grantModify, useFeature } from '../../access/grants.js';
+import { as, type Fields } from '../../../../transport/amqp10/types/value.js';
+import { retryOf, type Retry } from '../../mapping/delayed-retry.js';
+import { DURATION_MS_MAX } from '../../mapping/queue-arguments.js';
 
 /** For each connection, resolves when its last such outcome has taken effect. */
 const applied = new WeakMap<TranslatedConnection, Promise<void>>();
@@ -16,18 +19,21 @@ export function annotatedOutcomesApplied(connection: TranslatedConnection): Prom
 export function settleAnnotated(
   connection: TranslatedConnection,
   unacked: Unacked,
-  how: 'requeue' | 'reject',
-  change: Modification,
+  how: 'requeue' | 'return' | 'reject',
+  annotations: Fields,
 ): void {
-  const { config, log, supervise } = connection.context;
+  const { clock, config, log, supervise } = connection.context;
   const { channel, sequence, attempt, queue } = unacked;
   const token = { channel, sequence, attempt };
+  const retry =
+    how === 'reject' ? undefined : annotatedRetry(unacked, how === 'requeue', annotations, clock.now());
+  const change = { annotations, isUnfailedReturn: how === 'return' && retry === undefined };
   const settlePlainly = (error: unknown): void => {
     log.warn("Settled an AMQP 1.0 delivery without storing its outcome's annotations", {
       queue: queue.name,
       error,
     });
-    connection.session.settle(token, how);
+    connection.session.settle(token, retry ?? how);
     connection.session.flushSettlements();
   };
   const apply = async (): Promise<void> => {
@@ -41,8 +47,23 @@ export function settleAnnotated(
     const replacement = modified(held, queue.name, change, config.maxFrameSize);
     const outcome = how === 'reject' ? 'reject' : 'nack';
     supervise(
-      grant.commit({ settlements: [{ token, outcome, replacement }] }).then(() => undefined, settlePlainly),
+      grant
+        .commit({ settlements: [{ token, outcome, replacement, ...retry }] })
+        .then(() => undefined, settlePlainly),
     );
   };
   applied.set(connection, Promise.resolve(applied.get(connection)).then(apply).catch(settlePlainly));
+}
+
+/** A time in `x-opt-delivery-time` that is still to come wins over the queue's delayed retries, and needs none. */
+function annotatedRetry(
+  unacked: Unacked,
+  hasFailed: boolean,
+  annotations: Fields,
+  now: number,
+): Retry | undefined {
+  const given = annotations.get('x-opt-delivery-time');
+  const time = given?.type === 'timestamp' ? Number(given.value) : as.integer(given);
+  if (time === undefined || time <= now) return retryOf(unacked.queue, hasFailed, unacked.receiveCount);
+  return { delayMs: Math.min(time - now, DURATION_MS_MAX), uncounted: !hasFailed };
 }

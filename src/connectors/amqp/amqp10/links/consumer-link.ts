@@ -278,9 +278,8 @@ class ConsumerLink {
       );
     const unacked = this.#channel.handOver(tag);
     if (unacked === undefined) return;
-    const how = undeliverableHere === true ? 'reject' : 'requeue';
-    const isUnfailedReturn = how === 'requeue' && deliveryFailed !== true;
-    settleAnnotated(this.#connection, unacked, how, { annotations, isUnfailedReturn });
+    const back = deliveryFailed === true ? 'requeue' : 'return';
+    settleAnnotated(this.#connection, unacked, undeliverableHere === true ? 'reject' : back, annotations);
   }
 
   #settlementOf(state: DeliveryState): SettleHow {
@@ -292,7 +291,7 @@ class ConsumerLink {
     if (type !== 'quorum' || modified?.deliveryFailed === true) return 'requeue';
     // A release is no failed delivery, but counts towards a delivery limit, as in RabbitMQ 4.2.
     const hasLimit = broker.queueStats(channel)?.settings.deadLetter?.maxReceiveCount !== undefined;
-    return hasLimit ? 'requeue' : 'return-uncounted';
+    return hasLimit ? 'return' : 'return-uncounted';
   }
 
   /** The queue is gone, the user may no longer read it, or a delivery was not settled in time. */

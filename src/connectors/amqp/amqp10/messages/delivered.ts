@@ -24,7 +24,8 @@ import { UUID_PREFIX } from './published.js';
 import { join } from './stored-sections.js';
 
 /** The headers that the broker adds on a message's way. */
-const BROKER_HEADER = /^x-(?:(?:first|last)-death-(?:exchange|queue|reason)|stream-offset|delivery-count)$/;
+const BROKER_HEADER =
+  /^x-(?:(?:first|last)-death-(?:exchange|queue|reason)|stream-offset|delivery-count|acquired-count)$/;
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const DEATH = Buffer.from('x-death');
 const UINT_MAX = 0xffff_ffff;

@@ -1,4 +1,4 @@
-import { deliveryParts } from '../../mapping/delivery-parts.js';
+import { deliveryParts, isRedelivery } from '../../mapping/delivery-parts.js';
 import { withEncodedValue } from '../../mapping/value-bodies.js';
 import type { Queue } from '../../topology/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
@@ -50,8 +50,9 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const holder = { queue, consumer: undefined, ackTimeoutMs: ackTimeoutOf(host, queue) };
   const tag = args.noAck ? acknowledgements.nextTag() : acknowledgements.add(delivery, holder);
   const content = withEncodedValue({ route, properties, body: delivery.message.body });
-  writer.getOk(channel.number, tag, delivery.redelivered, left, content);
-  host.vhost.tracer?.delivered(channel, content, queue, delivery.redelivered);
+  const redelivered = isRedelivery(delivery, queue);
+  writer.getOk(channel.number, tag, redelivered, left, content);
+  host.vhost.tracer?.delivered(channel, content, queue, redelivered);
 }
 
 function refuseGet(queue: Queue, vhost: string): void {
