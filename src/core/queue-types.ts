@@ -406,6 +406,10 @@ export interface QueueStats {
   readonly inFlight: number;
   /** Bytes of all stored messages. */
   readonly bytes: number;
+  /** Of their bodies alone. Absent for a queue on a node of an earlier version. */
+  readonly bodyBytes?: number | undefined;
+  /** Of the bodies of the ready messages. Also absent for a queue with message groups. */
+  readonly readyBodyBytes?: number | undefined;
   readonly subChannels: number;
   readonly consumers: number;
   readonly waiters: number;

@@ -76,6 +76,7 @@ export class Serving {
   #security: Security | undefined;
   #peers: Peers | undefined;
   #faults: Faults | undefined;
+  #journal: ApiSources['journal'] | undefined;
   #served:
     { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
 
@@ -231,6 +232,11 @@ export class Serving {
       faults: this.#faults,
       strict: this.strict,
       relaxed: new RelaxedSettings(config.log.relaxedSettings, log),
+      storeSpace: () =>
+        this.#journal && {
+          freeBytes: this.#journal.space().freeBytes,
+          minFreeBytes: config.store.minFreeBytes,
+        },
       lifetime: this.#lifetime,
       nodes: this.nodes,
       bridge: this.#bridge,
@@ -353,6 +359,7 @@ export class Serving {
         const { security, testApi } = this;
         await testApi?.started();
         const sources = this.#withOwnSources(sourcesOf());
+        this.#journal = sources.journal;
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
         const open = () => this.openResources();

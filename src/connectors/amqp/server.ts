@@ -36,6 +36,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   readonly #shared: ConnectionContext;
   readonly #local: LocalAccess;
   readonly shared: AmqpShared;
+  #stopSampling: (() => void) | undefined;
   #management: ApiConnections | undefined;
   readonly #counters: AmqpCounters = {
     published_messages_total: 0,
@@ -98,7 +99,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     relaxed.warn('CONNECTORS_AMQP_MANAGEMENT_ENABLE', true, "A client uses RabbitMQ's management API.");
     const { Api } = await import('./management/api.js');
     const { managementConnections } = await import('./management/server.js');
-    const api = new Api(this.#shared, this.#local, () => ports.addresses);
+    const api = new Api(this.#shared, this.#local, () => ports.addresses, this.#context);
+    this.#stopSampling = api.startSampling();
     return (this.#management = managementConnections(api, host, consolePort));
   }
 
@@ -163,6 +165,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
 
   async stop(): Promise<void> {
     this.#management?.stop();
+    this.#stopSampling?.();
     await Promise.all([this.#shared.shovels.stop(), this.#delays.stop()]);
     await Promise.all(this.#working);
     this.#shared.topology.stop();

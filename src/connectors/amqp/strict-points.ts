@@ -43,6 +43,17 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     otherwise: 'It applies to queues too.',
     source: `[AMQP 1.0 features](${DOCS}/amqp)`,
   },
+  'rabbitmq-mirroring-policy': {
+    rule: 'A policy that is set through the management API cannot have `ha-mode` or another key of mirrored queues.',
+    otherwise: 'The keys have no effect.',
+    source:
+      '[Removed in RabbitMQ 4](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_mirror_queue_misc.erl)',
+  },
+  'rabbitmq-password-and-hash': {
+    rule: 'A user that is set through the management API cannot have both `password` and `password_hash`.',
+    otherwise: 'The password is used.',
+    source: 'The answer of RabbitMQ 4.2.5',
+  },
   'rabbitmq-transient-queue': {
     rule: `${FROM_4_3} a queue must be durable or exclusive.`,
     otherwise: 'It can be neither.',

@@ -117,6 +117,8 @@ export interface ConnectorContext {
   readonly strict: StrictMode;
   /** Where the connector says that it accepts something only because of a default of the `dev` profile. */
   readonly relaxed: RelaxedSettings;
+  /** The store's free bytes, and the number below which the disk alarm begins. Undefined until the broker has started. */
+  readonly storeSpace?: () => { readonly freeBytes: number; readonly minFreeBytes: number } | undefined;
   readonly identity: Identity;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;

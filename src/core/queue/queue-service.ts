@@ -443,6 +443,8 @@ export class QueueService {
       delayed: one ? queue.delayedCount : groupedQueue.delayed.count,
       inFlight: one ? queue.inFlight : groupedQueue.inFlight.size,
       bytes: groupedQueue.bytes,
+      bodyBytes: groupedQueue.bodyBytes,
+      readyBodyBytes: groupedQueue.members.size === 1 ? queue.readyBytes : undefined,
       subChannels: groupedQueue.members.size - 1,
       consumers: groupedQueue.consumers.length,
       waiters: groupedQueue.waiters.size + (groupedQueue.locks?.acquirers.size ?? 0),

@@ -102,6 +102,7 @@ export function restoreTable(
     live.add(table.position(slot), table.length(slot));
     if (state === State.groupState) continue;
     queue.groupedQueue.bytes += table.length(slot);
+    queue.groupedQueue.bodyBytes += table.bodyBytes(slot);
     if (state === State.ready) queue.readyBytes += table.bodyBytes(slot);
     else if (state === State.delayed && core.queues.isParked(slot)) core.queues.countParked(queue, 1);
     else if (state === State.inFlight) core.queues.addInFlight(queue, slot);

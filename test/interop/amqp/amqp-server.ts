@@ -39,7 +39,7 @@ export interface AmqpServer {
   /** All ports, by the names of their addresses. */
   readonly ports: ReadonlyMap<string, number>;
   readonly url: string;
-  /** Errors and warnings that were logged. */
+  /** Errors and warnings that were logged, except those about strict mode. */
   readonly logged: string[];
   stop(): Promise<void>;
 }
@@ -48,8 +48,9 @@ export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<
   const clock = options.clock ?? new SystemClock();
   const journal = options.journal ?? new MemoryJournal();
   const logged: string[] = [];
-  const note = (message: string, fields?: Readonly<Record<string, unknown>>): void =>
-    void logged.push(`${message} ${inspect(fields)}`);
+  const note = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
+    if (fields?.['strictPoint'] === undefined) logged.push(`${message} ${inspect(fields)}`);
+  };
   const log: Log = { ...silentLog, warn: note, error: note, child: () => log };
   const broker = await openBroker({
     journal,

@@ -68,6 +68,7 @@ const ROUTES: Readonly<Record<Tag, readonly string[]>> = {
   policymaker: ['PUT policies/:/:', 'DELETE policies/:/:'],
   administrator: `
     PUT cluster-name, GET definitions, GET definitions/:, POST definitions, POST definitions/:, GET global-parameters,
+    POST rebalance/queues,
     GET global-parameters/:, PUT global-parameters/:, DELETE global-parameters/:, PUT operator-policies/:/:,
     DELETE operator-policies/:/:, GET parameters, GET parameters/:, GET parameters/:/:, GET parameters/:/:/:,
     PUT parameters/:/:/:, DELETE parameters/:/:/:, GET permissions, GET permissions/:/:, PUT permissions/:/:,

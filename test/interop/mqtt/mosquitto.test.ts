@@ -70,7 +70,7 @@ describe('the $SYS topics', () => {
 
   it('send what has changed every 10 seconds', async () => {
     const clock = new ManualClock();
-    const { open } = await start({}, { clock });
+    const { open } = await start({ store: { engine: 'memory' } }, { clock });
     const client = await open();
     await client.subscribe('$SYS/broker/clients/connected');
     await client.expect({ payload: '1', retain: true });

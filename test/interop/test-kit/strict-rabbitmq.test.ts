@@ -46,6 +46,13 @@ const publishing = (bytes: number, options: object) => (broker: Broker) =>
   });
 const declaring = (options: object) => (broker: Broker) =>
   broker.amqp((channel) => channel.assertQueue('orders', options));
+const putting =
+  (path: string, body: object) =>
+  async ({ ports }: Broker) => {
+    const url = `http://127.0.0.1:${ports['amqp-management']}/api/${path}`;
+    const response = await fetch(url, { method: 'PUT', body: JSON.stringify(body) });
+    if (!response.ok) throw new Error(`${response.status} ${await response.text()}`);
+  };
 const nothing = (): Promise<void> => Promise.resolve();
 
 const CASES: readonly [point: string, error: RegExp, run: (broker: Broker) => Promise<unknown>][] = [
@@ -78,6 +85,16 @@ const CASES: readonly [point: string, error: RegExp, run: (broker: Broker) => Pr
       client.socket.destroy();
       if (command !== 'CONNECTED') throw new Error(body.toString());
     },
+  ],
+  [
+    'rabbitmq-mirroring-policy',
+    /400.*not recognised/,
+    putting('policies/%2F/ha', { pattern: '', definition: { 'ha-mode': 'all' } }),
+  ],
+  [
+    'rabbitmq-password-and-hash',
+    /400.*both_password/,
+    putting('users/u', { password: 'a', password_hash: 'YWJj' }),
   ],
   ['rabbitmq-user-id', /406.*user_id property set to 'bob'/, publishing(1, { userId: 'bob' })],
   [
@@ -119,7 +136,7 @@ const CASES_OF_4_3: typeof CASES = [
 ];
 
 describe.each([
-  ...CASES.map(([point, error, run]) => ({ point, error, run, amqp: {} })),
+  ...CASES.map(([point, error, run]) => ({ point, error, run, amqp: { managementEnable: true } })),
   ...CASES_OF_4_3.map(([point, error, run]) => ({ point, error, run, amqp: { serverVersion: '4.10.0' } })),
 ])('$point', ({ point, error, run, amqp }) => {
   it('fails in strict mode', async () => {

@@ -5,11 +5,13 @@ import type { TranslatedConnection } from '../translated/connection.js';
 import type { ReplyCode, ReplyError } from '../wire/reply.js';
 
 const CONDITION_OF_CODE: Readonly<Partial<Record<ReplyCode, string>>> = {
+  402: CONDITIONS.notAllowed,
   403: CONDITIONS.unauthorizedAccess,
   404: CONDITIONS.notFound,
   405: CONDITIONS.resourceLocked,
   406: CONDITIONS.preconditionFailed,
   502: CONDITIONS.decodeError,
+  503: CONDITIONS.notAllowed,
   506: CONDITIONS.resourceLimitExceeded,
   530: CONDITIONS.notAllowed,
   540: CONDITIONS.notImplemented,

@@ -12,6 +12,7 @@ import { isStreamDelivery, UnackedDeliveries } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../config.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import { retryOf } from '../mapping/delayed-retry.js';
+import { countsOf, type MessageCounts } from '../topology/message-counts.js';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {
@@ -19,6 +20,7 @@ export interface AckedChannel {
   readonly host: ChannelHost;
   readonly transaction: Transaction | undefined;
   readonly closed: boolean;
+  readonly counts: MessageCounts;
   /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
   fail(error: ReplyError): void;
@@ -114,8 +116,15 @@ export class Acknowledgements {
       transaction.settle({ tag, unacked, how });
       return;
     }
+    if (how === 'ack') this.#countAck(unacked);
     this.#pass(unacked, how);
     this.#settled(unacked);
+  }
+
+  #countAck({ queue }: Unacked): void {
+    this.#channel.counts.acknowledged++;
+    this.#channel.host.vhost.counts.acknowledged++;
+    countsOf(queue).acknowledged++;
   }
 
   /** Passes a settlement to the broker. A stream keeps its messages, so it needs none. */
@@ -223,7 +232,8 @@ export class Acknowledgements {
    */
   committed(settlements: readonly HeldSettlement[]): void {
     for (const { unacked, how } of settlements) {
-      if (how !== 'ack') this.#pass(unacked, how);
+      if (how === 'ack') this.#countAck(unacked);
+      else this.#pass(unacked, how);
       this.#settled(unacked);
     }
   }

@@ -18,6 +18,7 @@ import type { ReplyConsumer } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
 import type { Transaction } from './transaction.js';
+import { countsOf, MessageCounts } from '../topology/message-counts.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -25,6 +26,7 @@ export class AmqpChannel implements AckedChannel {
   readonly host: ChannelHost;
   readonly consumers = new Map<string, Consumer>();
   readonly acknowledgements = new Acknowledgements(this);
+  readonly counts = new MessageCounts();
   /** Set by confirm.select. */
   confirms: Confirms | undefined;
   /** Set while a translated protocol publishes a message whose confirm its client will not see. */
@@ -93,7 +95,7 @@ export class AmqpChannel implements AckedChannel {
   addConsumer(options: ConsumerOptions): void {
     if (this.consumers.size >= AMQP_LIMITS.consumersPerChannel) {
       throw new ReplyError(
-        506,
+        530,
         `limit of ${AMQP_LIMITS.consumersPerChannel} consumers on a channel is reached`,
       );
     }
@@ -291,6 +293,9 @@ export class AmqpChannel implements AckedChannel {
     const { route, properties, sections } = deliveryParts(delivery, queue, { countsFirst: false, frameMax });
     const content = this.#forClient({ route, properties, body, delivery, sections });
     const redelivered = isRedelivery(delivery, queue);
+    this.counts.countDelivery(noAck, redelivered);
+    this.host.vhost.counts.countDelivery(noAck, redelivered);
+    countsOf(queue).countDelivery(noAck, redelivered);
     this.host.writer.deliver(this.number, consumer.tagBytes, tag, redelivered, content);
     this.host.vhost.tracer?.delivered(this, content, queue, redelivered);
     return body.length;

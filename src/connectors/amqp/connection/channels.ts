@@ -158,6 +158,7 @@ export class Channels {
     }
     limits.requireChannel(identity.user);
     const channel = new AmqpChannel(number, this.#host);
+    this.#host.vhost.churn.channels++;
     this.#open.set(number, { channel, queue: new CommandQueue() });
     writer.method(number, 'channel.open-ok', { reserved1: Buffer.alloc(0) });
     return channel;

@@ -125,6 +125,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.topology = context.topology;
     this.replies = context.replies;
     this.vhost = session.vhost;
+    this.vhost.churn.connections++;
     this.identity = session.identity;
     this.access = context.access;
     this.limits = context.limits;

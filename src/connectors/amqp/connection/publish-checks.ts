@@ -4,6 +4,8 @@ import { RABBITMQ_4_DEFAULTS } from '../config.js';
 import { AMQP_POINTS } from '../strict-points.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { ReplyError } from '../wire/reply.js';
+import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.js';
+import type { Origin } from '../../../core/message.js';
 
 type Host = Pick<ChannelHost, 'access' | 'identity' | 'strict' | 'topology' | 'vhost'>;
 
@@ -18,11 +20,24 @@ export function checkUserId(host: Host, publish: PublishMethod, userId: string):
   host.strict?.hit(AMQP_POINTS['rabbitmq-user-id'], targetOf(host, publish), problem, refusal);
 }
 
-/** Reports a body that is within `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, but too large for RabbitMQ 4. */
-export function noteBodySize(host: Host, publish: PublishMethod, bytes: number): void {
-  const { maxMessageSize } = RABBITMQ_4_DEFAULTS;
-  if (bytes <= maxMessageSize) return;
-  const problem = `A message has ${bytes} bytes, and RabbitMQ 4 allows ${maxMessageSize} by default.`;
+/**
+ * For a body that is within `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, but too large for RabbitMQ 4. Throws 406 if the store could never take
+ * the message, because a nack would make the client send it again.
+ */
+export function checkLargeMessage(
+  host: Host,
+  publish: PublishMethod,
+  bodyBytes: number,
+  origin: Origin,
+): void {
+  const { messageBytesMax } = DEFAULT_CORE_LIMITS;
+  const bytes = bodyBytes + origin.bytes.length;
+  if (bytes > messageBytesMax)
+    throw new ReplyError(
+      406,
+      `message size ${bytes}, with its properties, is larger than the store's max size ${messageBytesMax}`,
+    );
+  const problem = `A message has ${bodyBytes} bytes, and RabbitMQ 4 allows ${RABBITMQ_4_DEFAULTS.maxMessageSize} by default.`;
   host.strict?.allowed(AMQP_POINTS['rabbitmq-message-size'], targetOf(host, publish), problem);
 }
 

@@ -9,8 +9,7 @@ import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
 import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
-import type { Transaction } from '../channel/transaction.js';
-import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
+import { AMQP_LIMITS, RABBITMQ_4_DEFAULTS, type AmqpConfig } from '../config.js';
 import type { PublishProperties } from '../mapping/publish-properties.js';
 import { forStream } from '../topology/stream-delays.js';
 import type { Queue } from '../topology/types.js';
@@ -27,7 +26,8 @@ import { keysOf, PublishRouter } from './publish-router.js';
 import { reportRefusedCopies, type RefusalHost } from './refused-publishes.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { SessionBroker } from '../channel/host.js';
-import { checkUserId, noteBodySize } from './publish-checks.js';
+import { checkLargeMessage, checkUserId } from './publish-checks.js';
+import { countConfirm, countPublish, countUnroutable } from './publish-counts.js';
 
 export interface PublisherHost extends RefusalHost {
   /** Set for a client without a connection, whose caller reports what is refused. */
@@ -121,7 +121,8 @@ export class Publisher {
   publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     const read = this.#forReply(channel, this.#router.read(properties));
     if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
-    noteBodySize(channel.host, publish, body.length);
+    if (body.length > RABBITMQ_4_DEFAULTS.maxMessageSize)
+      checkLargeMessage(channel.host, publish, body.length, this.#router.origin(publish, read));
     const routed = this.#router.route(publish, read);
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.#router.delayQueue(publish, read, routed) ?? routed);
@@ -138,7 +139,7 @@ export class Publisher {
       routed,
     );
     if (channel.transaction !== undefined) {
-      this.#holdBack(channel.transaction, queues, requesters, content);
+      this.#holdBack(channel, queues, requesters, content);
       if (this.#batch.channels.length === 0 && this.#alarm() !== undefined) {
         // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
         this.#batch.add(channel, 0, [], []);
@@ -146,6 +147,7 @@ export class Publisher {
       }
       return;
     }
+    countPublish(channel, this.#router.lastExchange, routed.length);
     const number = channel.confirms?.take() ?? 0;
     const replied = deliverReply(requesters, content);
     if (queues.length === 0) this.#onNoQueue(channel, content, replied);
@@ -175,6 +177,7 @@ export class Publisher {
   #onNoQueue(channel: AmqpChannel, content: Published, reached: Reached): void {
     const { publish, read, body } = content;
     this.#events.report(content, reached);
+    if (reached === 'unrouted') countUnroutable(channel, publish.args.mandatory);
     if (publish.args.mandatory && (reached === 'unrouted' || reached === 'slow-subscriber'))
       this.#return(channel, publish, read, body);
   }
@@ -257,7 +260,7 @@ export class Publisher {
 
   /** Adds a publish to a transaction. It is routed now, and sent or returned at the commit. */
   #holdBack(
-    transaction: Transaction,
+    channel: AmqpChannel,
     queues: readonly Queue[],
     requesters: readonly Requester[],
     content: Published,
@@ -266,7 +269,8 @@ export class Publisher {
     const wire = { route: publish.route, properties: read.bytes, body };
     const returned = queues.length + requesters.length === 0 && publish.args.mandatory;
     if (returned) this.returned++;
-    transaction.publish({
+    const exchange = this.#router.lastExchange;
+    channel.transaction?.publish({
       exchange: publish.args.exchange,
       keys: keysOf(publish, read),
       queues,
@@ -274,7 +278,10 @@ export class Publisher {
       returned: returned ? wire : undefined,
       committed: () => {
         const reached = deliverReply(requesters, content);
-        if (queues.length === 0) this.#events.report(content, reached);
+        countPublish(channel, exchange, queues.length);
+        if (queues.length > 0) return;
+        if (reached === 'unrouted') countUnroutable(channel, returned);
+        this.#events.report(content, reached);
       },
       report:
         content.observed && queues.length > 0 ? () => this.#events.report(content, 'queues') : undefined,
@@ -461,6 +468,7 @@ export class Publisher {
       for (const end = at + count; at < end; at++) if (outcomes?.[at]?.ok === false) stored = false;
       const number = numbers[i] ?? 0;
       if (number > 0) channel.confirms?.resolve(number, stored);
+      if (number > 0 && stored) countConfirm(channel);
     }
     last?.confirms?.flush();
     last?.publishesEnded(run);

@@ -8,7 +8,10 @@ import type { Binding } from '../topology/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { notAuthorised, notFound } from './http-error.js';
 import { InProcessClient } from './in-process-client.js';
-import { Rates } from './views/rates.js';
+import { History } from './views/history.js';
+import { allFigures } from './views/figures.js';
+import { Statistics } from './views/statistics.js';
+import type { NodeFacts } from './views/node.js';
 import { redirectionAccess } from './redirection.js';
 import { Views } from './views/views.js';
 import { channelName } from '../../../core/channel-name.js';
@@ -30,14 +33,30 @@ export class Api {
     readonly host: string;
     readonly port: number;
   }[];
-  readonly startedAt: number;
+  /** Absent for an import, which reads no figures. */
+  readonly node: NodeFacts | undefined;
+  readonly #history: History;
 
-  constructor(context: ConnectionContext, users: LocalAccess, listeners: Api['listeners']) {
+  constructor(context: ConnectionContext, users: LocalAccess, listeners: Api['listeners'], node?: NodeFacts) {
     this.context = context;
     this.users = users;
     this.listeners = listeners;
-    this.startedAt = context.clock.now();
-    this.views = new Views(context, new Rates(context.clock));
+    this.node = node;
+    this.#history = new History(context.clock);
+    this.views = this.viewsFor(new URLSearchParams());
+  }
+
+  /** Returns the function that stops it. */
+  startSampling(): () => void {
+    return this.#history.start(
+      () => allFigures(this.context, this.views.connections()),
+      this.context.supervise,
+    );
+  }
+
+  /** Views with the samples that a query asks for. Throws 400 for an invalid range. */
+  viewsFor(query: URLSearchParams, { isList = false } = {}): Views {
+    return new Views(this.context, new Statistics(this.#history, query, isList));
   }
 
   /**

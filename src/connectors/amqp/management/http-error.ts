@@ -37,6 +37,6 @@ export function httpErrorOf(caught: unknown): HttpError {
     case 541:
       return new HttpError(500, 'internal_error', 'internal error', { cause: error.cause });
     default:
-      return badRequest(error.replyText);
+      return badRequest(error.message);
   }
 }

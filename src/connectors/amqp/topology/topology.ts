@@ -248,6 +248,7 @@ export class Topology {
     }
     await this.#broker.change(changes);
     const queue = this.#putQueue(vhost, definition);
+    vhost.churn.queuesCreated++;
     // A policy may have changed meanwhile.
     if (!sameTable(queue.effective, made.effective)) {
       await this.#broker.change(updateOf(this.#broker, vhost.name, queue));

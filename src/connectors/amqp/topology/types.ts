@@ -1,5 +1,6 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { FieldTable } from '../wire/field-table.js';
+import type { ExchangeCounts, MessageCounts } from './message-counts.js';
 
 const ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
 /** How an exchange finds the bindings a message follows. */
@@ -25,6 +26,8 @@ export interface Exchange extends ExchangeDefinition {
   alternate: string | undefined;
   /** Messages that clients published to it since the history last took the count. */
   published: number;
+  /** Since the start. Absent until its first message. */
+  counts?: ExchangeCounts;
 }
 
 /** The type an `x-delayed-message` exchange routes as; undefined when its argument names none. */
@@ -70,6 +73,8 @@ export interface Queue extends QueueDefinition {
   usedAt: number;
   /** False once it was deleted: holders of this object must not use it any more. */
   alive: boolean;
+  /** See `countsOf`. */
+  counts?: MessageCounts;
 }
 
 /** A queue outside the virtual host that gets messages as if it were bound to an exchange. No AMQP client can see it. */

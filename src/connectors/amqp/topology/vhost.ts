@@ -19,6 +19,7 @@ import type {
   QueueType,
   Tracer,
 } from './types.js';
+import { MessageCounts, type ExchangeCounts } from './message-counts.js';
 
 /** Exchanges that every virtual host has, with their types. The default exchange `''` is not among them: it has no bindings. */
 const SYSTEM_EXCHANGES: readonly (readonly [string, ExchangeType, boolean])[] = [
@@ -49,6 +50,10 @@ export class Vhost {
   readonly queues = new Map<string, Queue>();
   readonly policies = new PolicySet();
   readonly exclusiveNames = new ExclusiveNames();
+  readonly counts = new MessageCounts();
+  readonly defaultExchangeCounts: ExchangeCounts = { in: 0, out: 0 };
+  /** Totals since the start. */
+  readonly churn = { connections: 0, channels: 0, queuesDeclared: 0, queuesCreated: 0, queuesDeleted: 0 };
   readonly #quorumDeliveryLimit: number;
   /** The type of queues that are declared without `x-queue-type`. Undefined if none was set. */
   defaultQueueType: QueueType | undefined;
@@ -125,6 +130,7 @@ export class Vhost {
     const queue = this.queues.get(name);
     if (queue === undefined) return;
     queue.alive = false;
+    this.churn.queuesDeleted++;
     this.exclusiveNames.delete(queue.exclusiveTo, name);
     this.queues.delete(name);
     this.version++;

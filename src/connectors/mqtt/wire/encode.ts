@@ -17,6 +17,9 @@ const RETURN_CODES: Readonly<Record<number, number>> = {
   [REASON.quotaExceeded]: 3,
   [REASON.badUserNameOrPassword]: 4,
   [REASON.notAuthorized]: 5,
+  // These can never succeed, and a client that only sees its connection close would try again.
+  [REASON.packetTooLarge]: 5,
+  [REASON.topicNameInvalid]: 5,
 };
 
 function packetOf(first: number, ...parts: readonly Buffer[]): Buffer {

@@ -208,6 +208,7 @@ export class GroupedQueue {
   lastReceiveAt = 0;
   ready = 0;
   bytes = 0;
+  bodyBytes = 0;
   sent = 0;
   delivered = 0;
   acknowledged = 0;

@@ -158,6 +158,7 @@ export class QueueStore {
     queue.arriving++;
     queue.arrivingBytes += stored.bodyBytes;
     queue.groupedQueue.bytes += stored.length;
+    queue.groupedQueue.bodyBytes += stored.bodyBytes;
     const slot = this.table.allocate(queue.id, position, stored);
     const c = this.table.chunk(slot);
     const i = this.table.index(slot);
@@ -199,6 +200,7 @@ export class QueueStore {
     this.live.add(position, length);
     table.forgetMemory(slot);
     queue.groupedQueue.bytes += length - table.length(slot);
+    queue.groupedQueue.bodyBytes += bodyBytes - table.bodyBytes(slot);
     if (table.state(slot) === State.ready) queue.readyBytes += bodyBytes - table.bodyBytes(slot);
     const c = table.chunk(slot);
     const i = table.index(slot);
@@ -222,6 +224,7 @@ export class QueueStore {
     if (queue !== undefined) {
       const { groupedQueue } = queue;
       groupedQueue.bytes -= length;
+      groupedQueue.bodyBytes -= table.bodyBytes(slot);
       if (groupedQueue.bytes === 0 && (groupedQueue.index?.size ?? 0) > KEPT_INDEX_MAX)
         groupedQueue.index = undefined;
     }
@@ -491,6 +494,8 @@ export class QueueStore {
     to.arrivingBytes += c.bodyBytes[i] as number;
     from.groupedQueue.bytes -= c.length[i] as number;
     to.groupedQueue.bytes += c.length[i] as number;
+    from.groupedQueue.bodyBytes -= c.bodyBytes[i] as number;
+    to.groupedQueue.bodyBytes += c.bodyBytes[i] as number;
     c.queue[i] = to.id;
     c.sequence[i] = sequence;
     c.count[i] = 0;

@@ -10,6 +10,7 @@ import { recount } from '../remote-queue.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import { grantRead } from '../../access/grants.js';
 import type { ReceiveRequest } from '../../../../core/queue-types.js';
+import { countsOf } from '../../topology/message-counts.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts
@@ -31,6 +32,9 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
     dispatchMode: args.noAck ? { kind: 'auto' } : { kind: 'lease', leaseMs: 0 },
   };
   const [delivery] = await (faults?.calls.receive(grant, request) ?? grant.receive(request));
+  const redelivered = delivery !== undefined && isRedelivery(delivery, queue);
+  for (const counts of [channel.counts, channel.host.vhost.counts, countsOf(queue)])
+    counts.countGet(args.noAck, delivery && redelivered);
   if (delivery === undefined) {
     channel.answer('basic.get-empty', { reserved1: '' });
     return;
@@ -50,7 +54,6 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const holder = { queue, consumer: undefined, ackTimeoutMs: ackTimeoutOf(host, queue) };
   const tag = args.noAck ? acknowledgements.nextTag() : acknowledgements.add(delivery, holder);
   const content = withEncodedValue({ route, properties, body: delivery.message.body });
-  const redelivered = isRedelivery(delivery, queue);
   writer.getOk(channel.number, tag, redelivered, left, content);
   host.vhost.tracer?.delivered(channel, content, queue, redelivered);
 }

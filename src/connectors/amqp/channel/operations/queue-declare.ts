@@ -43,6 +43,7 @@ export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<vo
   }
   const queue = args.passive ? declarePassive(channel, args) : await declare(channel, args);
   channel.lastQueue = queue.name;
+  if (!args.passive) channel.host.vhost.churn.queuesDeclared++;
   channel.host.topology.touch(queue);
   if (args.nowait) return;
   channel.answer('queue.declare-ok', {

@@ -23,10 +23,16 @@ export function connectionRoutes(api: Api): readonly Route[] {
     const vhost = api.vhost(call.parameters[0], call.identity);
     return seen(call).filter(({ session }) => session.vhost === vhost);
   };
-  const connections = (infos: readonly ConnectionInfo[]): readonly Json[] =>
-    infos.map((info) => views.connection(info));
-  const channels = (infos: readonly ConnectionInfo[]): readonly Json[] =>
-    infos.flatMap((info) => info.session.channels.all().map((channel) => views.channel(info, channel)));
+  const connections = ({ query }: ApiCall, infos: readonly ConnectionInfo[]): readonly Json[] => {
+    const shown = api.viewsFor(query, { isList: true });
+    return infos.map((info) => shown.connection(info));
+  };
+  const channels = ({ query }: ApiCall, infos: readonly ConnectionInfo[]): readonly Json[] => {
+    const shown = api.viewsFor(query, { isList: true });
+    return infos.flatMap((info) =>
+      info.session.channels.all().map((channel) => shown.channel(info, channel)),
+    );
+  };
   const list = (path: string, items: (call: ApiCall) => readonly Json[]): Route =>
     route('GET', path, (call) => ({ body: listed(items(call), call.query) }));
   const pages = (path: string, items: (call: ApiCall) => readonly Json[]): Route =>
@@ -37,17 +43,20 @@ export function connectionRoutes(api: Api): readonly Route[] {
       .filter(({ connection }) => infos.some(({ id }) => id === connection.id))
       .map((place) => views.consumer(place));
   return [
-    pages('connections', (call) => connections(seen(call))),
-    route('GET', 'connections/:', (call) => ({ body: views.connection(named(call)) })),
+    pages('connections', (call) => connections(call, seen(call))),
+    route('GET', 'connections/:', (call) => ({ body: api.viewsFor(call.query).connection(named(call)) })),
     route('DELETE', 'connections/:', (call) => close(api, call, named(call))),
-    list('connections/:/channels', (call) => channels([named(call)])),
+    list('connections/:/channels', (call) => channels(call, [named(call)])),
     pages('connections/username/:', (call) =>
-      connections(seen(call).filter(({ session }) => session.identity.user === call.parameters[0])),
+      connections(
+        call,
+        seen(call).filter(({ session }) => session.identity.user === call.parameters[0]),
+      ),
     ),
     route('DELETE', 'connections/username/:', (call) => closeAll(api, call)),
-    list('vhosts/:/connections', (call) => connections(inVhost(call))),
-    list('vhosts/:/channels', (call) => channels(inVhost(call))),
-    pages('channels', (call) => channels(seen(call))),
+    list('vhosts/:/connections', (call) => connections(call, inVhost(call))),
+    list('vhosts/:/channels', (call) => channels(call, inVhost(call))),
+    pages('channels', (call) => channels(call, seen(call))),
     route('GET', 'channels/:', (call) => {
       for (const info of views.connections()) {
         for (const channel of info.session.channels.all()) {
@@ -56,7 +65,7 @@ export function connectionRoutes(api: Api): readonly Route[] {
           const mine = views.consumers().filter((place) => place.channel === channel);
           return {
             body: {
-              ...views.channel(info, channel),
+              ...api.viewsFor(call.query).channel(info, channel),
               consumer_details: mine.map((place) => views.consumer(place)),
             },
           };

@@ -10,7 +10,7 @@ import { propertiesOf } from '../views/message-properties.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { route } from './route.js';
 import { sortedByName, sortedExchanges } from '../views/sorted-resources.js';
-import { defaultBinding, type Json } from '../views/views.js';
+import { defaultBinding, type Json, type Views } from '../views/views.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { reportRefusedPublish } from '../../connection/refused-publishes.js';
 import { encodeProperties } from '../../wire/properties.js';
@@ -25,8 +25,8 @@ interface ExchangeRow {
 /** Routes to list, get, declare and delete exchanges, and to publish to them. */
 export function exchangeRoutes(api: Api): readonly Route[] {
   const { views } = api;
-  const view = ({ vhost, exchange }: ExchangeRow): Json =>
-    exchange === undefined ? views.defaultExchange(vhost) : views.exchange(vhost, exchange);
+  const view = (shown: Views, { vhost, exchange }: Omit<ExchangeRow, 'name'>): Json =>
+    exchange === undefined ? shown.defaultExchange(vhost) : shown.exchange(vhost, exchange);
   const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
     const rows: ExchangeRow[] = [];
     for (const vhost of sortedByName(vhosts)) {
@@ -35,7 +35,8 @@ export function exchangeRoutes(api: Api): readonly Route[] {
         if (api.seesResource(vhost, call.identity, exchange.name))
           rows.push({ name: exchange.name, vhost, exchange });
     }
-    return { body: pagedResources(rows, view, call.query) };
+    const listed = api.viewsFor(call.query, { isList: true });
+    return { body: pagedResources(rows, (row) => view(listed, row), call.query) };
   };
   const bindings = (call: ApiCall, side: 'source' | 'destination'): ApiAnswer => {
     const { vhost, name } = exchangeOf(api, call);
@@ -58,9 +59,9 @@ export function exchangeRoutes(api: Api): readonly Route[] {
     route('GET', 'exchanges', (call) => all(call, api.vhosts(call.identity))),
     route('GET', 'exchanges/:', (call) => all(call, [api.vhost(call.parameters[0], call.identity)])),
     route('GET', 'exchanges/:/:', (call) => {
-      const { vhost, exchange } = exchangeOf(api, call);
-      const view = exchange === undefined ? views.defaultExchange(vhost) : views.exchange(vhost, exchange);
-      return { body: { ...view, incoming: [], outgoing: [] } };
+      return {
+        body: { ...view(api.viewsFor(call.query), exchangeOf(api, call)), incoming: [], outgoing: [] },
+      };
     }),
     route('PUT', 'exchanges/:/:', (call) => declare(api, call)),
     route('DELETE', 'exchanges/:/:', async (call) => {

@@ -12,7 +12,9 @@ import { putGlobalParameter } from './parameters.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { adminRoute, route } from './route.js';
 import type { Json } from '../views/views.js';
-import { depthOf, statsOf } from '../views/totals.js';
+import { CHURN, CLIENT_STATS, LENGTHS } from '../views/figures.js';
+import { nodeUsage } from '../views/node.js';
+import { totalsSeenBy } from '../views/totals.js';
 import { NODE } from '../views/views.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
 
@@ -44,14 +46,14 @@ export function overviewRoutes(api: Api): readonly Route[] {
       await putGlobalParameter(api, CLUSTER_NAME, { value: read(body, { name: text }).name });
       return {};
     }),
-    route('GET', 'nodes', (call) => {
+    route('GET', 'nodes', async (call) => {
       api.requireMonitor(call.identity);
-      return { body: listed([node(api)], call.query) };
+      return { body: listed([await node(api)], call.query) };
     }),
-    route('GET', 'nodes/:', (call) => {
+    route('GET', 'nodes/:', async (call) => {
       api.requireMonitor(call.identity);
       if (call.parameters[0] !== NODE) throw notFound();
-      return { body: node(api) };
+      return { body: await node(api) };
     }),
     route('GET', 'extensions', () => ({ body: [{ javascript: 'dispatcher.js' }] })),
     route('GET', 'feature-flags', () => ({ body: FEATURE_FLAGS })),
@@ -62,6 +64,8 @@ export function overviewRoutes(api: Api): readonly Route[] {
     route('GET', 'aliveness-test/:', (call) => aliveness(api, call)),
     ...healthRoutes(api),
     route('GET', 'rebalance/queues', () => ({ body: {} })),
+    // One node serves all queues, so there is nothing to move.
+    adminRoute('POST', 'rebalance/queues', () => ({})),
   ];
 }
 
@@ -85,15 +89,15 @@ async function aliveness(api: Api, call: ApiCall): Promise<ApiAnswer> {
     : failed({ reason: 'the test message was published but not received' });
 }
 
-function overview(api: Api, { identity }: ApiCall): Json {
+function overview(api: Api, { identity, query }: ApiCall): Json {
   const { context, views } = api;
+  const { statistics } = api.viewsFor(query);
   const vhosts = api.vhosts(identity);
   const connections = views.connections().filter((info) => api.seesConnection(info, identity));
   const seen = <T extends { readonly name: string }>(vhost: Vhost, all: Iterable<T>): readonly T[] =>
     [...all].filter(({ name }) => api.seesResource(vhost, identity, name));
-  const queues = vhosts.flatMap((vhost) =>
-    seen(vhost, vhost.queues.values()).map((queue) => views.queue(vhost, queue)),
-  );
+  const queues = vhosts.flatMap((vhost) => seen(vhost, vhost.queues.values()));
+  const totals = vhosts.flatMap(totalsSeenBy(api, identity));
   const { serverVersion } = context.config;
   return {
     management_version: serverVersion,
@@ -108,15 +112,16 @@ function overview(api: Api, { identity }: ApiCall): Json {
     release_series_support_status: 'supported',
     disable_stats: false,
     enable_queue_totals: false,
-    is_op_policy_updating_enabled: false,
+    is_op_policy_updating_enabled: true,
+    default_queue_type: context.config.defaultQueueType,
     exchange_types: EXCHANGE_TYPES.map((name) => ({ name, description: '', enabled: true })),
-    message_stats: statsOf(queues),
-    churn_rates: {},
-    queue_totals: depthOf(queues),
+    message_stats: statistics.show(totals, CLIENT_STATS, 'msg_rates'),
+    churn_rates: statistics.show(totals, CHURN, 'msg_rates'),
+    queue_totals: statistics.show(totals, LENGTHS, 'lengths'),
     object_totals: {
       channels: connections.reduce((total, { session }) => total + session.channels.count, 0),
       connections: connections.length,
-      consumers: queues.reduce((total, queue) => total + Number(queue['consumers']), 0),
+      consumers: queues.reduce((total, queue) => total + queue.consumers, 0),
       exchanges: vhosts.reduce((total, vhost) => total + seen(vhost, vhost.exchanges.values()).length + 1, 0),
       queues: queues.length,
     },
@@ -136,33 +141,19 @@ function place(api: Api): Json {
   return { node: NODE, listeners, contexts: [] };
 }
 
-function node(api: Api): Json {
-  const { clock, version, config } = api.context;
-  const short = api.context.broker.resourceAlarms();
-  const memory = process.memoryUsage.rss();
+async function node(api: Api): Promise<Json> {
+  const { version, config } = api.context;
   return {
     name: NODE,
     type: 'disc',
     running: true,
     being_drained: false,
     rates_mode: 'basic',
-    uptime: clock.now() - api.startedAt,
+    rabbitmq_version: config.serverVersion,
     run_queue: 0,
-    processors: 1,
     os_pid: String(process.pid),
-    mem_used: memory,
-    mem_limit: 0,
-    mem_alarm: short.includes('memory'),
     mem_calculation_strategy: 'rss',
-    disk_free: 0,
-    disk_free_limit: 0,
-    disk_free_alarm: short.includes('disk'),
-    fd_total: 0,
-    fd_used: 0,
-    sockets_total: config.maxConnections,
-    sockets_used: api.context.connections.size,
-    proc_total: 0,
-    proc_used: 0,
+    ...(api.node && (await nodeUsage(api.context, api.node))),
     partitions: [],
     cluster_links: [],
     enabled_plugins: [

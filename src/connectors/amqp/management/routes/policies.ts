@@ -16,6 +16,7 @@ import { requirePolicyAccess } from '../redirection.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { route } from './route.js';
 import type { Json } from '../views/views.js';
+import { AMQP_POINTS } from '../../strict-points.js';
 
 /** Routes to list, get, set and delete user policies and operator policies. */
 export function policyRoutes(api: Api): readonly Route[] {
@@ -41,6 +42,7 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
       const status = vhost.policies.get(side, name) === undefined ? 201 : 204;
       const policy = policyOf(name, call.body, side);
       requirePolicyAccess(api.context.access, call.identity, vhost, policy);
+      checkMirroring(api, policy);
       await api.context.topology.policies.put(vhost, side, policy);
       return { status };
     }),
@@ -51,6 +53,18 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
       return {};
     }),
   ];
+}
+
+function checkMirroring(api: Api, { name, definition }: Policy): void {
+  const keys = Object.keys(definition).filter((key) => key.startsWith('ha-'));
+  if (keys.length === 0) return;
+  const shown = keys.map((key) => `{${erlangTerm(key)},${erlangTerm(definition[key])}}`);
+  api.context.strict.hit(
+    AMQP_POINTS['rabbitmq-mirroring-policy'],
+    name,
+    `Policy '${name}' has ${keys.join(' and ')}. RabbitMQ 4 has no mirrored queues, so use quorum queues.`,
+    () => refused(`[${shown.join(',')}] are not recognised policy settings`),
+  );
 }
 
 function place(api: Api, side: PolicySide, call: ApiCall): { readonly vhost: Vhost; readonly name: string } {

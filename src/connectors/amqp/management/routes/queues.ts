@@ -22,6 +22,7 @@ import { sortedByName, sortedQueues } from '../views/sorted-resources.js';
 import type { Json } from '../views/views.js';
 import { defaultBinding } from '../views/views.js';
 import { grantRead } from '../../access/grants.js';
+import { countsOf } from '../../topology/message-counts.js';
 
 /** The maximum number of messages that one request may get. */
 const GET_COUNT_MAX = 10_000;
@@ -32,6 +33,7 @@ export function queueRoutes(api: Api): readonly Route[] {
   const { views } = api;
   const all = (call: ApiCall, vhosts: readonly Vhost[]): ApiAnswer => {
     const served = views.soleConsumers();
+    const listed = api.viewsFor(call.query, { isList: true });
     const rows: { readonly name: string; readonly vhost: Vhost; readonly queue: Queue }[] = [];
     for (const vhost of sortedByName(vhosts)) {
       for (const queue of sortedQueues(vhost))
@@ -40,7 +42,7 @@ export function queueRoutes(api: Api): readonly Route[] {
     return {
       body: pagedResources(
         rows,
-        ({ vhost, queue }) => views.queue(vhost, queue, served.get(queue)),
+        ({ vhost, queue }) => listed.queue(vhost, queue, served.get(queue)),
         call.query,
       ),
     };
@@ -51,7 +53,10 @@ export function queueRoutes(api: Api): readonly Route[] {
     route('GET', 'queues/:/:', (call) => {
       const { vhost, queue } = queueOf(api, call);
       return {
-        body: { ...views.queue(vhost, queue, views.soleConsumers().get(queue)), ...details(api, queue) },
+        body: {
+          ...api.viewsFor(call.query).queue(vhost, queue, views.soleConsumers().get(queue)),
+          ...details(api, queue),
+        },
       };
     }),
     route('PUT', 'queues/:/:', (call) => declare(api, call)),
@@ -150,6 +155,10 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
     dispatchMode: { kind: 'lease', leaseMs: 0 },
   });
   await recount(broker, [queue.channel]);
+  for (const counts of [vhost.counts, countsOf(queue)]) {
+    for (const { redelivered } of deliveries) counts.countGet(mode === 'ack_requeue_false', redelivered);
+    if (deliveries.length < count) counts.countGet(false, undefined);
+  }
   const left = broker.queueStats(queue.channel)?.ready ?? 0;
   const body = deliveries.map((delivery, i) => {
     const parts = partsOf(delivery.message) ?? foreignParts(delivery.message, queue.name, FRAME_MAX);

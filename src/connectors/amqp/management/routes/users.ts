@@ -16,6 +16,7 @@ import {
 } from '../known-users.js';
 import { adminRoute, route } from './route.js';
 import type { Json } from '../views/views.js';
+import { AMQP_POINTS } from '../../strict-points.js';
 
 /** Routes to list, get, create and delete users. */
 export function userRoutes(api: Api): readonly Route[] {
@@ -83,6 +84,13 @@ async function putUser(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const [name = ''] = call.parameters;
   const known = knowsUser(api, call, name);
   api.warnIgnored(call.body, 'limits');
+  if (call.body['password'] && call.body['password_hash'])
+    api.context.strict.hit(
+      AMQP_POINTS['rabbitmq-password-and-hash'],
+      name,
+      `User '${name}' is given both a password and a password hash.`,
+      () => badRequest('both_password_and_password_hash_are_provided'),
+    );
   await keepUser(api, call, userOf(name, call.body, api.context.ids.bytes(SALT_BYTES)));
   return { status: known ? 204 : 201 };
 }

@@ -13,7 +13,8 @@ import { keepVhost, knowsUser, permissionsSeenBy } from '../known-users.js';
 import { listedPermissions, paged } from '../views/lists.js';
 import type { ApiAnswer, ApiCall, Route } from './route.js';
 import { adminRoute, route } from './route.js';
-import { depthOf, statsOf } from '../views/totals.js';
+import { CLIENT_STATS, LENGTHS } from '../views/figures.js';
+import { totalsSeenBy } from '../views/totals.js';
 import { NODE } from '../views/views.js';
 import type { Json } from '../views/views.js';
 
@@ -23,13 +24,10 @@ export const PATTERNS = { configure: text, write: text, read: text };
 export function vhostRoutes(api: Api): readonly Route[] {
   return [
     route('GET', 'vhosts', (call) => ({
-      body: paged(
-        api.vhosts(call.identity).map((vhost) => vhostJson(api, call, vhost)),
-        call.query,
-      ),
+      body: paged(api.vhosts(call.identity).map(vhostView(api, call, { isList: true })), call.query),
     })),
     route('GET', 'vhosts/:', (call) => ({
-      body: vhostJson(api, call, api.vhost(call.parameters[0], call.identity)),
+      body: vhostView(api, call, { isList: false })(api.vhost(call.parameters[0], call.identity)),
     })),
     adminRoute('PUT', 'vhosts/:', async (call) => {
       const [name = ''] = call.parameters;
@@ -114,21 +112,22 @@ export function aboutJson({
   return { description, tags: [...tags], ...(defaultQueueType && { default_queue_type: defaultQueueType }) };
 }
 
-function vhostJson(api: Api, { identity }: ApiCall, vhost: Vhost): Json {
-  const { name } = vhost;
-  const about = api.context.topology.aboutVhost(name);
-  const queues = [...vhost.queues.values()]
-    .filter((queue) => api.seesResource(vhost, identity, queue.name))
-    .map((queue) => api.views.queue(vhost, queue));
-  return {
-    name,
-    default_queue_type: api.context.config.defaultQueueType,
-    ...aboutJson(about),
-    metadata: aboutJson(about),
-    tracing: vhost.tracer !== undefined,
-    cluster_state: { [NODE]: 'running' },
-    ...depthOf(queues),
-    message_stats: statsOf(queues),
+function vhostView(api: Api, call: ApiCall, options: { isList: boolean }): (vhost: Vhost) => Json {
+  const { statistics } = api.viewsFor(call.query, options);
+  const totalsOf = totalsSeenBy(api, call.identity);
+  return (vhost) => {
+    const about = api.context.topology.aboutVhost(vhost.name);
+    const totals = totalsOf(vhost);
+    return {
+      name: vhost.name,
+      default_queue_type: api.context.config.defaultQueueType,
+      ...aboutJson(about),
+      metadata: aboutJson(about),
+      tracing: vhost.tracer !== undefined,
+      cluster_state: { [NODE]: 'running' },
+      ...statistics.show(totals, LENGTHS, 'lengths'),
+      message_stats: statistics.show(totals, CLIENT_STATS, 'msg_rates'),
+    };
   };
 }
 

@@ -1,28 +1,20 @@
-import type { Json } from './views.js';
+import type { Identity } from '../../access/access-policy.js';
+import type { Vhost } from '../../topology/vhost.js';
+import type { Api } from '../api.js';
+import { connectionsByVhost, queueFigures, vhostFigures } from './figures.js';
+import type { Figures } from './history.js';
 
-const DEPTHS = ['messages', 'messages_ready', 'messages_unacknowledged'];
-const COUNTERS = ['publish', 'deliver_get', 'deliver', 'ack'];
-
-/** The total depths of several queues, with the field names of a single queue. */
-export function depthOf(queues: readonly Json[]): Json {
-  return summed(queues, DEPTHS);
-}
-
-/** The total `message_stats` of several queues. */
-export function statsOf(queues: readonly Json[]): Json {
-  return summed(
-    queues.map((queue) => queue['message_stats'] as Json),
-    COUNTERS,
-  );
-}
-
-function summed(all: readonly Json[], names: readonly string[]): Json {
-  const sum = (value: (one: Json) => unknown): number =>
-    all.reduce((total, one) => total + Number(value(one) ?? 0), 0);
-  return Object.fromEntries<unknown>(
-    names.flatMap((name) => [
-      [name, sum((one) => one[name])],
-      [`${name}_details`, { rate: sum((one) => (one[`${name}_details`] as Json | undefined)?.['rate']) }],
-    ]),
-  );
+/**
+ * Returns the function that gives the figures whose sum is a virtual host's total. If the access rules hide some of its queues from the
+ * user, those are the figures of the other queues.
+ */
+export function totalsSeenBy(api: Api, identity: Identity): (vhost: Vhost) => readonly Figures[] {
+  const { broker } = api.context;
+  const connections = connectionsByVhost(api.views.connections());
+  return (vhost) => {
+    const seen = [...vhost.queues.values()].filter(({ name }) => api.seesResource(vhost, identity, name));
+    return seen.length === vhost.queues.size
+      ? [vhostFigures(broker, vhost, connections.get(vhost) ?? [])]
+      : seen.map((queue) => queueFigures(broker, queue));
+  };
 }

@@ -8,7 +8,18 @@ import { bindingKey } from '../../topology/records.js';
 import type { Binding, Exchange, Queue } from '../../topology/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import { EMPTY_TABLE } from '../../wire/field-table.js';
-import type { Rates } from './rates.js';
+import {
+  channelFigures,
+  CLIENT_STATS,
+  connectionFigures,
+  EXCHANGE_STATS,
+  exchangeFigures,
+  LENGTHS,
+  OCTETS,
+  QUEUE_STATS,
+  queueFigures,
+} from './figures.js';
+import type { Statistics } from './statistics.js';
 
 export type Json = Readonly<Record<string, unknown>>;
 
@@ -19,21 +30,6 @@ interface ConsumerPlace {
   readonly connection: ConnectionInfo;
   readonly channel: AmqpChannel;
   readonly consumer: Consumer;
-}
-
-/**
- * Counters and their rates, in the form of RabbitMQ's `message_stats`. Zeros are included, because
- * tools expect them.
- */
-function messageStats(rates: Rates, key: string, counters: Readonly<Record<string, number>>): Json {
-  const names = Object.keys(counters);
-  const perSecond = rates.of(key, Object.values(counters));
-  return Object.fromEntries<unknown>(
-    names.flatMap((name, i) => [
-      [name, counters[name]],
-      [`${name}_details`, { rate: perSecond[i] ?? 0 }],
-    ]),
-  );
 }
 
 function deliveryLimitOf({ effective }: Queue): number | 'unlimited' {
@@ -48,11 +44,11 @@ function deliveryLimitOf({ effective }: Queue): number | 'unlimited' {
  */
 export class Views {
   readonly #context: ConnectionContext;
-  readonly #rates: Rates;
+  readonly statistics: Statistics;
 
-  constructor(context: ConnectionContext, rates: Rates) {
+  constructor(context: ConnectionContext, statistics: Statistics) {
     this.#context = context;
-    this.#rates = rates;
+    this.statistics = statistics;
   }
 
   /** `served` is the queue's exclusive or single active consumer, if it has one. */
@@ -75,70 +71,40 @@ export class Views {
       exclusive_consumer_tag: served?.options.exclusive === true ? served.options.tag : null,
       single_active_consumer_tag: served?.options.single === true ? served.options.tag : null,
       consumers: queue.consumers,
-      consumer_utilisation: queue.consumers > 0 ? 1 : 0,
-      consumer_capacity: queue.consumers > 0 ? 1 : 0,
-      ...this.#depth(queue),
+      ...(type !== 'classic' && { leader: NODE, members: [NODE], online: [NODE] }),
+      ...this.#contents(queue),
     };
   }
 
-  #depth(queue: Queue): Json {
+  #contents(queue: Queue): Json {
     const { broker } = this.#context;
-    const key = `queue ${queue.channel}`;
-    if (queue.type === 'stream') {
-      const stats = broker.logStats(queue.channel);
-      const messages = stats?.events ?? 0;
-      const counters = { publish: stats?.lastSequence ?? 0, deliver_get: 0, ack: 0 };
-      return this.#stats(key, { ready: messages, unacked: 0, bytes: stats?.bytes ?? 0, counters });
-    }
-    const stats = broker.queueStats(queue.channel);
-    const { delivered = 0, acknowledged = 0, sent = 0, heldDeadLetters: held = 0 } = stats ?? {};
-    return this.#stats(key, {
-      ready: (stats?.ready ?? 0) + (stats?.delayed ?? 0) - held,
-      ...(isAtLeastOnce(queue.effective) && { held }),
-      unacked: stats?.inFlight ?? 0,
-      bytes: stats?.bytes ?? 0,
-      counters: {
-        publish: sent,
-        deliver_get: delivered,
-        deliver: delivered,
-        deliver_no_ack: 0,
-        get: 0,
-        get_no_ack: 0,
-        get_empty: 0,
-        redeliver: 0,
-        ack: acknowledged,
-      },
-    });
-  }
-
-  #stats(
-    key: string,
-    of: {
-      ready: number;
-      unacked: number;
-      held?: number;
-      bytes: number;
-      counters: Readonly<Record<string, number>>;
-    },
-  ): Json {
-    const depth = [of.ready + of.unacked + (of.held ?? 0), of.ready, of.unacked];
-    const [all = 0, ready = 0, unacked = 0] = this.#rates.of(`${key} depth`, depth);
+    const figures = queueFigures(broker, queue);
+    const stats = queue.type === 'stream' ? undefined : broker.queueStats(queue.channel);
+    const { ready = 0, delayed = 0, inFlight = 0, heldDeadLetters = 0 } = stats ?? {};
+    const bytes = stats?.bodyBytes ?? stats?.bytes ?? broker.logStats(queue.channel)?.bytes ?? 0;
+    // The core knows the bytes of the ready messages. The rest is divided by count.
+    const [sharedBytes, sharers] =
+      stats?.readyBodyBytes === undefined
+        ? [bytes, ready + delayed + inFlight]
+        : [bytes - stats.readyBodyBytes, delayed + inFlight];
+    const unackedBytes = inFlight === 0 ? 0 : Math.round((sharedBytes * inFlight) / sharers);
+    const isStored = queue.durable && queue.exclusiveTo === undefined;
+    const messages = figures.values['messages'];
+    // RabbitMQ averages this over time for a classic queue, and asks only for a consumer otherwise.
+    const capacity = Number(queue.consumers > 0 && (queue.type !== 'classic' || ready === 0));
     return {
-      messages: depth[0],
-      messages_details: { rate: all },
-      messages_ready: of.ready,
-      messages_ready_details: { rate: ready },
-      messages_unacknowledged: of.unacked,
-      messages_unacknowledged_details: { rate: unacked },
-      ...(of.held !== undefined && { messages_dlx: of.held }),
-      messages_persistent: depth[0],
-      messages_ram: 0,
-      message_bytes: of.bytes,
-      message_bytes_ready: of.bytes,
-      message_bytes_unacknowledged: 0,
-      message_bytes_persistent: of.bytes,
-      message_bytes_ram: 0,
-      message_stats: messageStats(this.#rates, key, of.counters),
+      consumer_utilisation: capacity,
+      consumer_capacity: capacity,
+      ...this.statistics.show([figures], LENGTHS, 'lengths'),
+      ...(isAtLeastOnce(queue.effective) && { messages_dlx: heldDeadLetters }),
+      messages_persistent: isStored ? messages : 0,
+      messages_ram: isStored ? 0 : messages,
+      message_bytes: bytes,
+      message_bytes_ready: bytes - unackedBytes,
+      message_bytes_unacknowledged: unackedBytes,
+      message_bytes_persistent: isStored ? bytes : 0,
+      message_bytes_ram: isStored ? 0 : bytes,
+      message_stats: this.statistics.show([figures], QUEUE_STATS, 'msg_rates'),
       disk_reads: 0,
       disk_writes: 0,
       memory: 0,
@@ -159,7 +125,11 @@ export class Views {
       arguments: tableToJson(exchange.arguments),
       policy: exchange.policies.user ?? null,
       user_who_performed_action: 'rmq-internal',
-      message_stats: {},
+      message_stats: this.statistics.show(
+        [exchangeFigures(vhost, name === '' ? undefined : exchange)],
+        EXCHANGE_STATS,
+        'msg_rates',
+      ),
     };
   }
 
@@ -194,7 +164,6 @@ export class Views {
   connection(info: ConnectionInfo): Json {
     const { session } = info;
     const properties = tableToJson(session.clientProperties) as Readonly<Record<string, unknown>>;
-    const octets = this.#rates.of(`connection ${info.id}`, [info.bytesRead, info.bytesWritten]);
     return {
       name: connectionName(info),
       user_provided_name: properties['connection_name'] ?? '',
@@ -218,10 +187,7 @@ export class Views {
       timeout: info.heartbeatSeconds,
       client_properties: properties,
       connected_at: info.connectedAt,
-      recv_oct: info.bytesRead,
-      recv_oct_details: { rate: octets[0] },
-      send_oct: info.bytesWritten,
-      send_oct_details: { rate: octets[1] },
+      ...this.statistics.show([connectionFigures(info)], OCTETS, 'data_rates'),
       recv_cnt: 0,
       send_cnt: 0,
       send_pend: info.sendPending,
@@ -245,9 +211,9 @@ export class Views {
       transactional: channel.transaction !== undefined,
       messages_unacknowledged: channel.acknowledgements.size,
       messages_unconfirmed: channel.confirms === undefined ? 0 : channel.publishesInFlight,
-      messages_uncommitted: 0,
-      acks_uncommitted: 0,
-      message_stats: {},
+      messages_uncommitted: channel.transaction?.publishes.length ?? 0,
+      acks_uncommitted: channel.transaction?.settlements.length ?? 0,
+      message_stats: this.statistics.show([channelFigures(channel)], CLIENT_STATS, 'msg_rates'),
     };
   }
 
