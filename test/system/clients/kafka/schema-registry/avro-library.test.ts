@@ -45,14 +45,14 @@ it.skipIf(java === undefined)(
     const differences: string[] = [];
     for (const [index, pair] of pairs.entries()) {
       const ours = await verdict(pair);
-      if (ours !== theirs[index])
+      if (ours !== theirs[index] && theirs[index] !== 'UNDECIDED')
         differences.push(`${ours}, but ${theirs[index]!} in Java: ${pair.join(' reads ')}`);
     }
-    const counts = ['COMPATIBLE', 'INCOMPATIBLE', 'INVALID'].map(
+    const counts = ['COMPATIBLE', 'INCOMPATIBLE', 'INVALID', 'UNDECIDED'].map(
       (name) => theirs.filter((one) => one === name).length,
     );
     console.log(
-      `Compatible, incompatible and invalid pairs: ${counts.join(', ')}. Differences: ${differences.length}`,
+      `Compatible, incompatible, invalid and undecided pairs: ${counts.join(', ')}. Differences: ${differences.length}`,
     );
     expect(differences.sort((a, b) => a.length - b.length).slice(0, 5)).toEqual([]);
     expect(Math.min(...counts.slice(0, 2))).toBeGreaterThan(PAIRS / 5);

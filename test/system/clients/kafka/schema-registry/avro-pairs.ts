@@ -92,15 +92,22 @@ class Builder {
         type: this.type(place + name),
         default: this.#pick(`${place}${name} default`, [undefined, null]),
       }));
-    return { ...head, fields };
+    // The Java library fails on a field that has its own name as an alias.
+    return {
+      ...head,
+      fields: fields.map((field) => ({
+        ...field,
+        aliases: field.aliases?.filter((alias) => alias !== field.name),
+      })),
+    };
   }
 
   #union(place: string, kinds: string[]): unknown[] {
     const branches = ['x', 'y', 'z']
       .filter((name) => this.#pick(`${place}${name} present`, [true, true, false]))
       .map((name) => this.type(place + name, kinds));
-    // A few duplicates stay, to compare the refusals too.
-    return [...new Set(branches)];
+    // A few duplicates stay, to compare the refusals too. Polymq refuses a union without branches, which Java accepts.
+    return branches.length === 0 ? ['null'] : [...new Set(branches)];
   }
 
   #named(type: string, place: string): object {

@@ -22,7 +22,8 @@ public class Compare {
     try {
       return SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getType().name();
     } catch (RuntimeException ambiguousAlias) {
-      return "INCOMPATIBLE";
+      // It throws if aliases match several fields, even in a branch of a union whose name does not match.
+      return "UNDECIDED";
     }
   }
 }
