@@ -1,8 +1,7 @@
 import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
 import { DEFAULT_PORT, settings } from './config.js';
 import { ENTITY_KIND, keyOfChannel, PREFIX } from './entities/names.js';
-import { PROTOCOL } from './presentation.js';
-import { isJmsClient } from './session/jms-client.js';
+import { isJmsClient, PROTOCOL } from './presentation.js';
 import { wildcardExpression } from '../kit/access/right-patterns.js';
 
 /** The key of the emulator's connection string. It is accepted while no keys are configured, like any other. */

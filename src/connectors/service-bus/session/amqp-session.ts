@@ -23,10 +23,10 @@ import { addressOf, requireNamedNode } from '../links/jms.js';
 import { attachAnonymousSender, attachSender } from '../links/sender.js';
 import type { SessionLock } from '../links/session-lock.js';
 import { attachManagement } from '../management/node.js';
+import { isJmsClient } from '../presentation.js';
 import type { Shared } from '../shared.js';
 import { Transactions } from '../transactions/transactions.js';
 import { answerCbs } from './cbs.js';
-import { isJmsClient } from './jms-client.js';
 import type { Peer } from './peer.js';
 import { clientErrorOf, isKind } from './refusals.js';
 
