@@ -212,6 +212,8 @@ describe('a route', () => {
     const { running, api, value, key } = await startWithOrders();
     await api.create('native-queue', { name: 'copies' });
     await api.create('route', { from: ORDERS, to: 'copies' });
+    await api.create('sqs-queue', { name: 'texts' });
+    await api.create('route', { from: ORDERS, to: 'sqs.texts', encode: true });
     const headers = [{ name: '__value_schema_id', value: value.header }];
     await produceTo(running, {
       key: prefixed(key.id, avroOf(ORDER_KEY, { shop: 4711 })),
@@ -222,6 +224,7 @@ describe('a route', () => {
       body: PAID_JSON,
       key: { text: '{"shop":4711}' },
     });
+    expect((await browse(api, 'sqs.texts', 1))[0]?.decoded?.body).toBe(PAID_JSON);
     expect((await cli(running, 'search copies --field state=PAID')).out).toContain('[Avro]');
   });
 });

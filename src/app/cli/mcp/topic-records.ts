@@ -7,6 +7,7 @@ import { anyAnswer, type ToolContext } from './tool.js';
 const recordPage = v.object({
   records: v.array(anyAnswer),
   examined: v.number(),
+  partlyDecoded: v.optional(v.number()),
   more: v.boolean(),
   cursor: v.string(),
 });
@@ -18,12 +19,17 @@ export async function topicRecords(
   query: object,
 ): Promise<ReturnType<typeof dataResult>> {
   const body = { partition: topic.partition, ...query };
-  const { records, examined, more, cursor } = await api.post(recordPage, recordsPath(topic), body, {
-    signal,
-  });
+  const { records, examined, partlyDecoded, more, cursor } = await api.post(
+    recordPage,
+    recordsPath(topic),
+    body,
+    {
+      signal,
+    },
+  );
   const shown = records.map(
     ({ attributes: _attributes, properties: _properties, protocol: _protocol, ...rest }) => rest,
   );
   const note = 'The topic has more records. To continue, repeat the call with its `cursor`.';
-  return dataResult({ records: shown, examined, ...(more && { cursor }) }, more ? [note] : []);
+  return dataResult({ records: shown, examined, partlyDecoded, ...(more && { cursor }) }, more ? [note] : []);
 }

@@ -30,7 +30,7 @@ export interface Frame {
 /** Undefined if the data does not name a schema. */
 export function readFrame(part: Part, content: EncodedBody): Frame | undefined {
   const header = readHeader(SCHEMA_HEADERS[part], content);
-  const data = part === 'value' ? content.body : keyOf(content);
+  const data = part === 'value' ? valueOf(content) : keyOf(content);
   if (data === undefined) return undefined;
   const inHeader = header && splitId(header);
   if (inHeader !== undefined) return { id: inHeader.id, payload: data, headerRest: inHeader.payload };
@@ -60,6 +60,12 @@ function readHeader(name: string, { attributes, details }: EncodedBody): Buffer 
   const exact = text.includes('\ufffd') ? details?.otherValues?.findLast(([one]) => one === name)?.[1] : text;
   if (exact === undefined || exact.length > ATTRIBUTE_CHARS_MAX) return undefined;
   return fromBase64(exact) ?? Buffer.from(exact);
+}
+
+/** A route with `encode` puts a binary value into Base64 for a target that takes only text. */
+function valueOf({ body, attributes }: EncodedBody): Buffer {
+  const isEncoded = attributes.get(ADDED.encoded)?.startsWith('{"body":"base64"') === true;
+  return (isEncoded ? fromBase64(body.toString('latin1')) : undefined) ?? body;
 }
 
 function keyOf({ key, attributes, details }: EncodedBody): Buffer | undefined {
