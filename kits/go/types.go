@@ -90,6 +90,11 @@ type Message struct {
 		JSON             json.RawMessage
 		Encodings, Notes []string
 	}
+	// DecodedKey is the key of a record, or nil unless it was written with a schema.
+	DecodedKey *struct {
+		Encoding, Text string
+		JSON           json.RawMessage
+	}
 }
 
 // Search has the conditions of a search of the trace. Channel alone is not enough.

@@ -1,4 +1,10 @@
-import { fastify, type FastifyError, type FastifyInstance } from 'fastify';
+import {
+  fastify,
+  type FastifyError,
+  type FastifyInstance,
+  type FastifyReply,
+  type FastifyRequest,
+} from 'fastify';
 import * as v from 'valibot';
 import type { MemoryAccount } from '../../base/memory/account.js';
 import { FASTIFY_OPTIONS } from '../../transport/api/fastify.js';
@@ -116,12 +122,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
       message: text,
     } satisfies Json<'Error'>);
   });
-  app.setNotFoundHandler((request, reply) =>
-    reply.status(404).send({
-      error: 'not-found',
-      message: `The admin API has no route ${request.method} ${request.url.split('?')[0] ?? ''}.`,
-    } satisfies Json<'Error'>),
-  );
+  app.setNotFoundHandler(answerNotFound);
 
   await nextTurn();
   const clients = new ApiClients(app, options);
@@ -173,6 +174,13 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   if (options.testApi !== undefined) addTestApi(app, clients, options.testApi, tracing);
   addSecurity(app, clients, options);
   return { app, streams: addStreams(app, clients, options) };
+}
+
+function answerNotFound(request: FastifyRequest, reply: FastifyReply): FastifyReply {
+  return reply.status(404).send({
+    error: 'not-found',
+    message: `The admin API has no route ${request.method} ${request.url.split('?')[0] ?? ''}.`,
+  } satisfies Json<'Error'>);
 }
 
 function addStreams(

@@ -33,7 +33,7 @@ async function startTeamRegistry() {
         .catch(() => response.destroy());
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/sr`;
   const settings = { url, user: 'key', password: 's3cret', token: '', timeoutMs: 60_000 };
   return { state, settings, ...schema, value: prefixed(schema.id, avroOf(ORDER, PAID)) };

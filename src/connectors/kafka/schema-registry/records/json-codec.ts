@@ -22,8 +22,11 @@ export function jsonCodec(parsed: ParsedJsonSchema): Codec {
       return { encoding: JSON_ENCODING, body: payload, isFinal: true };
     },
     encode(json) {
-      const error = validateInTime(parsed, JSON.parse(json)).errors.reduce<ValidationResult['errors'][number] | undefined>(
-        (deepest, one) => (one.keywordLocation.length > (deepest?.keywordLocation.length ?? 0) ? one : deepest),
+      const error = validateInTime(parsed, JSON.parse(json)).errors.reduce<
+        ValidationResult['errors'][number] | undefined
+      >(
+        (deepest, one) =>
+          one.keywordLocation.length > (deepest?.keywordLocation.length ?? 0) ? one : deepest,
         undefined,
       );
       if (error === undefined) return Buffer.from(json.trim());
@@ -32,25 +35,32 @@ export function jsonCodec(parsed: ParsedJsonSchema): Codec {
   };
 }
 
-function validateInTime({ root: given, targets: givenTargets }: ParsedJsonSchema, value: unknown): ValidationResult {
+function validateInTime(parsed: ParsedJsonSchema, value: unknown): ValidationResult {
   // The parser has resolved every `$ref`, so the library gets each as a key into a table.
-  const { root, targets } = structuredClone({ root: given, targets: givenTargets }) as {
+  const { root, targets } = structuredClone<{
     root: Schema | boolean;
     targets: ReadonlyMap<Schema, Schema | boolean>;
-  };
+  }>({ root: parsed.root, targets: parsed.targets });
   const lookup: Record<string, Schema | boolean> = {};
-  for (const [index, [schema, target]] of [...targets].entries()) lookup[(schema.$ref = String(index))] = target;
+  for (const [index, [schema, target]] of [...targets].entries())
+    lookup[(schema.$ref = String(index))] = target;
   const run = (): ValidationResult => validate(value, root, draftOf(root), lookup);
   try {
     return runInNewContext('run()', { run }, { timeout: VALIDATION_MS_MAX }) as ValidationResult;
   } catch (error) {
     const isLate = (error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
-    throw new SchemaError(isLate ? `validating it takes more than ${VALIDATION_MS_MAX} ms` : `it cannot be validated: ${problemOf(error)}`);
+    throw new SchemaError(
+      isLate
+        ? `validating it takes more than ${VALIDATION_MS_MAX} ms`
+        : `it cannot be validated: ${problemOf(error)}`,
+    );
   }
 }
 
 /** Confluent's default is draft 7. */
 function draftOf(root: Schema | boolean): SchemaDraft {
   const uri = typeof root === 'object' ? String(root.$schema) : '';
-  return uri.includes('draft-04') ? '4' : ((['2019-09', '2020-12'] as const).find((one) => uri.includes(one)) ?? '7');
+  return uri.includes('draft-04')
+    ? '4'
+    : ((['2019-09', '2020-12'] as const).find((one) => uri.includes(one)) ?? '7');
 }
