@@ -364,7 +364,8 @@ export class Serving {
         const { broker, gate } = this.#serves();
         const open = () => this.openResources();
         this.traces.decodeWith(async (clientId) =>
- (await open()).decodersFor(clientId === undefined ? undefined : gate.clientOf(clientId)));
+          (await open()).decodersFor(clientId === undefined ? undefined : gate.clientOf(clientId)),
+        );
         const protocols = protocolCatalog(config);
         const { stop, ...administration } = startAdministration({
           ...this.#serves(),

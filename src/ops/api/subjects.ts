@@ -18,7 +18,11 @@ export const subjectsQuery = v.object({
 
 export const versionQuery = v.object({ version: v.optional(wholeInQuery(1, 2 ** 31 - 1)) });
 
-export function subjectRoutes(app: FastifyInstance, clients: ApiClients, source: ResourceSource | undefined): void {
+export function subjectRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+): void {
   const open = async (request: FastifyRequest) => {
     const client = clients.clientOf(request);
     return { client, schemas: (await Resources.open(source, client)).manager.schemas };
@@ -37,9 +41,12 @@ export function subjectRoutes(app: FastifyInstance, clients: ApiClients, source:
     return { subjects, total: names.length, externalUrl: schemas.externalUrl };
   });
 
-  app.get<{ Params: { subject: string } }>('/api/v1/subjects/:subject', async (request): Promise<Json<'SubjectVersion'>> => {
-    const { version } = readBody(versionQuery, request.query);
-    const { client, schemas } = await open(request);
-    return schemas.version(client, request.params.subject, version);
-  });
+  app.get<{ Params: { subject: string } }>(
+    '/api/v1/subjects/:subject',
+    async (request): Promise<Json<'SubjectVersion'>> => {
+      const { version } = readBody(versionQuery, request.query);
+      const { client, schemas } = await open(request);
+      return schemas.version(client, request.params.subject, version);
+    },
+  );
 }

@@ -49,7 +49,10 @@ export class Planner {
     this.#record = record;
     this.#label = routeLabel(record);
     this.#whyFiltered = compileFilter(record.definition.filter, parts.compilePattern);
-    this.#whyAttributesFiltered = compileFilter({ attributes: record.definition.filter?.attributes }, undefined);
+    this.#whyAttributesFiltered = compileFilter(
+      { attributes: record.definition.filter?.attributes },
+      undefined,
+    );
   }
 
   /** The steps end before the first message that has to wait, and `obstacle` says why. */
@@ -66,7 +69,10 @@ export class Planner {
     for (const taken of messages) {
       try {
         // Most writers answer at once, which saves three promises for each message.
-        const planned = this.#record.definition.decode === true ? this.#moveDecoded(taken, target) : (this.#stop(taken) ?? this.#move(taken, target));
+        const planned =
+          this.#record.definition.decode === true
+            ? this.#moveDecoded(taken, target)
+            : (this.#stop(taken) ?? this.#move(taken, target));
         const step = planned instanceof Promise ? await planned : planned;
         if (step.result.event === 'moved') {
           const queues = step.prepared?.queues ?? own;
@@ -117,7 +123,10 @@ export class Planner {
     try {
       const { owner } = this.#record;
       const { gate, manager } = this.#parts;
-      message = await manager.schemas.toJson(owner === undefined ? undefined : gate.clientOf(owner), taken.message);
+      message = await manager.schemas.toJson(
+        owner === undefined ? undefined : gate.clientOf(owner),
+        taken.message,
+      );
     } catch (caught) {
       const error = BrokerError.from(caught);
       if (error.kind !== 'invalid-argument') throw error;

@@ -126,7 +126,10 @@ export class Traces {
   }
 
   async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
-    const [{ NodeSearch }, decoders] = await Promise.all([import('./search/node-search.js'), this.#loadDecoders(question.clientId)]);
+    const [{ NodeSearch }, decoders] = await Promise.all([
+      import('./search/node-search.js'),
+      this.#loadDecoders(question.clientId),
+    ]);
     return new NodeSearch(this.tracer, decoders).answer(question, timeMaxMs);
   }
 

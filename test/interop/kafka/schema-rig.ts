@@ -52,6 +52,9 @@ export async function startWithSchemas(kafka: object = {}, config: ServerOptions
   return { running, api: new KafkaAdminApi(running), registryUrl: urlOf(running, 'schema-registry') };
 }
 
-export async function produceTo(running: RunningBroker, ...records: Parameters<typeof batchOf>[0]): Promise<void> {
+export async function produceTo(
+  running: RunningBroker,
+  ...records: Parameters<typeof batchOf>[0]
+): Promise<void> {
   await produce(await wireOf(running), 'orders', batchOf(records));
 }

@@ -30,20 +30,30 @@ describe.skipIf(found === undefined)('schemas in the console', () => {
     await page.getByLabel('Compare with').selectOption('1');
     await texts('.difference ins').toContain('+       "name": "note",');
     await texts('.difference del').toEqual([]);
-    const run = "axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)";
+    const run =
+      "axe.run({ resultTypes: ['violations'], preload: false }).then((result) => result.violations)";
     const violations = await page.evaluate<axe.Result[]>(run);
     expect(violations.filter(({ impact }) => impact === 'serious' || impact === 'critical')).toEqual([]);
 
     await showView(page, { name: '', hash: '#/kafka-topic/orders?action=send', ready: 'dialog textarea' });
-    await expect.poll(() => page.getByLabel('Schema', { exact: true }).inputValue(), PATIENCE).toBe('orders-value');
+    await expect
+      .poll(() => page.getByLabel('Schema', { exact: true }).inputValue(), PATIENCE)
+      .toBe('orders-value');
     await page.getByLabel('Key', { exact: true }).fill('shop-7');
     await page.locator('dialog textarea').fill('{"order":"A-101"}');
     await texts('.destinations li').toEqual([expect.stringContaining('total is missing')]);
     await page.locator('dialog textarea').fill('{"order":"A-101","total":12}');
     await page.getByRole('button', { name: 'Send', exact: true }).last().click();
     await page.getByText('Sent 1 message').waitFor();
-    await showView(page, { name: '', hash: '#/kafka-topic/orders?tab=messages', click: 'button.preview', ready: 'dialog pre' });
+    await showView(page, {
+      name: '',
+      hash: '#/kafka-topic/orders?tab=messages',
+      click: 'button.preview',
+      ready: 'dialog pre',
+    });
     await texts('td[data-title="Key"]').toEqual(['shop-7']);
-    await texts('td[data-title="Value"]').toEqual(['Avro{"order":"A-101","total":12,"state":"NEW","note":""}']);
+    await texts('td[data-title="Value"]').toEqual([
+      'Avro{"order":"A-101","total":12,"state":"NEW","note":""}',
+    ]);
   });
 });

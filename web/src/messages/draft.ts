@@ -127,7 +127,11 @@ function schemaChoices({ schemas = {}, properties }: Draft): object {
   if (hasValue && !/^\d*$/.test(version)) throw new Error('The schema version must be a whole number.');
   return {
     ...(hasValue && {
-      schema: { subject, ...(version !== '' && { version: Number(version) }), ...(message !== '' && { message }) },
+      schema: {
+        subject,
+        ...(version !== '' && { version: Number(version) }),
+        ...(message !== '' && { message }),
+      },
     }),
     ...(keySubject !== '' && (properties['key'] ?? '') !== '' && { keySchema: { subject: keySubject } }),
   };

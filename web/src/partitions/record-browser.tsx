@@ -49,7 +49,11 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
     {
       title: 'Key',
       show: ({ key, decoded }) =>
-        key === undefined ? <span class="muted">null</span> : <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>,
+        key === undefined ? (
+          <span class="muted">null</span>
+        ) : (
+          <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>
+        ),
     },
     { title: 'Partition', look: 'number', show: ({ partition }) => partition },
     { title: 'Offset', look: 'number', show: ({ offset }) => offset },
@@ -74,8 +78,8 @@ export function RecordBrowser({ topic, params }: Props) {
         {({ records, more, cursor, examined, partlyDecoded }) => (
           <>
             {partlyDecoded !== undefined && (
-<Alert>{plural(partlyDecoded, 'record')} did not match, but could not be decoded whole.</Alert>
-)}
+              <Alert>{plural(partlyDecoded, 'record')} did not match, but could not be decoded whole.</Alert>
+            )}
             {records.length > 0 ? (
               <Table
                 label="Records"

@@ -26,7 +26,8 @@ export function changedLines(older: Version, newer: Version): readonly Line[] | 
     const head = index === 0 ? 0 : CONTEXT_LINES;
     const tail = index === parts.length - 1 ? 0 : CONTEXT_LINES;
     const hidden = lines.length - head - tail;
-    if (change === 'none' && hidden > 1) lines.splice(head, hidden, { change: 'gap', text: `… ${hidden} unchanged lines` });
+    if (change === 'none' && hidden > 1)
+      lines.splice(head, hidden, { change: 'gap', text: `… ${hidden} unchanged lines` });
     return lines;
   });
 }

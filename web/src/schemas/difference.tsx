@@ -5,7 +5,11 @@ import { Alert } from '../ui/states.js';
 import { changedLines } from './changed-lines.js';
 
 /** What has changed from the older of two versions to the newer. */
-export function SchemaDifference({ versions: [one, other] }: { readonly versions: readonly [SubjectVersion, SubjectVersion] }) {
+export function SchemaDifference({
+  versions: [one, other],
+}: {
+  readonly versions: readonly [SubjectVersion, SubjectVersion];
+}) {
   const [older, newer] = one.version < other.version ? [one, other] : [other, one];
   const lines = useMemo(() => changedLines(older, newer), [older, newer]);
   if (lines === undefined) return <Alert>These versions differ in too many lines to be compared here.</Alert>;

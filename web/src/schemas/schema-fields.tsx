@@ -19,13 +19,16 @@ export function SchemaFields(props: {
   const listId = useId();
   const all = useApi<SubjectPage>(`subjects${query({ max: SUGGESTIONS_MAX })}`, 0).data?.subjects ?? [];
   const related = useApi<SubjectPage>(
-    hasKey && all.length > 0 ? `subjects${query({ search: `${resource.name}-`, max: SUGGESTIONS_MAX })}` : undefined,
+    hasKey && all.length > 0
+      ? `subjects${query({ search: `${resource.name}-`, max: SUGGESTIONS_MAX })}`
+      : undefined,
     0,
   ).data?.subjects;
   useEffect(() => {
     // A copy has its bytes already.
     if (related === undefined || draft.original !== undefined || draft.schemas !== undefined) return;
-    const own = (part: string): string => related.find(({ name }) => name === `${resource.name}-${part}`)?.name ?? '';
+    const own = (part: string): string =>
+      related.find(({ name }) => name === `${resource.name}-${part}`)?.name ?? '';
     change({ schemas: { subject: own('value'), keySubject: own('key') } });
   }, [related]);
   if (all.length === 0) return null;
@@ -34,7 +37,13 @@ export function SchemaFields(props: {
   const subjectField = (label: string, help: string, value: string, setValue: (value: string) => void) => (
     <Labelled label={label} help={help}>
       {(control) => (
-        <input {...control} list={listId} spellcheck={false} value={value} onInput={(event) => setValue(event.currentTarget.value)} />
+        <input
+          {...control}
+          list={listId}
+          spellcheck={false}
+          value={value}
+          onInput={(event) => setValue(event.currentTarget.value)}
+        />
       )}
     </Labelled>
   );
@@ -46,12 +55,35 @@ export function SchemaFields(props: {
           <option key={name} value={name} />
         ))}
       </datalist>
-      {subjectField('Schema', 'The subject with which the JSON is encoded. Leave it empty to send the text as it is.', subject, set('subject'))}
-      {subject !== '' && <TextField label="Schema version" help="The default is the latest." value={version} set={set('version')} />}
-      {subject !== '' && (type === 'PROTOBUF' || message !== '') && (
-        <TextField label="Message type" help="Of a Protobuf schema. The default is the first." value={message} set={set('message')} />
+      {subjectField(
+        'Schema',
+        'The subject with which the JSON is encoded. Leave it empty to send the text as it is.',
+        subject,
+        set('subject'),
       )}
-      {hasKey && subjectField('Key schema', 'The subject with which the key is encoded, if there is a key.', keySubject, set('keySubject'))}
+      {subject !== '' && (
+        <TextField
+          label="Schema version"
+          help="The default is the latest."
+          value={version}
+          set={set('version')}
+        />
+      )}
+      {subject !== '' && (type === 'PROTOBUF' || message !== '') && (
+        <TextField
+          label="Message type"
+          help="Of a Protobuf schema. The default is the first."
+          value={message}
+          set={set('message')}
+        />
+      )}
+      {hasKey &&
+        subjectField(
+          'Key schema',
+          'The subject with which the key is encoded, if there is a key.',
+          keySubject,
+          set('keySubject'),
+        )}
     </>
   );
 }

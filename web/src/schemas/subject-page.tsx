@@ -52,7 +52,10 @@ export function SubjectPage({ name, params }: { readonly name: string; readonly 
                       [
                         'Refers to',
                         <>
-                          <code>{used}</code> in <a href={linkTo('schemas', subject, { version: number })}>{subject}, version {number}</a>
+                          <code>{used}</code> in{' '}
+                          <a href={linkTo('schemas', subject, { version: number })}>
+                            {subject}, version {number}
+                          </a>
                         </>,
                       ] as const,
                   ),
@@ -74,11 +77,18 @@ export function SubjectPage({ name, params }: { readonly name: string; readonly 
 function Versions({ current, compare }: { readonly current: SubjectVersion; readonly compare: string }) {
   const newestFirst = current.versions.toReversed();
   const others = newestFirst.filter((one) => one !== current.version);
-  const choose = (version: string): void => setParams({ version, compare: version === compare ? '' : compare });
+  const choose = (version: string): void =>
+    setParams({ version, compare: version === compare ? '' : compare });
   return (
     <div class="row">
-      <select aria-label="Version" value={String(current.version)} onChange={(event) => choose(event.currentTarget.value)}>
-        {others.length === newestFirst.length && <option value={String(current.version)}>Version {current.version} (deleted)</option>}
+      <select
+        aria-label="Version"
+        value={String(current.version)}
+        onChange={(event) => choose(event.currentTarget.value)}
+      >
+        {others.length === newestFirst.length && (
+          <option value={String(current.version)}>Version {current.version} (deleted)</option>
+        )}
         {newestFirst.map((one, index) => (
           <option key={one} value={String(one)}>
             Version {one}
@@ -87,7 +97,11 @@ function Versions({ current, compare }: { readonly current: SubjectVersion; read
         ))}
       </select>
       {others.length > 0 && (
-        <select aria-label="Compare with" value={compare} onChange={(event) => setParams({ compare: event.currentTarget.value })}>
+        <select
+          aria-label="Compare with"
+          value={compare}
+          onChange={(event) => setParams({ compare: event.currentTarget.value })}
+        >
           <option value="">No comparison</option>
           {others.map((one) => (
             <option key={one} value={String(one)}>

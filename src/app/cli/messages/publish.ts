@@ -96,7 +96,20 @@ function pathOf(channel: string, { to, vhost, metadata, expire }: SendOptions): 
 function requestOf(
   { body, bodyEncoding, saved, ...given }: SavedMessage,
   deduplicates: boolean,
-  { to, tag, tagType, property, group, dedupId, routingKey, delay, schema, schemaVersion, schemaMessage, keySchema }: SendOptions,
+  {
+    to,
+    tag,
+    tagType,
+    property,
+    group,
+    dedupId,
+    routingKey,
+    delay,
+    schema,
+    schemaVersion,
+    schemaMessage,
+    keySchema,
+  }: SendOptions,
 ): object {
   const isLong = bodyEncoding === 'text' && body.length > TEXT_LENGTH_MAX;
   return {
@@ -106,7 +119,8 @@ function requestOf(
     attributes: tag,
     attributeTypes: tagType,
     properties: property,
-    schema: schema === undefined ? undefined : { subject: schema, version: schemaVersion, message: schemaMessage },
+    schema:
+      schema === undefined ? undefined : { subject: schema, version: schemaVersion, message: schemaMessage },
     keySchema: keySchema === undefined ? undefined : { subject: keySchema },
     saved,
     groupId: group ?? given.groupId,

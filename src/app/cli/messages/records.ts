@@ -130,7 +130,9 @@ export async function listRecords(
     await written(terminal);
   }
   if (partlyDecoded > 0)
-    new Warnings(terminal).print([`${countOf(partlyDecoded)} did not match, but could not be decoded whole.`]);
+    new Warnings(terminal).print([
+      `${countOf(partlyDecoded)} did not match, but could not be decoded whole.`,
+    ]);
   if (found === 0) throw new CommandFailure(EXIT.empty, []);
   if (options.json === true) return;
   terminal.out(

@@ -48,10 +48,21 @@ export function sendCommand(program: Command, terminal: Terminal): void {
     )
     .option('--tag-type <name=type>', 'give a tag a type (repeatable)', pairs)
     .option('--property <name=value>', "set a property of the protocol's messages (repeatable)", pairs)
-    .addOption(new Option('--schema <subject>', "encode the JSON body with this subject's schema").conflicts('jsonl'))
-    .option('--schema-version <number>', 'with --schema: use this version in place of the latest', versionNumber)
+    .addOption(
+      new Option('--schema <subject>', "encode the JSON body with this subject's schema").conflicts('jsonl'),
+    )
+    .option(
+      '--schema-version <number>',
+      'with --schema: use this version in place of the latest',
+      versionNumber,
+    )
     .option('--schema-message <name>', 'with --schema: the Protobuf message type, if not the first')
-    .addOption(new Option('--key-schema <subject>', "encode the property key with this subject's latest schema").conflicts('jsonl'))
+    .addOption(
+      new Option(
+        '--key-schema <subject>',
+        "encode the property key with this subject's latest schema",
+      ).conflicts('jsonl'),
+    )
     .option('-m, --metadata <text>', 'set the metadata field of the native API')
     .option('--delay <seconds>', 'queues only: delay the delivery by this long', seconds)
     .option(

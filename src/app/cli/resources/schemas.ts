@@ -29,7 +29,9 @@ export function schemasCommand(program: Command, terminal: Terminal): void {
     .action(async (subject: string | undefined) => {
       const options = command.opts<Options>();
       if (subject === undefined ? options.schemaVersion !== undefined : options.search !== undefined)
-        throw new CommandFailure(EXIT.usage, ['--schema-version needs a subject, and --search cannot be used with one.']);
+        throw new CommandFailure(EXIT.usage, [
+          '--schema-version needs a subject, and --search cannot be used with one.',
+        ]);
       const api = new ApiClient(command);
       await (subject === undefined ? list(api, terminal, options) : show(api, terminal, subject, options));
     });
@@ -57,7 +59,12 @@ async function list(api: ApiClient, terminal: Terminal, { search, json }: Option
 }
 
 /** Only the schema goes to standard output, so that it can be saved as a file. */
-async function show(api: ApiClient, terminal: Terminal, subject: string, { schemaVersion, json }: Options): Promise<void> {
+async function show(
+  api: ApiClient,
+  terminal: Terminal,
+  subject: string,
+  { schemaVersion, json }: Options,
+): Promise<void> {
   const path = withQuery(`subjects/${inPath(subject)}`, { version: schemaVersion?.toString() });
   const found = await api.get(responses.SubjectVersion, path);
   if (json === true) {
@@ -66,12 +73,15 @@ async function show(api: ApiClient, terminal: Terminal, subject: string, { schem
   }
   const { version, versions, type, id, references, schema } = found;
   terminal.error(`Version ${version} (${type}, id ${id}). All versions: ${versions.join(', ')}.\n`);
-  for (const one of references) terminal.error(`It refers to ${one.name}: version ${one.version} of ${one.subject}.\n`);
+  for (const one of references)
+    terminal.error(`It refers to ${one.name}: version ${one.version} of ${one.subject}.\n`);
   terminal.out(`${indented(schema).trimEnd()}\n`);
 }
 
 /** A schema that parsing would change, as it does a large number, stays on one line. */
 function indented(schema: string): string {
   const parsed = tryParseJson(schema);
-  return parsed !== undefined && JSON.stringify(parsed) === schema ? JSON.stringify(parsed, undefined, 2) : schema;
+  return parsed !== undefined && JSON.stringify(parsed) === schema
+    ? JSON.stringify(parsed, undefined, 2)
+    : schema;
 }

@@ -71,7 +71,9 @@ export class ResourceManager {
 
   /** The decoders of all connectors. Without a client, they may use every schema. */
   decodersFor(client: Client | undefined): readonly BodyDecoder[] {
-    return this.#connectors.flatMap(({ decoders = [] }) => decoders.map((one) => (client && one.forClient?.(client)) ?? one));
+    return this.#connectors.flatMap(({ decoders = [] }) =>
+      decoders.map((one) => (client && one.forClient?.(client)) ?? one),
+    );
   }
 
   /** Throws `not-found` in a build without the connector that has it. */

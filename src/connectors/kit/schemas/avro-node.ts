@@ -69,7 +69,11 @@ export function avroNodes(root: Type, json: unknown): readonly [AvroNode, ...Avr
     const node = new AvroNode(type);
     nodes.set(type, node);
     if (isObject(source) && typeof source['logicalType'] === 'string')
-      node.logicalType = { name: source['logicalType'], precision: source['precision'], scale: source['scale'] };
+      node.logicalType = {
+        name: source['logicalType'],
+        precision: source['precision'],
+        scale: source['scale'],
+      };
     for (const [index, { name, aliases, type: inner }] of (type.fields ?? []).entries()) {
       const written = partOf(partOf(source, 'fields'), index);
       const field = {

@@ -7,7 +7,12 @@ import { SchemaError } from './schema-error.js';
 type LogicalJson = (type: AvroNode, value: bigint | Buffer) => string | undefined;
 
 /** Writes binary Avro data as plain JSON: a union is its value, and bytes are in base64. Throws `SchemaError`. */
-export function writeAvroJson(type: AvroNode, data: Buffer, json: JsonWriter, logicalJson?: LogicalJson): void {
+export function writeAvroJson(
+  type: AvroNode,
+  data: Buffer,
+  json: JsonWriter,
+  logicalJson?: LogicalJson,
+): void {
   new Reader(data, json, logicalJson).all(type);
 }
 

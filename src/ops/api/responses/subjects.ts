@@ -14,7 +14,12 @@ const OF_VERSION = {
 };
 
 export const Subject = object(
-  { ...OF_SUBJECT, type: v.optional(OF_VERSION.type), version: v.optional(OF_VERSION.version), id: v.optional(OF_VERSION.id) },
+  {
+    ...OF_SUBJECT,
+    type: v.optional(OF_VERSION.type),
+    version: v.optional(OF_VERSION.version),
+    id: v.optional(OF_VERSION.id),
+  },
   'A subject with its latest version. Of an external registry, the list has no `type`, `version` and `id`.',
 );
 

@@ -98,7 +98,11 @@ export class TraceSearch {
   }
 
   async #ask(question: SearchQuestion): Promise<{ hits: readonly Hit[]; hasMore: boolean }> {
-    const { answers, gaps } = await this.#traces.search({ ...question, places: this.#places, clientId: this.#reader.clientId });
+    const { answers, gaps } = await this.#traces.search({
+      ...question,
+      places: this.#places,
+      clientId: this.#reader.clientId,
+    });
     this.gaps.note(answers, gaps);
     return {
       hits: answers

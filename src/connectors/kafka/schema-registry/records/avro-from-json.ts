@@ -95,7 +95,8 @@ class Writer {
     for (const [key, field] of fields) {
       const place = inside(at, value, key);
       const isGiven = Object.hasOwn(value, key);
-      if (!isGiven && field.defaultJson === undefined) return { at: place, problem: 'is missing, and has no default' };
+      if (!isGiven && field.defaultJson === undefined)
+        return { at: place, problem: 'is missing, and has no default' };
       const mismatch = this.write(
         field.type,
         isGiven ? place : { ...place, holder: field, key: 'defaultJson', isDefault: true },
@@ -134,7 +135,8 @@ class Writer {
       case 'int':
       case 'long': {
         const integer = integerOf(type, value, at);
-        const fits = integer !== undefined && BigInt.asIntN(type.typeName === 'int' ? 32 : 64, integer) === integer;
+        const fits =
+          integer !== undefined && BigInt.asIntN(type.typeName === 'int' ? 32 : 64, integer) === integer;
         return fits ? [zigzag(integer)] : undefined;
       }
       case 'float':
@@ -196,7 +198,12 @@ function bytesOf(type: AvroNode, value: unknown, at: Place): Buffer | undefined 
 function twosComplement(value: bigint, bytesMin: number): Buffer {
   const bits = value === 0n || value === -1n ? 0 : (value < 0n ? ~value : value).toString(2).length;
   const size = Math.max((bits >> 3) + 1, bytesMin);
-  return Buffer.from(BigInt.asUintN(8 * size, value).toString(16).padStart(2 * size, '0'), 'hex');
+  return Buffer.from(
+    BigInt.asUintN(8 * size, value)
+      .toString(16)
+      .padStart(2 * size, '0'),
+    'hex',
+  );
 }
 
 function withLength(bytes: Buffer): readonly Buffer[] {
@@ -223,6 +230,7 @@ function describe(type: AvroNode): string {
   if (typeName !== 'bytes' && typeName !== 'fixed')
     return typeName === 'null' ? 'null' : `${/^[ai]/.test(typeName) ? 'an' : 'a'} ${typeName} ${name}`.trim();
   const decimal = decimalOf(type);
-  if (decimal !== undefined) return `a decimal of up to ${decimal.precision} digits, with ${decimal.scale} after the point`;
+  if (decimal !== undefined)
+    return `a decimal of up to ${decimal.precision} digits, with ${decimal.scale} after the point`;
   return `${typeName === 'fixed' ? `${size} ` : ''}bytes in Base64`;
 }

@@ -31,7 +31,8 @@ const TIME_PATTERNS = {
   date: /^(?<date>\d{4}-\d\d-\d\d)$/,
   time: /^(?<time>\d\d:\d\d:\d\d)(?:\.(?<fraction>\d{1,9}))?$/,
   local: /^(?<date>\d{4}-\d\d-\d\d)T(?<time>\d\d:\d\d:\d\d)(?:\.(?<fraction>\d{1,9}))?$/,
-  instant: /^(?<date>\d{4}-\d\d-\d\d)T(?<time>\d\d:\d\d:\d\d)(?:\.(?<fraction>\d{1,9}))?(?<zone>Z|[+-]\d\d:\d\d)$/,
+  instant:
+    /^(?<date>\d{4}-\d\d-\d\d)T(?<time>\d\d:\d\d:\d\d)(?:\.(?<fraction>\d{1,9}))?(?<zone>Z|[+-]\d\d:\d\d)$/,
 } as const;
 
 export function timeTypeOf({ logicalType, typeName }: AvroNode): TimeType | undefined {
@@ -39,7 +40,9 @@ export function timeTypeOf({ logicalType, typeName }: AvroNode): TimeType | unde
   return found?.base === typeName ? found : undefined;
 }
 
-export function decimalOf({ logicalType }: AvroNode): { readonly precision: number; readonly scale: number } | undefined {
+export function decimalOf({
+  logicalType,
+}: AvroNode): { readonly precision: number; readonly scale: number } | undefined {
   if (logicalType?.name !== 'decimal') return undefined;
   const { precision, scale = 0 } = logicalType;
   if (!isCount(precision) || !isCount(scale)) return undefined;
@@ -101,7 +104,8 @@ export function parseDecimal(
   { precision, scale }: NonNullable<ReturnType<typeof decimalOf>>,
   text: string,
 ): bigint | undefined {
-  const match = text.length > 2 * DECIMAL_DIGITS_MAX ? null : /^(-?\d+)(?:\.(\d+))?(?:[eE]([+-]?\d{1,3}))?$/.exec(text);
+  const match =
+    text.length > 2 * DECIMAL_DIGITS_MAX ? null : /^(-?\d+)(?:\.(\d+))?(?:[eE]([+-]?\d{1,3}))?$/.exec(text);
   if (match === null) return undefined;
   const [, whole = '', fraction = '', exponent = '0'] = match;
   const shift = scale - fraction.length + Number(exponent);

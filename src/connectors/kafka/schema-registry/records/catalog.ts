@@ -5,7 +5,13 @@ import type { Broker } from '../../../../core/broker-api.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { inSlices } from '../../../../base/slices.js';
 import type { BodyDecoder } from '../../../kit/decoding/body-decoder.js';
-import type { EncodedParts, SchemaCatalog, SchemaChoice, SchemaVersion, Subject } from '../../../kit/decoding/schema-catalog.js';
+import type {
+  EncodedParts,
+  SchemaCatalog,
+  SchemaChoice,
+  SchemaVersion,
+  Subject,
+} from '../../../kit/decoding/schema-catalog.js';
 import type { PortableMessage } from '../../../kit/portable/message.js';
 import { channelOf, TOPIC_KIND } from '../../topics/names.js';
 import { REGISTRY_CHANNEL, seesSchema, seesSubject } from '../access.js';
@@ -64,21 +70,38 @@ class RegistryCatalog implements SchemaCatalog {
 
   async describe(client: Client, name: string): Promise<Subject> {
     const latest = this.externalUrl === undefined ? await this.#own.version(name, 'latest') : undefined;
-    return { name, ...this.#topicOf(client, name), type: latest?.type, version: latest?.version, id: latest?.id };
+    return {
+      name,
+      ...this.#topicOf(client, name),
+      type: latest?.type,
+      version: latest?.version,
+      id: latest?.id,
+    };
   }
 
   async version(client: Client, name: string, wanted: number | undefined): Promise<SchemaVersion> {
-    const { type, version, id, text, references } = await this.#find(client, { subject: name, version: wanted });
+    const { type, version, id, text, references } = await this.#find(client, {
+      subject: name,
+      version: wanted,
+    });
     const versions = (await (await this.#open()).versions(name)) ?? [];
     return { name, ...this.#topicOf(client, name), type, version, id, versions, schema: text, references };
   }
 
-  async encode(client: Client, { body, properties }: EncodedParts, schemas: Parameters<SchemaCatalog['encode']>[2]): Promise<EncodedParts> {
-    const value = schemas.body === undefined ? body : encodeValue(body, await this.#choose(client, schemas.body));
+  async encode(
+    client: Client,
+    { body, properties }: EncodedParts,
+    schemas: Parameters<SchemaCatalog['encode']>[2],
+  ): Promise<EncodedParts> {
+    const value =
+      schemas.body === undefined ? body : encodeValue(body, await this.#choose(client, schemas.body));
     if (schemas.key === undefined) return { body: value, properties };
     const { key, ...others } = properties ?? {};
     if (key === undefined || 'key-base64' in others)
-      throw new BrokerError('invalid-argument', 'A schema for the key needs the property `key`, and no `key-base64`.');
+      throw new BrokerError(
+        'invalid-argument',
+        'A schema for the key needs the property `key`, and no `key-base64`.',
+      );
     const encoded = encodeKey(key, await this.#choose(client, schemas.key));
     return { body: value, properties: { ...others, 'key-base64': encoded.toString('base64') } };
   }
@@ -99,7 +122,8 @@ class RegistryCatalog implements SchemaCatalog {
 
   /** Call it for a schema that has been loaded. */
   #sees(client: Client, id: SchemaId): boolean | Promise<boolean> {
-    if (this.#external !== undefined) return this.#external.isInSubject(id, (subject) => seesSubject(client, subject));
+    if (this.#external !== undefined)
+      return this.#external.isInSubject(id, (subject) => seesSubject(client, subject));
     const schemas = typeof id === 'number' ? [this.#own.schema(id)] : this.#own.schemasWithGuid(id);
     return schemas.some((schema) => schema !== undefined && seesSchema(client, this.#own, schema));
   }
@@ -131,7 +155,9 @@ class RegistryCatalog implements SchemaCatalog {
   #topicOf(client: Client, subject: string): Pick<Subject, 'channel' | 'part'> {
     const [, topic = '', part] = /^(.+)-(key|value)$/s.exec(subject) ?? [];
     const exists = this.#broker.registry.get(TOPIC_KIND, topic) !== undefined;
-    return exists && client.sees('log', channelOf(topic)) ? { channel: channelOf(topic), part: part as Subject['part'] } : {};
+    return exists && client.sees('log', channelOf(topic))
+      ? { channel: channelOf(topic), part: part as Subject['part'] }
+      : {};
   }
 
   async #open(): Promise<SchemaSource> {

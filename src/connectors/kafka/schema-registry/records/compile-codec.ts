@@ -28,7 +28,8 @@ export async function compileCodec(
     decode: ({ payload }, bytesMax) =>
       JsonWriter.step('Avro', bytesMax, (json) => {
         // The serializers write a value of the schema `bytes` without its length.
-        if (root.typeName === 'bytes' && root.logicalType === undefined) json.scalar(payload.toString('base64'));
+        if (root.typeName === 'bytes' && root.logicalType === undefined)
+          json.scalar(payload.toString('base64'));
         else writeAvroJson(root, payload, json, logicalJson);
       }),
     encode: (json) => encodeAvro(root, json),

@@ -21,7 +21,8 @@ export interface ChosenSchema {
 
 /** Throws `invalid-argument`. */
 export function encodeValue(body: Uint8Array, schema: ChosenSchema): Buffer {
-  if (body.length > JSON_BYTES_MAX) throw refusal('body', schema, `it is larger than ${JSON_BYTES_MAX} bytes`);
+  if (body.length > JSON_BYTES_MAX)
+    throw refusal('body', schema, `it is larger than ${JSON_BYTES_MAX} bytes`);
   if (!isUtf8(body)) throw refusal('body', schema, 'it is not JSON');
   return encode('body', bufferOf(body).toString(), schema);
 }
@@ -44,7 +45,8 @@ function encode(part: string, json: string, schema: ChosenSchema): Buffer {
   const { choice, version, codec } = schema;
   if (choice.message !== undefined && version.type !== 'PROTOBUF')
     throw refusal(part, schema, 'only a Protobuf schema has message types');
-  const problem = jsonLimitProblem(json, JSON_LIMITS) ?? (tryParseJson(json) === undefined ? 'it is not JSON' : undefined);
+  const problem =
+    jsonLimitProblem(json, JSON_LIMITS) ?? (tryParseJson(json) === undefined ? 'it is not JSON' : undefined);
   if (problem !== undefined) throw refusal(part, schema, problem);
   try {
     return Buffer.concat([writePrefix(version.id), codec.encode(json, choice.message)]);
@@ -53,7 +55,11 @@ function encode(part: string, json: string, schema: ChosenSchema): Buffer {
   }
 }
 
-function refusal(part: string, { version: { subject, version } }: ChosenSchema, problem: string): BrokerError {
+function refusal(
+  part: string,
+  { version: { subject, version } }: ChosenSchema,
+  problem: string,
+): BrokerError {
   return new BrokerError(
     'invalid-argument',
     `Cannot encode the ${part} with version ${version} of subject '${subject}': ${problem.slice(0, 500).replace(/\.$/, '')}.`,

@@ -24,7 +24,10 @@ export const EXTERNAL_LIMITS = {
 const schemaFields = {
   schema: v.string(),
   schemaType: v.nullish(v.picklist(SCHEMA_TYPES), 'AVRO'),
-  references: v.nullish(v.array(v.object({ name: v.string(), subject: v.string(), version: v.number() })), []),
+  references: v.nullish(
+    v.array(v.object({ name: v.string(), subject: v.string(), version: v.number() })),
+    [],
+  ),
 };
 const schemaShape = v.object(schemaFields);
 const versionShape = v.object({ ...schemaFields, subject: v.string(), version: v.number(), id: v.number() });
@@ -83,8 +86,12 @@ export class ExternalSource implements SchemaSource {
   }
 
   async #loadSubjects(given: SchemaId): Promise<readonly string[]> {
-    const id = typeof given === 'number' ? given : (await this.#get(`schemas/guids/${given}/ids`, idsShape))?.[0]?.id;
-    const found = id === undefined ? undefined : await this.#get(`schemas/ids/${id}/subjects?deleted=true`, v.array(v.string()));
+    const id =
+      typeof given === 'number' ? given : (await this.#get(`schemas/guids/${given}/ids`, idsShape))?.[0]?.id;
+    const found =
+      id === undefined
+        ? undefined
+        : await this.#get(`schemas/ids/${id}/subjects?deleted=true`, v.array(v.string()));
     const subjects = found ?? [];
     const [oldest = given] = this.#subjectLists.keys();
     if (this.#subjectLists.size >= EXTERNAL_LIMITS.subjectLists) this.#subjectLists.delete(oldest);
@@ -96,7 +103,9 @@ export class ExternalSource implements SchemaSource {
     for (const [known, until] of this.#unknown) if (until <= this.#clock.now()) this.#unknown.delete(known);
     if (this.#unknown.has(path)) return undefined;
     if (this.#unknown.size >= EXTERNAL_LIMITS.unknownIds)
-      throw this.#error(`was asked for ${EXTERNAL_LIMITS.unknownIds} unknown schemas within a second, which is the limit`);
+      throw this.#error(
+        `was asked for ${EXTERNAL_LIMITS.unknownIds} unknown schemas within a second, which is the limit`,
+      );
     const found = await this.#get(path, schemaShape);
     if (found === undefined) this.#unknown.set(path, this.#clock.now() + EXTERNAL_LIMITS.pauseMs);
     return found && schemaOf(found);
@@ -137,7 +146,9 @@ export class ExternalSource implements SchemaSource {
         responseBytesMax: EXTERNAL_LIMITS.responseBytes,
       });
       if (outcome.kind === 'answered') return { status: outcome.status, body: outcome.response?.body ?? '' };
-      throw this.#pause(`cannot be read: ${outcome.kind === 'failed' ? outcome.reason : 'the request was cancelled'}`);
+      throw this.#pause(
+        `cannot be read: ${outcome.kind === 'failed' ? outcome.reason : 'the request was cancelled'}`,
+      );
     } finally {
       this.#running--;
     }

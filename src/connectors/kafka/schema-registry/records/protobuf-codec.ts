@@ -32,7 +32,10 @@ export function protobufCodec({ file, registry }: ParsedProtobuf): Codec {
       chargeProtobufJson(message, value, new StepBudget(ENCODING_STEPS_MAX));
       const written = indexes.length === 1 && indexes[0] === 0 ? [0] : [indexes.length, ...indexes];
       try {
-        return Buffer.concat([...written.map(zigzag), toBinary(message, fromJson(message, value, { registry }))]);
+        return Buffer.concat([
+          ...written.map(zigzag),
+          toBinary(message, fromJson(message, value, { registry })),
+        ]);
       } catch (error) {
         throw new SchemaError(problemOf(error));
       }
@@ -47,7 +50,8 @@ function chooseMessage(
 ): { readonly message: DescMessage; readonly data: Buffer } {
   const indexed = headerRest ?? payload;
   const found = readIndexes(file, indexed);
-  if (found !== undefined) return { message: found.message, data: headerRest ? payload : payload.subarray(found.end) };
+  if (found !== undefined)
+    return { message: found.message, data: headerRest ? payload : payload.subarray(found.end) };
   const [first] = file.messages;
   if (first === undefined || (indexed[0] ?? TAG_MIN) < TAG_MIN)
     throw new SchemaError('the data selects a message type that the schema does not have');
@@ -61,17 +65,22 @@ function chooseMessage(
 }
 
 /** A count, and the position of the type at each level of nesting. A count of 0 stands for the first type. */
-function readIndexes(file: DescFile, bytes: Buffer): { readonly message: DescMessage; readonly end: number } | undefined {
+function readIndexes(
+  file: DescFile,
+  bytes: Buffer,
+): { readonly message: DescMessage; readonly end: number } | undefined {
   let end = 0;
   const next = (): number => {
     const start = end;
     end = valueEnd(bytes, start, WIRE.varint);
-    const value = end < 0 ? 1 : Number(unsignedOf({ wireType: WIRE.varint, bytes: bytes.subarray(start, end) }));
+    const value =
+      end < 0 ? 1 : Number(unsignedOf({ wireType: WIRE.varint, bytes: bytes.subarray(start, end) }));
     return value % 2 === 0 ? value / 2 : -1;
   };
   const count = next();
   let message = count < 0 ? undefined : file.messages[count === 0 ? 0 : next()];
-  for (let level = 1; level < count && message !== undefined; level++) message = message.nestedMessages[next()];
+  for (let level = 1; level < count && message !== undefined; level++)
+    message = message.nestedMessages[next()];
   return message && { message, end };
 }
 
@@ -81,7 +90,8 @@ function findMessage(
 ): { readonly message: DescMessage; readonly indexes: readonly number[] } {
   const all = file.messages.map((message, index) => ({ message, indexes: [index] }));
   for (const { message: outer, indexes } of all)
-    for (const [index, message] of outer.nestedMessages.entries()) all.push({ message, indexes: [...indexes, index] });
+    for (const [index, message] of outer.nestedMessages.entries())
+      all.push({ message, indexes: [...indexes, index] });
   const found =
     name === undefined
       ? all[0]

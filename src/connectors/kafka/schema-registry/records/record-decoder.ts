@@ -1,6 +1,11 @@
 import { bufferOf } from '../../../../base/bytes.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { formatKey, type BodyDecoder, type DecoderResult, type EncodedBody } from '../../../kit/decoding/body-decoder.js';
+import {
+  formatKey,
+  type BodyDecoder,
+  type DecoderResult,
+  type EncodedBody,
+} from '../../../kit/decoding/body-decoder.js';
 import { attributeTags, NO_BODY, type PortableMessage } from '../../../kit/portable/message.js';
 import { problemOf } from '../../../kit/schemas/schema-error.js';
 import { HEADERS_TAG } from '../../records/tags.js';
@@ -42,7 +47,10 @@ export class RecordDecoder {
       throw new BrokerError('invalid-argument', 'problem' in value ? value.problem : (value.cutReason ?? ''));
     const keyJson = key && wholeJsonOf(await this.#decode('key', content, ROUTED_BYTES_MAX.key));
     if (json === undefined && keyJson === undefined) return message;
-    const removed: readonly (string | undefined)[] = [json && SCHEMA_HEADERS.value, keyJson && SCHEMA_HEADERS.key];
+    const removed: readonly (string | undefined)[] = [
+      json && SCHEMA_HEADERS.value,
+      keyJson && SCHEMA_HEADERS.key,
+    ];
     const hasHeader = attributes.some(({ name }) => removed.includes(name));
     const hasType = json !== undefined && properties['content-type'] !== undefined;
     const others = attributes.filter(({ name }) => !removed.includes(name));
@@ -67,7 +75,8 @@ export class RecordDecoder {
       frame.payload.length === LONG_BYTES - PREFIX_BYTES &&
       readFrame('value', content) === undefined;
     const finish = (codec: Codec | NoCodec, data: Frame): DecoderResult => {
-      const result = 'failure' in codec ? this.#withoutCodec(part, data, codec) : decodeWith(codec, part, data, bytesMax);
+      const result =
+        'failure' in codec ? this.#withoutCodec(part, data, codec) : decodeWith(codec, part, data, bytesMax);
       const isFailure = result !== undefined && 'problem' in result;
       const isDown = 'failure' in codec && codec.failure === 'unavailable';
       return mayBeLong && isFailure && !isDown ? undefined : result;
@@ -82,7 +91,8 @@ export class RecordDecoder {
     const problem = `The ${part} names Schema Registry's schema ${id}, which ${reason}.`;
     if (failure === 'unavailable') return { problem, schemaFailure: failure };
     const isPrefix = headerRest === undefined;
-    if (failure === 'missing' && isPrefix && (Number(id) > LIKELY_ID_MAX || payload.length === 0)) return undefined;
+    if (failure === 'missing' && isPrefix && (Number(id) > LIKELY_ID_MAX || payload.length === 0))
+      return undefined;
     if (looksLikeJson(payload)) return isPrefix ? { encoding: JSON_ENCODING, body: payload } : undefined;
     if (failure === 'invalid' || this.#isExternal) return { problem, schemaFailure: 'invalid' };
     const hint = 'If you use another registry, set CONNECTORS_KAFKA_EXTERNAL_SCHEMA_REGISTRY_URL.';
@@ -94,7 +104,10 @@ function decodeWith(codec: Codec, part: Part, frame: Frame, bytesMax: number): D
   try {
     return codec.decode(frame, bytesMax);
   } catch (error) {
-    return { problem: `The ${part} does not match its schema ${frame.id}: ${problemOf(error)}.`, schemaFailure: 'invalid' };
+    return {
+      problem: `The ${part} does not match its schema ${frame.id}: ${problemOf(error)}.`,
+      schemaFailure: 'invalid',
+    };
   }
 }
 

@@ -18,7 +18,12 @@ export const externalSchemaRegistry = v.object({
   ),
   user: textSetting('', "The user or API key for that registry's basic authentication."),
   password: textSetting('', "That user's password or API secret.", { secret: true }),
-  token: setting(textLike(/^[!-~]*$/, 'printable ASCII without spaces'), '', 'A bearer token for that registry, in place of a user.', { secret: true }),
+  token: setting(
+    textLike(/^[!-~]*$/, 'printable ASCII without spaces'),
+    '',
+    'A bearer token for that registry, in place of a user.',
+    { secret: true },
+  ),
   timeoutMs: wholeSetting([1, 60_000], 2_000, 'The time limit of one request to that registry.'),
 });
 
