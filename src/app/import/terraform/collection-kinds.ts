@@ -16,7 +16,7 @@ import {
 } from './values.js';
 
 /** `uniform`: a list or a map, whose items have one type. `structural`: a tuple or an object. */
-export type Kind = 'uniform' | 'structural';
+type Kind = 'uniform' | 'structural';
 type Collection = readonly Value[] | ValueMap;
 
 /** A collection that is not in here may be of either kind. */
