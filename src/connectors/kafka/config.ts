@@ -10,7 +10,7 @@ import {
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
 import { registrySettings } from './schema-registry/config.js';
-import { externalSchemaRegistry } from './schema-registry/records/settings.js';
+import { externalSchemaRegistry } from './schema-registry/records/config.js';
 import { PARTITIONS_MAX } from './topics/names.js';
 
 export const DEFAULT_PORT = 9092;

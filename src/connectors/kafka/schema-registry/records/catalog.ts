@@ -22,7 +22,7 @@ import type { ExternalSource } from './external-source.js';
 import type { SchemaId } from './frame.js';
 import { encodeKey, encodeValue, type ChosenSchema } from './encode-parts.js';
 import { RecordDecoder, type FindCodec } from './record-decoder.js';
-import { shownAddress, type ExternalSettings } from './settings.js';
+import { shownAddress, type ExternalSettings } from './config.js';
 
 const FORBIDDEN: NoCodec = { failure: 'invalid', reason: 'is in no subject that this user has a right to' };
 

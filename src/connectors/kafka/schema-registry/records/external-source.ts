@@ -6,7 +6,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
 import { SCHEMA_TYPES, type Schema, type SchemaSource, type SubjectVersion } from '../schema-source.js';
 import type { SchemaId } from './frame.js';
-import { shownAddress, type ExternalSettings } from './settings.js';
+import { shownAddress, type ExternalSettings } from './config.js';
 
 export const EXTERNAL_LIMITS = {
   connections: 4,
