@@ -1,7 +1,8 @@
 import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
-import { settings } from './config.js';
+import { settings, type KafkaConfig } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
+import { shownAddress } from './schema-registry/records/settings.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 
@@ -28,6 +29,15 @@ const SEND_PROPERTIES = [
     advanced: true,
   },
 ];
+
+/** Clients must use the registry that the broker decodes with. Without one, a variable that the user has set stays as it is. */
+function registryVariable(
+  { externalSchemaRegistry }: KafkaConfig,
+  builtIn: string | undefined,
+): Record<string, string> {
+  const url = externalSchemaRegistry.url === '' ? builtIn : shownAddress(externalSchemaRegistry.url);
+  return url === undefined ? {} : { SCHEMA_REGISTRY_URL: url };
+}
 
 /** Apache Kafka's protocol. */
 export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
@@ -77,7 +87,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     },
     variables: {
       KAFKA_BROKERS: urlOf('kafka', '') ?? urlOf('kafka-tls', ''),
-      SCHEMA_REGISTRY_URL: urlOf(REGISTRY_LISTENER),
+      ...registryVariable(connectors.kafka, urlOf(REGISTRY_LISTENER)),
     },
   }),
   // Testcontainers' modules always set listeners, and wait for one of the longer texts.

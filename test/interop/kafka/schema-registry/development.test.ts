@@ -30,6 +30,13 @@ describe('the port', () => {
     expect(planned && { port: planned.port, yieldsPort: planned.yieldsPort }).toEqual(expected);
   });
 
+  it('is not the one in SCHEMA_REGISTRY_URL if the broker decodes with another registry', async () => {
+    const { env } = await startKafkaKit({
+      externalSchemaRegistry: { url: 'http://user:secret@127.0.0.1:1/' },
+    });
+    expect(env['SCHEMA_REGISTRY_URL']).toBe('http://127.0.0.1:1');
+  });
+
   it('stops the start if it was set and is taken', async () => {
     const other = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void other.close());
