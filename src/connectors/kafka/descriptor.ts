@@ -2,7 +2,7 @@ import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js
 import { settings, type KafkaConfig } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
-import { shownAddress } from './schema-registry/records/settings.js';
+import { shownAddress } from './schema-registry/records/config.js';
 import { PREFIX, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
 
