@@ -409,3 +409,13 @@ describe('a session', () => {
       expect((await next(await client.acceptSession(name, 'a', MANUAL))).deliveryCount).toBe(1);
     });
 });
+
+it('reads a tilde in an address as a slash, unless an entity has that very name', async () => {
+  await namespace.create('queue', { name: 'shop/orders' });
+  const client = namespace.client();
+  await client.createSender('shop~orders').sendMessages({ body: 'first' });
+  await namespace.create('queue', { name: 'shop~orders' });
+  await namespace.client().createSender('shop~orders').sendMessages({ body: 'second' });
+  expect(bodies(await client.createReceiver('shop/orders').peekMessages(2))).toEqual(['first']);
+  expect(bodies(await client.createReceiver('shop~orders').peekMessages(2))).toEqual(['second']);
+});

@@ -165,6 +165,9 @@ export function totalMegabytesOf({ maxSizeInMegabytes, enablePartitioning }: Ent
   return maxSizeInMegabytes * (enablePartitioning ? 16 : 1);
 }
 
+/** Azure reads a tilde in the name of a queue or a topic as a slash, because some of its APIs cannot carry one. */
+export const withSlashes = (name: string): string => name.replaceAll('~', '/');
+
 export function findEntity(registry: RegistryView, path: string): Entity | undefined {
   const entry = registry.get<EntityRecord>(ENTITY_KIND, path.toLowerCase());
   return entry && entityOf(entry);

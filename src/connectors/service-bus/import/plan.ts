@@ -11,7 +11,7 @@ import {
   subscriptionDefinition,
   topicDefinition,
 } from '../entities/definitions.js';
-import { DEFAULT_SETTINGS, subscriptionPath, type EntityKind } from '../entities/entity.js';
+import { DEFAULT_SETTINGS, subscriptionPath, withSlashes, type EntityKind } from '../entities/entity.js';
 import { checkedRule } from './rules.js';
 
 const SCHEMAS: Readonly<Record<EntityKind, v.GenericSchema>> = {
@@ -31,9 +31,6 @@ interface Entry {
   readonly settings: Record<string, unknown>;
   readonly rules: Map<string, Table>;
 }
-
-/** Azure reads a tilde in the name of a queue or a topic as a slash, because some of its APIs cannot carry one. */
-const withSlashes = (name: string): string => name.replaceAll('~', '/');
 
 /** The reason why `check` refuses, or undefined. */
 function refusalOf(check: () => void): string | undefined {

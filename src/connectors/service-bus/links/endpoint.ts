@@ -3,7 +3,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { Link } from '../../../transport/amqp10/dialect.js';
 import type { Right } from '../access/keys.js';
-import { findEntity, requireEnabled, type Entity } from '../entities/entity.js';
+import { findEntity, withSlashes, requireEnabled, type Entity } from '../entities/entity.js';
 import { channelOf } from '../entities/names.js';
 import { entityNotFound } from '../errors.js';
 import type { Peer } from '../session/peer.js';
@@ -20,13 +20,19 @@ export class Endpoint {
   readonly hasSessions: boolean;
   #entity: Entity;
 
-  /** Access is checked first, so that a client without it does not learn whether the entity exists. */
   constructor(client: ProtocolClient, address: Address, right: Right | 'Any') {
-    const named = channelOf(address.path.toLowerCase());
-    if (right === 'Send' || right === 'Listen')
-      client.require('queue', right === 'Send' ? 'write' : 'read', named);
-    else client.requireSight('queue', named);
-    const entity = findEntity(client.broker.registry, address.entityPath);
+    /** Access is checked first, so that a client without it does not learn whether the entity exists. */
+    const find = (path: string, entityPath: string): Entity | undefined => {
+      const named = channelOf(path.toLowerCase());
+      if (right === 'Send' || right === 'Listen')
+        client.require('queue', right === 'Send' ? 'write' : 'read', named);
+      else client.requireSight('queue', named);
+      return findEntity(client.broker.registry, entityPath);
+    };
+    const { path, entityPath } = address;
+    const entity =
+      find(path, entityPath) ??
+      (entityPath.includes('~') ? find(withSlashes(path), withSlashes(entityPath)) : undefined);
     if (entity === undefined || (entity.kind === 'topic' && address.queue !== 'channel'))
       throw entityNotFound(address.path);
     this.client = client;
