@@ -68,7 +68,7 @@ export const awsConfigSchema = v.object({
       '',
       "Host name in the `SigningCertURL` of SNS messages, which then uses HTTPS. When empty, that URL is the broker's own.",
     ),
-    { name: 'SNS_CERT_URL_HOST', prefix: 'LOCALSTACK_' },
+    { name: 'SNS_CERT_URL_HOST', prefix: 'LOCALSTACK_', warns: true },
   ),
   queueUrlStyle: choiceSetting(
     ['off', 'standard', 'domain', 'path', 'dynamic'],

@@ -45,7 +45,10 @@ const REQUESTS: Readonly<Record<string, (text: string) => Promise<unknown>>> = {
   PublishBatch: (text) =>
     sns.publishBatch({
       TopicArn,
-      PublishBatchRequestEntries: [...'abcde'].map((Id) => ({ Id, Message: text.slice(0, MIB / 5) })),
+      PublishBatchRequestEntries: ['a', 'b', 'c', 'd', 'e'].map((Id) => ({
+        Id,
+        Message: text.slice(0, MIB / 5),
+      })),
     }),
   AddPermission: (Label) =>
     sns.addPermission({ TopicArn, Label, AWSAccountId: ['000000000000'], ActionName: ['Publish'] }),

@@ -18,14 +18,17 @@ type Problem = readonly [point: keyof typeof SCHEDULER_POINTS, text: string];
 /** Checks the valid settings of the schedule with this key by AWS's further rules. */
 export function checkScheduleStrictly(call: Call, key: string, settings: ScheduleSettings): void {
   const { strict, clock } = call.services;
-  // A declared schedule is created again at each start, however old its dates are by then. An application takes its dates from real time.
-  const ofTimes = isFromAwsClient(call) ? timeProblems(settings, realTime(clock).now()) : [];
-  for (const [point, text] of [...ofTimes, ...targetProblems(settings.Target)])
+  // A declared schedule is stored again at each start, with its old dates and its stored role. An application takes its dates from real time.
+  const ofClients = isFromAwsClient(call) ? clientProblems(settings, realTime(clock).now()) : [];
+  for (const [point, text] of [...ofClients, ...targetProblems(settings.Target)])
     strict.hit(SCHEDULER_POINTS[point], `schedule ${key}`, `${text} (schedule ${key}).`, invalid);
 }
 
-function* timeProblems(settings: ScheduleSettings, now: number): Iterable<Problem> {
+function* clientProblems(settings: ScheduleSettings, now: number): Iterable<Problem> {
   const { ScheduleExpression: expression, StartDate = Infinity, State } = settings;
+  const { RoleArn } = settings.Target;
+  if (!ROLE_ARN.test(RoleArn))
+    yield ['scheduler-role-arn', `The RoleArn ${RoleArn} is not the ARN of an IAM role`];
   if (expression.startsWith('at')) return;
   if (State === 'ENABLED' && StartDate * 1000 < now - START_GRACE_MS)
     yield ['scheduler-start-date', 'The StartDate you specify cannot be earlier than 5 minutes ago'];
@@ -42,10 +45,8 @@ function* timeProblems(settings: ScheduleSettings, now: number): Iterable<Proble
 }
 
 function* targetProblems(target: ScheduleTarget): Iterable<Problem> {
-  const { Arn, RoleArn, Input, SqsParameters, EventBridgeParameters, DeadLetterConfig } = target;
+  const { Arn, Input, SqsParameters, EventBridgeParameters, DeadLetterConfig } = target;
   const [, , service = '', , , , , action = ''] = Arn.split(':');
-  if (!ROLE_ARN.test(RoleArn))
-    yield ['scheduler-role-arn', `The RoleArn ${RoleArn} is not the ARN of an IAM role`];
   if (UNIVERSAL_ONLY_SERVICES.includes(service))
     yield ['scheduler-target-service', `${service} is not a supported service for a target`];
   if (service === 'scheduler' && /^[A-Z]/.test(action))

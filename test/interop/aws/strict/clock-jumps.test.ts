@@ -1,7 +1,7 @@
 import type { Target } from '@aws-sdk/client-scheduler';
 import { describe, expect, it } from 'vitest';
 import { arnOf } from '../../eventbridge/rig.js';
-import { schedule } from '../../scheduler/rig.js';
+import { at, schedule } from '../../scheduler/rig.js';
 import { DAY, HOUR, MINUTE, useBroker, type Rig } from './rig.js';
 
 const MODES = { strict: await useBroker(true), lenient: await useBroker(false) };
@@ -145,3 +145,12 @@ it(
     expect(await rig.counts('jobs')).toEqual([96, 0]);
   },
 );
+
+it('does not take a schedule that is created after a jump for one that the jump has passed', async () => {
+  const { scheduler, advance, counts } = MODES.strict;
+  await every(MODES.strict, '1 day', { Arn: arnOf('sqs', 'dead') });
+  await advance(10 * DAY);
+  await scheduler.createSchedule(schedule('later', at(Date.now() + MINUTE)));
+  await advance(MINUTE);
+  expect(await counts('jobs')).toEqual([1, 0]);
+});

@@ -263,6 +263,12 @@ describe('what AWS refuses', () => {
     expect(overridden.warnings).toEqual([]);
   });
 
+  it("does not block a deleted queue's name for a declaration", async () => {
+    await strict.sqs.deleteQueue({ QueueUrl: `${strict.endpoint}/000000000000/jobs` });
+    const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"name":"jobs"}' };
+    expect((await fetch(`${strict.api}/api/v1/resources/sqs-queue`, init)).status).toBe(201);
+  });
+
   it("does not block a deleted queue's name beyond a reset", async () => {
     await strict.sqs.deleteQueue({ QueueUrl: `${strict.endpoint}/000000000000/jobs` });
     await strict.sqs.deleteQueue({ QueueUrl: (await strict.sqs.createQueue({ QueueName: 'a' })).QueueUrl });

@@ -52,7 +52,7 @@ export async function useBroker(strict: boolean, aws: object = {}) {
     warnings,
     advance: (advanceMs: number) => mq.advance({ advanceMs }),
     /** The messages that are ready, and the delayed ones. */
-    async counts(queue: string) {
+    counts: async (queue: string) => {
       const QueueUrl = `${endpoint}/000000000000/${queue}`;
       const { Attributes = {} } = await clients.sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
       return [

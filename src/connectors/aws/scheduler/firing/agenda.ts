@@ -33,6 +33,8 @@ export interface Item {
   readonly revision: string;
   /** The scheduled times up to this one need not fire any more. */
   doneUntil: number;
+  /** When the engine first saw it, or the last reset. No jump has passed its earlier times. */
+  knownSince: number;
 }
 
 export function idOf({ kind }: Source, key: string): string {

@@ -90,6 +90,7 @@ export class Engine {
     if (this.#state !== 'paused') return;
     const now = this.#services.clock.now();
     await inSlices([...this.#agenda.items()], (item) => {
+      item.knownSince = now;
       if (item.doneUntil <= now && !this.#agenda.isPlanned(item, now)) return;
       item.doneUntil = now;
       this.#refresh(item.source, item.key);
@@ -117,8 +118,11 @@ export class Engine {
       const { revision } = timetable;
       const known = this.#agenda.get(id);
       const doneUntil = progress?.revision === revision ? progress.time : -Infinity;
+      const knownSince = this.#services.clock.now();
       const item =
-        known?.revision === revision ? known : this.#agenda.add({ id, source, key, revision, doneUntil });
+        known?.revision === revision
+          ? known
+          : this.#agenda.add({ id, source, key, revision, doneUntil, knownSince });
       this.#plan(item, timetable);
     }
     if (this.#changesFor(source, key).length > 0) this.#unsaved.set(id, [source, key]);
@@ -195,7 +199,8 @@ export class Engine {
       const isInJump = this.#jumps.covers(first);
       const time = isInJump && this.#jumps.admit() ? first : lastTimeUpTo(timetable, first, now);
       if (time > first) this.counters.late++;
-      const scheduledAt = isInJump ? firingTimeOf(timetable, time) : undefined;
+      const dueAt = firingTimeOf(timetable, time);
+      const scheduledAt = isInJump && dueAt >= item.knownSince ? dueAt : undefined;
       batch.push({ item, entry, time, scheduledAt, before: item.doneUntil });
       item.doneUntil = time;
       this.#plan(item, timetable);

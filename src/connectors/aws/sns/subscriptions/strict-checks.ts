@@ -29,7 +29,7 @@ export function checkSubscriptionStrictly(
     );
   };
   const arn = deadLetterArnOf(attributes);
-  if (arn !== undefined && arn !== deadLetterArnOf(before) && isInOtherRegion(call, arn))
+  if (arn !== '' && arn !== deadLetterArnOf(before) && isInOtherRegion(call, arn))
     hit(
       'sns-dead-letter-queue-region',
       `RedrivePolicy: ${arn} must be in the region ${call.services.config.region}`,

@@ -1,6 +1,7 @@
 import type { Change } from '../../../../core/registry/types.js';
 import type { QueueSettings } from '../../../../core/queue-types.js';
 import { SQS_ERRORS } from '../../errors.js';
+import { isFromAwsClient } from '../../lenience.js';
 import { optionalText, textMapOf } from '../../requests/input.js';
 import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../names.js';
 import { creatorRegion, keyOf } from '../../namespaces/namespaces.js';
@@ -43,8 +44,11 @@ export const createQueue = retriedOperation({
     checkTags(name, tags);
     const answer = { QueueUrl: queueUrl(call.origin, services.config, name) };
     if (existsWith(call, name, attributes)) return answer;
-    requireNameFree(services, name);
-    noteCreation(services, name);
+    // A declared queue must come back at a restart, however recently a client has deleted it.
+    if (isFromAwsClient(call)) {
+      requireNameFree(services, name);
+      noteCreation(services, name);
+    }
     checkPolicyQuotas(services, name, attributes.get('Policy'));
     const policy = attributes.get('RedrivePolicy');
     if (policy !== undefined && policy !== '') checkDeadLetterQueue(call, policy, { name, fifo });
