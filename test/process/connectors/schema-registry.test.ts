@@ -31,7 +31,9 @@ it(
       folder: at('killed'),
       environment: { CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT: '0' },
     });
-    onTestFinished(async () => void (await broker.kill()));
+    onTestFinished(async () => {
+      await broker.kill();
+    });
     const before = registryAt(() => `http://127.0.0.1:${broker.port('schema-registry')}`);
     await before.register('address', record('Address', {}));
     await before.register('user', record('User', { home: 'Address' }), {

@@ -19,7 +19,9 @@ it.skipIf(natsMissing !== undefined)(
     };
     const start = async () => {
       const broker = await spawnBroker({ folder: folderWith({}), environment });
-      onTestFinished(async () => void (await broker.kill()));
+      onTestFinished(async () => {
+        await broker.kill();
+      });
       return { ...broker, ...registryAt(() => `http://127.0.0.1:${broker.port('schema-registry')}`) };
     };
     const controller = await start();

@@ -196,7 +196,9 @@ describe('modes', () => {
     const registered = await register('frozen', '"int"');
     await ok('PUT /mode/frozen', { mode: 'READWRITE' });
     await ok('PUT /mode', { mode: 'READONLY_OVERRIDE' });
-    onTestFinished(async () => void (await ok('DELETE /mode')));
+    onTestFinished(async () => {
+      await ok('DELETE /mode');
+    });
     expect(await register('frozen', '"int"')).toEqual(registered);
     for (const route of ['POST /subjects/frozen/versions', 'DELETE /subjects/frozen', 'PUT /config/frozen'])
       expect(await refusal(route, { schema: '"long"', compatibility: 'NONE' })).toMatch(/^42205.*read-only/);

@@ -44,7 +44,7 @@ export function registryAt(url: () => string, user?: string) {
     call,
     ok,
     /** The error's code and message. */
-    async refusal(route: string, body?: object): Promise<string> {
+    refusal: async (route: string, body?: object): Promise<string> => {
       const { status, json } = await call(route, body);
       const { error_code: code, message } = json as { error_code: number; message: string };
       expect(String(code).slice(0, 3)).toBe(String(status));
