@@ -21,12 +21,23 @@ public class Answers {
 
   static String answer(String pattern, String event) throws Exception {
     if (JsonRuleCompiler.check(pattern) != null) return "invalid";
-    // Each combination of $or gets its own machine. In a shared one, Ruler misses some matches of alternatives that share a value.
+    // Each alternative gets its own machine. In a shared one, Ruler misses some matches of `$or` alternatives that share a value, and a
+    // negated wildcard can change the answer of another operator on its field.
     for (Map<String, List<Patterns>> combination : JsonRuleCompiler.compile(pattern)) {
-      Machine machine = Machine.builder().build();
-      machine.addPatternRule("rule", combination);
-      if (!machine.rulesForJSONEvent(event).isEmpty()) return "true";
+      if (combination.size() > 1) {
+        if (matches(combination, event)) return "true";
+        continue;
+      }
+      var field = combination.entrySet().iterator().next();
+      for (Patterns operator : field.getValue())
+        if (matches(Map.of(field.getKey(), List.of(operator)), event)) return "true";
     }
     return "false";
+  }
+
+  static boolean matches(Map<String, List<Patterns>> rule, String event) throws Exception {
+    Machine machine = Machine.builder().build();
+    machine.addPatternRule("rule", rule);
+    return !machine.rulesForJSONEvent(event).isEmpty();
   }
 }
