@@ -70,9 +70,9 @@ export function decodePacket(first: number, fields: Fields, version: Version): P
   if (type === PACKET_TYPE.publish) return readPublish(first, fields, version);
   const hasFlag =
     type === PACKET_TYPE.pubrel || type === PACKET_TYPE.subscribe || type === PACKET_TYPE.unsubscribe;
-  // In MQTT 3.1, these three packets have the DUP flag when they are sent again.
-  const flags = first & (version === 3 && hasFlag ? 0x07 : 0x0f);
-  if (flags !== (hasFlag ? 2 : 0)) throw malformed('The reserved flags of the fixed header are wrong');
+  // MQTT 3.1 reserves no flags. It even sets DUP on these three packets when they are sent again.
+  if (version > 3 && (first & 0x0f) !== (hasFlag ? 2 : 0))
+    throw malformed('The reserved flags of the fixed header are wrong');
   const packet = readOther(type, fields, version);
   if (!fields.isDone) throw malformed('The packet has bytes after its last field');
   return packet;
@@ -124,7 +124,7 @@ function readConnect(fields: Fields): Connect {
   const [hasWill, hasPassword, hasUserName] = [0x04, 0x40, 0x80].map((bit) => (flags & bit) !== 0);
   const qos = qosOf((flags >> 3) & 3);
   const retain = (flags & 0x20) !== 0;
-  if ((flags & 0x01) !== 0) throw malformed('The reserved connect flag is set');
+  if (version > 3 && (flags & 0x01) !== 0) throw malformed('The reserved connect flag is set');
   if (!hasWill && (qos > 0 || retain)) throw malformed('The will has a QoS or a retain flag, but no message');
   if (version !== 5 && hasPassword && !hasUserName) throw malformed('There is a password but no user name');
   const keepAliveSeconds = fields.u16();
