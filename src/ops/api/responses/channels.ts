@@ -57,6 +57,8 @@ export const QueueStats = object(
     settings: anyObject("The core's settings. The resource routes give them under the protocol's names."),
     ...MESSAGE_COUNTS,
     bytes: integer(),
+    bodyBytes: v.optional(integer('Of the bodies alone.')),
+    readyBodyBytes: v.optional(integer('Of the bodies of the ready messages. Absent for a queue with message groups.')),
     subChannels: integer('The number of message groups.'),
     consumers: integer(),
     waiters: integer('Receives that wait for a message.'),

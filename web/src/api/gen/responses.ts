@@ -530,6 +530,8 @@ export type QueueList = {
   readonly delayed: number;
   readonly inFlight: number;
   readonly bytes: number;
+  /** Of the bodies alone. */ readonly bodyBytes?: number;
+  /** Of the bodies of the ready messages. Absent for a queue with message groups. */ readonly readyBodyBytes?: number;
   /** The number of message groups. */ readonly subChannels: number;
   readonly consumers: number;
   /** Receives that wait for a message. */ readonly waiters: number;
