@@ -6,7 +6,11 @@ import { RELEASES } from './contents.js';
 import { missingFrom, surface, type Load } from './surface.js';
 
 /** The default is now `auto`: like `*`, except that a public page cannot call a loopback address. */
-const CHANGED_ON_PURPOSE = ['setting rest.corsAllowOrigins = "*"'];
+const CHANGED_ON_PURPOSE = [
+  'setting rest.corsAllowOrigins = "*"',
+  // Raised, so that a home automation client can subscribe to each of its devices.
+  'setting connectors.mqtt.maxSubscriptions = 1000',
+];
 
 /** The machine's clock, which a test can set ahead. */
 class OffsetClock extends SystemClock {

@@ -76,7 +76,7 @@ export class Serving {
   #security: Security | undefined;
   #peers: Peers | undefined;
   #faults: Faults | undefined;
-  #journal: ApiSources['journal'] | undefined;
+  #sources: ApiSources | undefined;
   #served:
     { readonly broker: OwnBroker; readonly gate: Gatekeeper; readonly placement?: Placement } | undefined;
 
@@ -233,8 +233,8 @@ export class Serving {
       strict: this.strict,
       relaxed: new RelaxedSettings(config.log.relaxedSettings, log),
       storeSpace: () =>
-        this.#journal && {
-          freeBytes: this.#journal.space().freeBytes,
+        this.#sources && {
+          freeBytes: this.#sources.journal.space().freeBytes,
           minFreeBytes: config.store.minFreeBytes,
         },
       lifetime: this.#lifetime,
@@ -358,8 +358,7 @@ export class Serving {
       start: async () => {
         const { security, testApi } = this;
         await testApi?.started();
-        const sources = this.#withOwnSources(sourcesOf());
-        this.#journal = sources.journal;
+        const sources = (this.#sources = this.#withOwnSources(sourcesOf()));
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
         const open = () => this.openResources();
