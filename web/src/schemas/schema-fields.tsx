@@ -34,19 +34,6 @@ export function SchemaFields(props: {
   if (all.length === 0) return null;
   const set = (name: keyof NonNullable<Draft['schemas']>) => (value: string) =>
     change({ schemas: { ...draft.schemas, [name]: value } });
-  const subjectField = (label: string, help: string, value: string, setValue: (value: string) => void) => (
-    <Labelled label={label} help={help}>
-      {(control) => (
-        <input
-          {...control}
-          list={listId}
-          spellcheck={false}
-          value={value}
-          onInput={(event) => setValue(event.currentTarget.value)}
-        />
-      )}
-    </Labelled>
-  );
   const type = [...(related ?? []), ...all].find(({ name }) => name === subject)?.type ?? 'PROTOBUF';
   return (
     <>
@@ -55,12 +42,13 @@ export function SchemaFields(props: {
           <option key={name} value={name} />
         ))}
       </datalist>
-      {subjectField(
-        'Schema',
-        'The subject with which the JSON is encoded. Leave it empty to send the text as it is.',
-        subject,
-        set('subject'),
-      )}
+      <SubjectField
+        label="Schema"
+        help="The subject with which the JSON is encoded. Leave it empty to send the text as it is."
+        listId={listId}
+        value={subject}
+        set={set('subject')}
+      />
       {subject !== '' && (
         <TextField
           label="Schema version"
@@ -77,13 +65,38 @@ export function SchemaFields(props: {
           set={set('message')}
         />
       )}
-      {hasKey &&
-        subjectField(
-          'Key schema',
-          'The subject with which the key is encoded, if there is a key.',
-          keySubject,
-          set('keySubject'),
-        )}
+      {hasKey && (
+        <SubjectField
+          label="Key schema"
+          help="The subject with which the key is encoded, if there is a key."
+          listId={listId}
+          value={keySubject}
+          set={set('keySubject')}
+        />
+      )}
     </>
+  );
+}
+
+function SubjectField(props: {
+  readonly label: string;
+  readonly help: string;
+  readonly listId: string;
+  readonly value: string;
+  readonly set: (value: string) => void;
+}) {
+  const { label, help, listId, value, set } = props;
+  return (
+    <Labelled label={label} help={help}>
+      {(control) => (
+        <input
+          {...control}
+          list={listId}
+          spellcheck={false}
+          value={value}
+          onInput={(event) => set(event.currentTarget.value)}
+        />
+      )}
+    </Labelled>
   );
 }
