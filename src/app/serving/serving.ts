@@ -5,6 +5,7 @@ import { MovableClock } from '../../base/movable-clock.js';
 import { within } from '../../base/within.js';
 import { stateQueueTest } from '../../connectors/kit/channel-prefixes.js';
 import type { Address, Connector } from '../../connectors/kit/connector.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
@@ -350,6 +351,11 @@ export class Serving {
     };
   }
 
+  async #decodersOf(clientId: string | undefined): Promise<readonly BodyDecoder[]> {
+    const client = clientId === undefined ? undefined : this.#serves().gate.clientOf(clientId);
+    return (await this.openResources()).decodersFor(client);
+  }
+
   apiStage(sourcesOf: () => ApiSources): Stage {
     const { config, clock, ids, log } = this.#parts;
     let close = async (): Promise<void> => undefined;
@@ -362,9 +368,7 @@ export class Serving {
         const metrics = createMetrics(sources);
         const { broker, gate } = this.#serves();
         const open = () => this.openResources();
-        this.traces.decodeWith(async (clientId) =>
-          (await open()).decodersFor(clientId === undefined ? undefined : gate.clientOf(clientId)),
-        );
+        this.traces.decodeWith((clientId) => this.#decodersOf(clientId));
         const protocols = protocolCatalog(config);
         const { stop, ...administration } = startAdministration({
           ...this.#serves(),
