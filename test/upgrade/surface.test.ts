@@ -5,8 +5,8 @@ import { readGolden } from './archive.js';
 import { RELEASES } from './contents.js';
 import { missingFrom, surface, type Load } from './surface.js';
 
-/** The default is now `auto`: like `*`, except that a public page cannot call a loopback address. */
 const CHANGED_ON_PURPOSE = [
+  // The default is now `auto`: like `*`, except that a public page cannot call a loopback address.
   'setting rest.corsAllowOrigins = "*"',
   // Raised, so that a home automation client can subscribe to each of its devices.
   'setting connectors.mqtt.maxSubscriptions = 1000',

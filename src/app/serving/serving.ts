@@ -14,7 +14,7 @@ import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../core/ports/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
 import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
-import { createApiServer } from '../../ops/api/server.js';
+import { createApiServer, type ApiServer } from '../../ops/api/server.js';
 import { Backups } from '../../ops/backup/backups.js';
 import type { Peers } from '../../ops/peers.js';
 import type { Readiness } from '../../ops/health.js';
@@ -418,12 +418,16 @@ export class Serving {
           await this.backups.stop();
           await api.stop();
         };
-        this.bound([await api.start()]);
-        this.#credentials.warnOfOpenPorts(log);
-        this.#doors.set('api', (socket) => api.admit(socket));
+        await this.#openApiPort(api);
       },
       stop: () => close(),
     };
+  }
+
+  async #openApiPort(api: ApiServer): Promise<void> {
+    this.bound([await api.start()]);
+    this.#credentials.warnOfOpenPorts(this.#parts.log);
+    this.#doors.set('api', (socket) => api.admit(socket));
   }
 
   /** Serves a connection that was accepted elsewhere, on the listener of that name. */
