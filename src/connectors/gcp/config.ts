@@ -6,7 +6,7 @@ import {
   commaListSetting,
   declarationsSetting,
   devVariable,
-  inDev,
+  relaxedInDev,
   portSetting,
   setting,
   switchSetting,
@@ -27,7 +27,7 @@ export const gcpConfigSchema = v.object({
     '',
     "Comma-separated further ports of the same APIs. The dev image opens 8681 and 8682, the ports of the emulator's popular images.",
   ),
-  emulatorControls: inDev(
+  emulatorControls: relaxedInDev(
     switchSetting(
       "Serve `POST /reset`, which deletes all Pub/Sub resources, and `POST /shutdown`, which stops the broker, as Google's emulator does.",
     ),
@@ -61,7 +61,7 @@ export const gcpConfigSchema = v.object({
   ),
   maxConcurrentPolls: count(1024, 'Maximum number of Pull calls that wait for messages at the same time.'),
   pushAllow: allowListSetting('push subscriptions'),
-  pushAllowHttp: inDev(
+  pushAllowHttp: relaxedInDev(
     switchSetting(
       'Accept `http:` push endpoints on any host. By default they must be on this machine; Google requires `https:`.',
     ),

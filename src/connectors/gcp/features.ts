@@ -16,6 +16,7 @@ import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
 import { unaryHandlers } from './requests/unary.js';
 import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.js';
+import type { RelaxedSettings } from '../kit/relaxed-settings.js';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
@@ -24,7 +25,7 @@ export class Features {
   readonly #push: PushWorkers;
   readonly #sandbox: Sandbox;
 
-  constructor(services: GcpServices, log: Log) {
+  constructor(services: GcpServices, log: Log, relaxed: RelaxedSettings) {
     const { broker, catalog, clock, config, extensions } = services;
     this.#schemas = new SchemaStore(broker);
     this.#signer = new TokenSigner(broker, clock);
@@ -36,7 +37,7 @@ export class Features {
       (topic, before) => checkTopicStrictly(services, topic, before),
     );
     extensions.subscriptionChecks.push(
-      checkPush(config.pushAllowHttp),
+      checkPush(config.pushAllowHttp, relaxed),
       checkTransforms(this.#sandbox),
       (subscription, before) => checkSubscriptionStrictly(services, subscription, before),
     );

@@ -132,7 +132,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     const { clock, log, tls, bodies } = context;
     const check = credentialCheck(context.identity, statusOf);
     this.#services = createServices(context, config, hasNamespaces);
-    this.#features = new Features(this.#services, log);
+    this.#features = new Features(this.#services, log, context.relaxed);
     this.#cleanup = new Cleanup(this.#services);
     this.#routed = new RoutedCalls({
       context,

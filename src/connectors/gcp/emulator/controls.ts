@@ -12,7 +12,7 @@ const RESET: Actor = { client: undefined, senderId: 'reset' };
 
 /** The two POST routes of Google's emulator, by path. They take no credentials, so they refuse where clients need any. */
 export function emulatorControls(
-  { identity, clients, lifetime }: ConnectorContext,
+  { identity, clients, lifetime, relaxed }: ConnectorContext,
   services: GcpServices,
   resources: () => ConnectorResources,
 ): ReadonlyMap<string, Page> {
@@ -26,6 +26,11 @@ export function emulatorControls(
         replyError(request, { code: status.PERMISSION_DENIED, details });
         return;
       }
+      relaxed.warn(
+        'CONNECTORS_PUB_SUB_EMULATOR_CONTROLS',
+        true,
+        `A client calls POST ${request.url} of the Pub/Sub emulator.`,
+      );
       last = last.then(run).then(
         () => request.reply(200, ['Content-Type', 'text/plain; charset=UTF-8'], answer),
         (error: unknown) => replyError(request, statusOf(error)),

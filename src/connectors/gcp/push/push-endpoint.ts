@@ -1,6 +1,7 @@
 import { invalidArgument } from '../errors.js';
 import type { ResourceCheck } from '../extensions.js';
 import type { PushConfig, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
 
 /** The attribute that selects the envelope's version. All versions get the same envelope. */
 export const VERSION_ATTRIBUTE = 'x-goog-version';
@@ -15,7 +16,7 @@ export function isPush({ pushConfig, detached }: Subscription): boolean {
  * Checks a subscription's push settings before it is stored. The endpoint must be `https:`, or `http:` on this machine,
  * unless `allowHttp` is set.
  */
-export function checkPush(allowHttp: boolean): ResourceCheck<Subscription> {
+export function checkPush(allowHttp: boolean, relaxed?: RelaxedSettings): ResourceCheck<Subscription> {
   return (subscription) => {
     const { pushConfig, enableExactlyOnceDelivery } = subscription;
     if (pushConfig === undefined || pushConfig.pushEndpoint === '') return;
@@ -23,6 +24,12 @@ export function checkPush(allowHttp: boolean): ResourceCheck<Subscription> {
       throw invalidArgument('Exactly-once delivery is not supported for push subscriptions.');
     }
     checkPushConfig(pushConfig, allowHttp);
+    if (!isEndpoint(pushConfig.pushEndpoint, false))
+      relaxed?.warn(
+        'CONNECTORS_PUB_SUB_PUSH_ALLOW_HTTP',
+        true,
+        `Subscription '${subscription.name}' pushes over http to another machine.`,
+      );
   };
 }
 
