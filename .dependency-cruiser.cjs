@@ -224,7 +224,8 @@ module.exports = {
     {
       name: 'resolvable',
       severity: 'error',
-      from: {},
+      // These programs run from a folder into which `npm run test:setup` installs their packages.
+      from: { pathNot: '^test/system/clients/kafka/schema-registry/node/' },
       // `/// <reference types="node" />` is not a module.
       to: { couldNotResolve: true, pathNot: '^node$' },
     },
