@@ -71,7 +71,7 @@ describe('with authentication on', () => {
     async (path) => {
       const { stream, answer } = openHttp2(port('native-grpc'), path, GZIP);
       stream.end(gzipMessage(emptyFields(0x12, 100_000)));
-      expect(await answer).toMatch(/^grpc 8 .*16384/);
+      expect(await answer).toMatch(/^grpc 3 .*16384/);
     },
   );
 
@@ -138,12 +138,12 @@ describe('limits on counts and depth', () => {
   };
 
   it.each([
-    ['native-grpc', BATCH, 0x12, 2_000_000, /^grpc 8 .*more than 1000000 fields/],
-    ['native-grpc', BATCH, 0x12, 10_001, /^grpc 8 .*at most 10000 messages/],
+    ['native-grpc', BATCH, 0x12, 2_000_000, /^grpc 3 .*more than 1000000 fields/],
+    ['native-grpc', BATCH, 0x12, 10_001, /^grpc 3 .*at most 10000 messages/],
     ['native-grpc', '/kubemq.kubemq/QueuesUpstream', 0x12, 20_000, /^grpc 0 .*at most 10000 messages/s],
-    ['native-grpc', '/kubemq.kubemq/SendEvent', 0x3a, 2_000_000, /^grpc 8 .*fields/],
-    ['native-grpc', '/kubemq.kubemq/QueuesDownstream', 0x48, 200_000, /^grpc 8 .*100000 fields/],
-    ['native-grpc', '/grpc.health.v1.Health/Check', 0x0a, 2_000_000, /^grpc 8 .*fields/],
+    ['native-grpc', '/kubemq.kubemq/SendEvent', 0x3a, 2_000_000, /^grpc 3 .*fields/],
+    ['native-grpc', '/kubemq.kubemq/QueuesDownstream', 0x48, 200_000, /^grpc 3 .*100000 fields/],
+    ['native-grpc', '/grpc.health.v1.Health/Check', 0x0a, 2_000_000, /^grpc 3 .*fields/],
     ['gcp', PUBLISH, 0x12, 2_000_000, /^grpc 3 .*more than 330000 fields/],
     ['gcp', '/google.pubsub.v1.Subscriber/StreamingPull', 0x12, 2_000_000, /^grpc 3 .*fields/],
     ['gcp', '/google.pubsub.v1.Publisher/CreateTopic', 0x12, 100_000, /^grpc 3 .*more than 25000 fields/],

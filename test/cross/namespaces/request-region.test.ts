@@ -125,6 +125,7 @@ describe('with namespaces off', () => {
     await publisher.getTopic({ topic: 'projects/c/topics/orders' });
     expect(hints).toEqual([
       expect.stringMatching(/project a .* project b share the Pub\/Sub topic 'orders'/),
+      expect.stringContaining('(pubsub-other-project)'),
     ]);
   });
 });

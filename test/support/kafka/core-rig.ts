@@ -21,7 +21,8 @@ import { RecordingLog } from '../core/disk-store.js';
 import { quietTurns } from '../harness/turns.js';
 
 export class CoreRig {
-  readonly config = v.parse(settings, { connectors: { kafka: {} } }).connectors.kafka;
+  readonly config = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors
+    .kafka;
   readonly #tracked: Promise<unknown>[] = [];
   readonly clock = Object.assign(new ManualClock(), {
     track: (work: Promise<unknown>) => void this.#tracked.push(work),

@@ -5,7 +5,7 @@ import { advertisedEndpoint, configuredEndpoints, isThroughPublishedPort } from 
 import { listenerProblems, listenersOf } from './listeners.js';
 
 const configOf = (kafka: object): KafkaConfig =>
-  v.parse(settings, { connectors: { kafka } }).connectors.kafka;
+  v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {}, ...kafka } } }).connectors.kafka;
 const socket = { localAddress: '::ffff:127.0.0.1', localPort: 7000, remoteAddress: '127.0.0.1' };
 const LISTENERS = [
   { name: 'INSIDE', port: 29092, advertisedHost: 'broker' },

@@ -10,7 +10,9 @@ const LOGS = Array.from({ length: 20 }, (_, i) => channelName(`log-${i}`));
 
 /** The view of a node whose cluster has these hosts, by node id. Node `a` leads the controller, and node `b` all logs. */
 function viewOf(hosts: Record<string, string>, advertisedHost = 'own') {
-  const { kafka } = v.parse(settings, { connectors: { kafka: { advertisedHost } } }).connectors;
+  const { kafka } = v.parse(settings, {
+    connectors: { kafka: { advertisedHost, externalSchemaRegistry: {} } },
+  }).connectors;
   const endpoints = new Map(Object.entries(hosts).map(([node, host]) => [node, { host, port: 9092 }]));
   const brokers = new Brokers(kafka, {
     leadsController: false,
