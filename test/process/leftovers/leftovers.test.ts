@@ -32,6 +32,10 @@ const KEPT_ON_PURPOSE = [
   'Rates.#samples',
   // The last 2,000 entries of each type.
   'AuditLog.#sections',
+  // Up to 100 resources for each point that strict mode would have refused.
+  'StrictMode.#hits',
+  // Up to 10,000 queues that were purged or deleted within a minute of the last one.
+  'RecentQueues.#times',
   // V8's feedback for its compiler.
   'feedback_cell',
   // The journal's cache of recent bytes.
