@@ -1,36 +1,83 @@
+import { createHash } from 'node:crypto';
 import { extname } from 'node:path';
+import type { Log } from '../../../base/log.js';
 import { readTextFile } from '../../../input/files/read-file.js';
 import type { SubjectDefinition } from './config.js';
+import { RegistryCode, RegistryError } from './errors.js';
 import type { SchemaType } from './schema-source.js';
-import { register } from './store/register.js';
+import { findVersion, parseCandidate } from './store/candidate.js';
+import { DECLARED_KIND, isLive, subjectPrefix } from './store/records.js';
+import { register, type Registration } from './store/register.js';
 import type { SchemaStore } from './store/schema-store.js';
 import { changeSettings } from './store/settings.js';
 import { checkSubject } from './subject-names.js';
 
 const TYPES: Readonly<Record<string, SchemaType>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };
+const REMEDY =
+  "Make the file compatible, restore its earlier content, or set this subject's `compatibility` to NONE for one start.";
 
 /** Registers the files of the configuration in order. Throws an Error that names the place of the first one that fails. */
 export async function declareSubjects(
   store: SchemaStore,
   definitions: readonly SubjectDefinition[],
+  log: Log,
 ): Promise<void> {
-  for (const [index, { name, file, compatibility, references = [] }] of definitions.entries()) {
+  for (const [index, definition] of definitions.entries()) {
+    const place = `connectors.kafka.subjects[${index}] (${definition.name})`;
     try {
-      const subject = checkSubject(name);
-      const text = readTextFile('file', file);
-      if (compatibility !== undefined)
-        await store.transact((transaction) => changeSettings(store, transaction, subject, { compatibility }));
-      await register(store, {
-        subject,
-        type: TYPES[extname(file).toLowerCase()] ?? 'JSON',
-        text,
-        references: references.map(({ version = -1, ...reference }) => ({ ...reference, version })),
-        isDeclared: true,
-      });
+      const warning = await declareSubject(store, definition);
+      if (warning !== undefined) log.warn(`${place}: ${warning}`);
     } catch (error) {
-      throw new Error(`connectors.kafka.subjects[${index}] (${name}): ${(error as Error).message}`, {
-        cause: error,
-      });
+      const remedy = isIncompatible(error) ? ` ${REMEDY}` : '';
+      throw new Error(`${place}: ${(error as Error).message}${remedy}`, { cause: error });
     }
   }
+}
+
+/** Returns a warning if the file is not the subject's latest version afterwards. */
+async function declareSubject(
+  store: SchemaStore,
+  { name, file, compatibility, references = [] }: SubjectDefinition,
+): Promise<string | undefined> {
+  const subject = checkSubject(name);
+  const request: Registration = {
+    subject,
+    type: TYPES[extname(file).toLowerCase()] ?? 'JSON',
+    text: readTextFile('file', file),
+    references: references.map(({ version = -1, ...reference }) => ({ ...reference, version })),
+    isDeclared: true,
+  };
+  const key = declarationKey(request);
+  try {
+    if (compatibility !== undefined)
+      await store.transact((transaction) => changeSettings(store, transaction, subject, { compatibility }));
+    const { record } = await register(store, request);
+    await store.transact((transaction) => {
+      if (!store.wasDeclared(key)) transaction.put(DECLARED_KIND, key, true);
+    });
+    const latest = store.schemas.recordsOf(subject).findLast(isLive)?.version ?? record.version;
+    if (latest === record.version) return undefined;
+    return `${file} is version ${record.version}, but the latest version is ${latest}. To make the file the latest, delete the later versions.`;
+  } catch (error) {
+    // What clients have done to the registry since a file was accepted must not stop the start.
+    const isKnown = store.wasDeclared(key) || (isIncompatible(error) && (await hasHad(store, request)));
+    if (!(error instanceof RegistryError) || !isKnown) throw error;
+    return `${file} was registered before, but cannot be registered again, so the subject's versions stay as they are. ${error.message}`;
+  }
+}
+
+function declarationKey({ subject, type, text, references }: Registration): string {
+  const names = references.map((one) => [one.name, one.subject, one.version]);
+  const hash = createHash('sha256').update(JSON.stringify([type, text, names]));
+  return subjectPrefix(subject) + hash.digest('base64url');
+}
+
+/** Whether any version of the subject has the schema, also a deleted one. */
+async function hasHad({ schemas }: SchemaStore, request: Registration): Promise<boolean> {
+  const candidate = await parseCandidate(schemas, request.subject, request);
+  return findVersion(schemas, schemas.recordsOf(request.subject), candidate) !== undefined;
+}
+
+function isIncompatible(error: unknown): boolean {
+  return error instanceof RegistryError && error.code === RegistryCode.INCOMPATIBLE;
 }

@@ -27,7 +27,9 @@ export class RegistryService {
   async declare(): Promise<void> {
     const { subjects } = this.#config;
     if (subjects.length > 0)
-      await (await import('./declared.js')).declareSubjects(await this.openStore(), subjects);
+      await (
+        await import('./declared.js')
+      ).declareSubjects(await this.openStore(), subjects, this.#context.log);
   }
 
   /** In a cluster, only the controller's leader reports the gauges, so that a sum over the nodes is right. */

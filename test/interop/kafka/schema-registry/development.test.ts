@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readConfig } from '../../../../src/app/read-config.js';
 import { plannedListeners } from '../../../../src/app/serving/listeners.js';
+import { silentLog, type Log } from '../../../../src/base/log.js';
 import { folderWith } from '../../../support/broker/dev.js';
 import { startServer, urlOf } from '../../../support/broker/server.js';
 import { startKafkaKit } from '../kit-rig.js';
@@ -97,7 +98,49 @@ describe('declared subjects', () => {
     );
     expect(await listed()).toEqual([...first, 'orders-value 2 AVRO'].sort());
     writeFileSync(join(folder, 'order.avsc'), record('Order', {}));
-    await expect(listed()).rejects.toThrow(/subjects\[0\] \(orders-value\).*at Order\.id/);
+    await expect(listed()).rejects.toThrow(
+      /subjects\[0\] \(orders-value\).*at Order\.id.*`compatibility` to NONE/,
+    );
+  });
+
+  it('start with a warning if clients have replaced or deleted the version of a file', async () => {
+    const id = { id: 'string' };
+    const n = { n: { type: 'int', default: 0 } };
+    const folder = folderWith({});
+    const file = join(folder, 'order.avsc');
+    const warningsOf = async (schema: string, ...calls: [string, object?][]): Promise<string> => {
+      writeFileSync(file, schema);
+      const warnings: string[] = [];
+      const log: Log = { ...silentLog, warn: (text) => void warnings.push(text), child: () => log };
+      const running = await startServer({
+        connectors: ['kafka'],
+        alone: true,
+        folder: join(folder, 'store'),
+        log,
+        config: { connectors: { kafka: { schemaRegistryPort: 0, subjects: [{ name: 'o', file }] } } },
+      });
+      try {
+        const registry = registryAt(() => urlOf(running, 'schema-registry'));
+        for (const [call, body] of calls) await registry.ok(call, body);
+      } finally {
+        await running.stop();
+      }
+      return warnings.filter((text) => text.includes('subjects[0]')).join();
+    };
+    const add = (fields: Parameters<typeof record>[1]): [string, object] => [
+      'POST /subjects/o/versions',
+      { schema: record('Order', fields) },
+    ];
+    const first = record('Order', id);
+    const again = 'cannot be registered again';
+    expect(await warningsOf(first, add({ ...id, ...n }), add(n))).toBe('');
+    expect(
+      await warningsOf(first, ['DELETE /subjects/o/versions/1'], ['DELETE /subjects/o/versions/2']),
+    ).toContain('is version 1, but the latest version is 3');
+    expect(await warningsOf(first, ['DELETE /subjects/o/versions/1?permanent=true'])).toContain(again);
+    expect(await warningsOf(first)).toContain(again);
+    expect(await warningsOf(record('Order', { ...id, ...n }))).toContain(again);
+    await expect(warningsOf(record('Order', { other: 'int' }))).rejects.toThrow('incompatible');
   });
 });
 

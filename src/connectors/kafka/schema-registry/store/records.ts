@@ -10,6 +10,8 @@ export const VERSION_KIND = 'kafka.schema-version';
 export const REFERENCE_KIND = 'kafka.schema-reference';
 /** The digest of a permanently deleted schema, by id, so that an import cannot give the id another meaning. */
 export const DELETED_KIND = 'kafka.schema-deleted';
+/** Has an entry for each file that a start has registered, by its subject and a hash of its content. */
+export const DECLARED_KIND = 'kafka.schema-declared';
 /** `SubjectSettings` by subject, or by `GLOBAL`. */
 export const SETTINGS_KIND = 'kafka.schema-settings';
 /** Has one entry, with the next id. Every change also writes it, with a compare-and-set, which orders the changes of all nodes. */

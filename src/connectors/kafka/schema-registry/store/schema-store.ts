@@ -5,6 +5,7 @@ import { notPermitted } from '../errors.js';
 import {
   COUNTER_KEY,
   COUNTER_KIND,
+  DECLARED_KIND,
   DELETED_KIND,
   numberKey,
   SCHEMA_KIND,
@@ -73,6 +74,10 @@ export class SchemaStore {
       `The registry has reached its limit of ${this.#entriesMax} ${COUNTED[kind] ?? 'configured subjects'}. ` +
         'Delete subjects permanently, or raise CONNECTORS_KAFKA_MAX_SCHEMAS.',
     );
+  }
+
+  wasDeclared(key: string): boolean {
+    return this.#broker.registry.get(DECLARED_KIND, key) !== undefined;
   }
 
   deletedDigest(id: number): string | undefined {
