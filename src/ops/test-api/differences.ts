@@ -19,7 +19,9 @@ import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
 import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
 import { attributeValues, isUntracedProperty } from '../trace/attribute-values.js';
 import { matchesAttribute } from './attribute-match.js';
+import { matchesRoutedKey, mayMatchDecodedKey } from './key-conditions.js';
 import { opaqueTo } from './opaque-bodies.js';
+import { mayMatchInOtherForm } from './other-forms.js';
 
 /** Longer values are cut in an error. */
 export const SHOWN_LENGTH_MAX = 200;
@@ -46,8 +48,14 @@ const UNPLACED: Difference = () =>
 const BINARY: Difference = () =>
   'an attribute or the key is binary, and cannot be compared with text. Give its bytes in Base64';
 const UNDECODED_KEY: Difference = () => 'its key cannot be decoded';
+const ROUTED_KEY: Difference = () =>
+  'its key may have become its message group, routing key or an attribute. Match on that, or at the source of the route';
+const OTHER_FORM: Difference = () =>
+  'it may have the wanted values in another form or spelling. Write the condition as the message is decoded';
+/** These come last, because any certain difference decides. */
+const ATTRIBUTE_DOUBTS = [UNDECODED_KEY, BINARY, ROUTED_KEY, OTHER_FORM];
 /** The differences that leave open whether a message matches. */
-const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, UNDECODED_KEY, BINARY];
+const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, ...ATTRIBUTE_DOUBTS];
 /** Only an exact reading can tell whether this is a difference. */
 const ROUNDED: Difference = () => 'a large integer is not written with all its digits';
 
@@ -130,7 +138,7 @@ export class ContentConditions {
 
   /** The cheapest conditions come first, so that most bodies are never parsed. */
   *#differences(
-    { reading, searched, isCut }: DecodedReading,
+    { reading, searched, isCut, encoding }: DecodedReading,
     content: KeptContent,
     known: Known,
   ): Generator<Difference> {
@@ -142,7 +150,7 @@ export class ContentConditions {
     if (part !== undefined && place !== undefined && ![place, ...further].some(part.matches))
       yield () => `its ${part.property} is ${shown(place)}`;
     const ofAttributes = [...this.#attributeDifferences(reading, content, known)];
-    yield* ofAttributes.filter((difference) => difference !== BINARY && difference !== UNDECODED_KEY);
+    yield* ofAttributes.filter((difference) => !ATTRIBUTE_DOUBTS.includes(difference));
     if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1) {
       if (ofAttributes.length === 0 && decoded?.schemaProblem?.schemaFailure === 'missing')
         this.missingSchema ??= decoded.schemaProblem.problem;
@@ -151,11 +159,15 @@ export class ContentConditions {
     if (body !== undefined && isCut) yield UNDECODED;
     else if (body !== undefined)
       for (const difference of bodyDifferences(body, reading, content)) {
+        if (encoding !== undefined && mayMatchInOtherForm(body, reading.json, encoding)) {
+          yield* [OTHER_FORM, difference];
+          break;
+        }
         yield opaque.body ? OPAQUE : difference;
         if (opaque.body) break;
       }
     if (part !== undefined && place === undefined) yield UNPLACED;
-    yield* [UNDECODED_KEY, BINARY].filter((doubt) => ofAttributes.includes(doubt));
+    yield* ATTRIBUTE_DOUBTS.filter((doubt) => ofAttributes.includes(doubt));
   }
 
   *#attributeDifferences(
@@ -176,11 +188,17 @@ export class ContentConditions {
       if (matches === true) continue;
       if (name === 'key' && decoded?.keyProblem?.schemaFailure === 'missing')
         this.missingSchema ??= decoded.keyProblem.problem;
-      const ofKey = keyValue(name, decoded?.decodedKey);
-      if (ofKey !== undefined) {
-        if (matchesAttribute(wanted, [ofKey]) !== true)
-          yield () => `attributes.${name} is ${shown(ofKey)}, not ${shown(String(wanted))}`;
-      } else if (namesKey(name) && mayBeInKey(name, wanted, decoded)) yield UNDECODED_KEY;
+      const key = namesKey(name) ? decoded?.decodedKey : undefined;
+      const ofKey = keyValue(name, key);
+      if (ofKey !== undefined && matchesAttribute(wanted, [ofKey]) === true) continue;
+      const mayBeRouted = namesKey(name) && decoded !== undefined && key === undefined && values.length === 0;
+      const matchesRouted = mayBeRouted && matchesRoutedKey(name, wanted, content);
+      if (matchesRouted === true) continue;
+      if (key !== undefined && mayMatchDecodedKey(name, wanted, key)) yield OTHER_FORM;
+      else if (ofKey !== undefined)
+        yield () => `attributes.${name} is ${shown(ofKey)}, not ${shown(String(wanted))}`;
+      else if (namesKey(name) && mayBeInKey(name, wanted, decoded)) yield UNDECODED_KEY;
+      else if (matchesRouted === undefined) yield ROUTED_KEY;
       else if (matches === undefined) yield BINARY;
       else if (values.length > 0)
         yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(String(wanted))}`;

@@ -100,6 +100,8 @@ export interface DecodedReading {
   readonly searched: Reading;
   /** The body is only the beginning. */
   readonly isCut: boolean;
+  /** Of the innermost layer: the encoding that was removed last. */
+  readonly encoding?: string | undefined;
 }
 
 /** The readings of the layers inside `outer`, which is the first of `readingsOf`, from the inside out. */
@@ -116,6 +118,7 @@ export function decodedReadingsOf(
     reading,
     searched: depth === 0 && isGuess ? (readings[1] ?? outer) : reading,
     isCut: depth === 0 && isCut && !isGuess,
+    encoding: depth === 0 ? layers.at(-1)?.encoding : undefined,
   }));
 }
 
