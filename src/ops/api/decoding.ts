@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { oneOf } from '../../input/schemas/shapes.js';
 import type { Client } from '../../core/access/gatekeeper.js';
-import type { StoredMessage } from '../../core/message.js';
+import type { StoredMessage, Tags } from '../../core/message.js';
 import { DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';
 import { runWaiting } from '../messages/decode/waiting-steps.js';
@@ -37,7 +37,7 @@ export async function decodeStored(
   // The journal may reuse the memory of a body while the decoding pauses.
   const contents = messages.map(({ message: { body, tags } }) => ({
     body: Buffer.from(body),
-    attributes: tags,
+    attributes: attributesOf(tags, decoders),
   }));
   return decodeAll(contents, decoders, Math.max(share, LISTED_BODY_BYTES_MAX));
 }
@@ -48,7 +48,11 @@ export function decodeLive(
   decoders: readonly BodyDecoder[] | undefined,
 ): Decoded | Promise<Decoded> {
   if (decoders === undefined) return undefined;
-  const steps = decodedJson({ body, attributes: tags }, decoders, LIVE_BYTES_MAX);
+  const steps = decodedJson({ body, attributes: attributesOf(tags, decoders) }, decoders, LIVE_BYTES_MAX);
   const first = steps.next();
   return first.done === true ? first.value : Promise.resolve(first.value).then(() => runWaiting(steps));
+}
+
+function attributesOf(tags: Tags, decoders: readonly BodyDecoder[]): Tags {
+  return decoders.reduce((all, { withAttributes }) => withAttributes?.(all) ?? all, tags);
 }

@@ -5,6 +5,7 @@ import type { Probe } from '../messages/implicit-topics.js';
 import { filledText, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { channelName } from '../../core/channel-name.js';
+import { BrokerError } from '../../core/errors.js';
 import { canPublishHere, probeOf, runPublish, type PublishCall } from '../messages/publish.js';
 import type { ResourceService } from '../resources/resource-service.js';
 import type { ResourceKey } from '../resources/types.js';
@@ -79,6 +80,14 @@ async function withSchemas(
   return { ...message, body: Buffer.from(body).toString('base64'), bodyEncoding: 'base64', properties };
 }
 
+/** A target that takes only text refuses the encoded body, in words that do not fit the JSON which the user gave. */
+function withSchemaHint(error: unknown): unknown {
+  if (!(error instanceof BrokerError) || error.kind !== 'invalid-argument') return error;
+  const hint =
+    'A schema makes the body binary. For a target that takes only text, such as SQS or SNS, send the JSON without one.';
+  return new BrokerError(error.kind, `${error.message.replace(/\.$/, '')}. ${hint}`);
+}
+
 export function probeFor(parts: Parts, request: FastifyRequest): Probe {
   return async (topic) => (await runWhereServed(parts, request, probeOf(topic))) as Json<'Destinations'>;
 }
@@ -96,10 +105,15 @@ export function publishRoutes(
     reply: FastifyReply,
     to: PublishCall['to'],
   ): Promise<unknown> => {
-    const message = await withSchemas(source, clients.clientOf(request), readBody(publishBody, request.body));
+    const given = readBody(publishBody, request.body);
+    const message = await withSchemas(source, clients.clientOf(request), given);
     const call = { do: 'publish', to, message } as const;
     if (!call.message.dryRun) await clients.admit(request, 1);
-    const answer = await runWhereServed({ clients, source, service }, request, call);
+    const answer = await runWhereServed({ clients, source, service }, request, call).catch(
+      (error: unknown) => {
+        throw given.schema === undefined ? error : withSchemaHint(error);
+      },
+    );
     return reply.status(call.message.dryRun ? 200 : 201).send(answer);
   };
 

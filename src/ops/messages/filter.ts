@@ -45,7 +45,7 @@ type Test = (view: View, message: ShownMessage) => Steps<boolean>;
 export function matcherOf(
   { text = '', fields, attributes }: Filter,
   decoders: readonly BodyDecoder[] = [],
-  onCut?: () => void,
+  onCut?: (reason: string | undefined) => void,
 ): (message: ShownMessage & Pick<EncodedBody, 'key'>) => WaitingSteps<boolean> {
   const paths = Object.keys(fields);
   if (paths.length > FIELDS_MAX || paths.join('').length > TEXT_LENGTH_MAX)
@@ -70,7 +70,8 @@ export function matcherOf(
       if (yield* test(stored, message)) continue;
       decoded ??= yield* decodeBody(stored, decoders);
       if (yield* matchesLayer(decoded, test, message)) continue;
-      if (isPartlyDecoded(decoded)) onCut?.();
+      if (isPartlyDecoded(decoded))
+        onCut?.((decoded.schemaProblem ?? decoded.keyProblem)?.problem ?? decoded.notes.at(-1));
       return false;
     }
     return true;

@@ -53,7 +53,8 @@ export async function readRecords(topic: PartitionedTopic, query: RecordQuery): 
     if (offset !== undefined) return isBackward ? offset + 1 : offset;
     return isBackward ? one.end : one.start;
   };
-  const matches = testOf(topic, query);
+  let firstReason: string | undefined;
+  const matches = testOf(topic, query, (reason) => (firstReason ??= reason));
   const scans: PartitionScan[] = [];
   for (const one of await partitionsOf(topic, partition === undefined ? undefined : [partition])) {
     const scan = new PartitionScan(topic, one, { position: await positionIn(one), isBackward, matches });
@@ -65,6 +66,7 @@ export async function readRecords(topic: PartitionedTopic, query: RecordQuery): 
     records: await recordsOf(topic, chosen, query.whole),
     examined,
     partlyDecoded: partlyDecoded || undefined,
+    partlyDecodedReason: partlyDecoded === 0 ? undefined : firstReason,
     more: scans.some(({ next }) => next !== undefined),
     cursor: cursorOf(scans, ({ position }) => position),
     endCursor: cursorOf(scans, (scan) => scan.partition.end),
@@ -87,10 +89,16 @@ export function waitForRecords(
 function testOf(
   { decoders }: PartitionedTopic,
   { filter, key: wanted }: RecordQuery,
+  onCut: (reason: string | undefined) => void,
 ): (record: PlacedRecord) => Promise<boolean | undefined> {
   const slice = new Slice();
   let cuts = 0;
-  const matcher = filter && matcherOf(filter, decoders, () => cuts++);
+  const matcher =
+    filter &&
+    matcherOf(filter, decoders, (reason) => {
+      cuts++;
+      onCut(reason);
+    });
   return async ({ messageId, key, value, attributes }) => {
     if (wanted === undefined && matcher === undefined) return true;
     const keyText = key === null ? undefined : textOf(key);
@@ -108,7 +116,10 @@ function testOf(
         decodeKey({ ...shown, body: bufferOf(NO_VALUE) }, decoders),
         slice,
       );
-      if (keyProblem !== undefined) return undefined;
+      if (keyProblem !== undefined) {
+        onCut(keyProblem.problem);
+        return undefined;
+      }
       if (decodedKey?.text !== wanted) return false;
     }
     const cutsBefore = cuts;

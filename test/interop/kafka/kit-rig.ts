@@ -24,11 +24,11 @@ interface ConsumerOptions extends Partial<ConsumerConfig> {
 }
 
 /** The broker behind `startTestBroker`, in this thread, with the topic `orders` of two partitions and with kafkajs. */
-export async function startKafkaKit(kafka: object = {}, config: object = {}) {
+export async function startKafkaKit(kafka: object = {}, config: object = {}, others: readonly 'aws'[] = []) {
   const connectors = { kafka: { topics: [{ name: 'orders', partitions: 2 }], ...kafka } };
   const { env, ports, methods } = await startHostedBroker({
     config: { connectors, ...config },
-    protocols: ['kafka'],
+    protocols: ['kafka', ...others],
   });
   onTestFinished(() => methods.stop());
   const client = new Kafka({

@@ -69,6 +69,78 @@ describe('waits and traces', () => {
     expect((await mq.trace('7654321')).messages).toHaveLength(1);
   });
 
+  it('cannot know about a condition in another JSON form', async () => {
+    const mq = await startKafkaKit();
+    const [url, send] = [mq.env['SCHEMA_REGISTRY_URL']!, await mq.producer()];
+    const price = `syntax = "proto3"; import "google/protobuf/timestamp.proto"; enum State { NEW = 0; }
+      message Price { string order_id = 1; int64 cents = 2; google.protobuf.Timestamp at = 3; State state = 4; }`;
+    const fields = [
+      { name: 'note', type: ['null', 'string'] },
+      { name: 'at', type: { type: 'long', logicalType: 'timestamp-millis' } },
+    ];
+    const note = { type: 'record', name: 'Note', fields };
+    const proto = await register(url, 'proto', price, { schemaType: 'PROTOBUF' });
+    const avro = await register(url, 'avro', note);
+    const data = prefixed(proto.id, Buffer.from('000a01501081808080808080101a020801', 'hex'));
+    await send(
+      { key: data, value: data },
+      { value: prefixed(avro.id, avroOf(note, { note: 'n', at: 2000 })) },
+    );
+    await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
+    for (const condition of [
+      { body: { orderId: 'P' } },
+      { body: { cents: '9007199254740993' } },
+      { body: { at: '1970-01-01T00:00:01.000Z' } },
+      { body: { order_id: 'P', state: 0 } },
+      { body: { note: { string: 'n' } } },
+      { body: { at: '1970-01-01T01:00:02+01:00' } },
+      { body: { note: 'n', at: 2000 } },
+      { attributes: { 'key.orderId': 'P' } },
+    ])
+      await expect(mq.expectNoMessage({ ...NOW, ...condition }), JSON.stringify(condition)).rejects.toThrow(
+        /Cannot know.*another form/,
+      );
+    for (const condition of [
+      { body: { orderId: 'Q' } },
+      { body: { orderId: 'P', cents: '9007199254740992' } },
+      { body: { at: '1970-01-01T00:00:01.001Z' } },
+      { body: { note: { string: 'm' } } },
+      { body: { orderId: 'P' }, text: 'other' },
+      { attributes: { 'key.orderId': 'Q' } },
+      { attributes: { 'key.orderId': 'P' }, body: { order_id: 'Q' } },
+    ])
+      await mq.expectNoMessage({ ...NOW, ...condition });
+  });
+
+  it('see a key that a route has made the message group, or cannot know', async () => {
+    const config = {
+      connectors: { aws: { queues: ['json', 'raw'] }, kafka: { topics: ['orders'] } },
+      routes: [
+        { from: ORDERS, to: 'sqs.json', decode: true },
+        { from: ORDERS, to: 'sqs.raw', encode: true },
+      ],
+    };
+    const mq = await startKafkaKit({}, config, ['aws']);
+    await register(mq.env['SCHEMA_REGISTRY_URL']!, 'key', ORDER_KEY);
+    // The second key is not UTF-8 in Avro.
+    for (const [index, shop] of [7, 4711].entries()) {
+      const message = { body: '{}', keySchema: { subject: 'key' }, properties: { key: `{"shop":${shop}}` } };
+      const { status } = await fetch(`${mq.env['POLYMQ_API']!}/api/v1/queues/${ORDERS}/publish`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify(message),
+      });
+      expect(status).toBe(201);
+      const attributes = { 'key.shop': shop };
+      await mq.waitForMessage({ channel: 'sqs.json', attributes, ...PATIENT });
+      await mq.waitForMessage({ channel: 'sqs.raw', count: index + 1, ...PATIENT });
+      await expect(mq.expectNoMessage({ ...NOW, channel: 'sqs.raw', attributes })).rejects.toThrow(
+        /Cannot know|Expected no/,
+      );
+    }
+    await mq.expectNoMessage({ ...NOW, channel: 'sqs.json', attributes: { 'key.shop': 8 } });
+  });
+
   it('cannot know about a record that is not decoded', async () => {
     const mq = await startKafkaKit({}, { strict: { enable: true } });
     const send = await mq.producer();
@@ -146,7 +218,7 @@ describe('the command line', () => {
       expect((await cli(running, line)).out).toMatch(/\{"shop":4711\} +\[Avro\] \{"order":"A-101"/);
     await produceTo(running, { value: prefixed(77, '\x02') });
     expect((await cli(running, 'search kafka.orders --text other')).error).toContain(
-      '1 message did not match, but could not be decoded',
+      "1 message did not match, but could not be decoded whole. The value names Schema Registry's schema 77",
     );
   });
 
@@ -161,12 +233,18 @@ describe('the command line', () => {
     expect(await errorOf('{} --schema other')).toContain("There is no subject 'other'");
     expect(await errorOf('{} --schema orders-value --schema-version 9')).toContain('has no version 9');
     expect(await errorOf('{} --key-schema orders-key')).toContain('needs the property `key`');
+    await api.create('sqs-queue', { name: 'texts' });
+    expect(
+      (await cli(running, `send sqs.texts ${PAID_JSON} --schema orders-value --schema-version 1`)).error,
+    ).toContain('A schema makes the body binary');
     expect(await api.values('orders')).toEqual([]);
     expect(await errorOf(`${PAID_JSON} --schema orders-value --schema-version 1`)).toBe('');
     expect((await cli(running, 'schemas --search VALUE')).out).toMatch(
       /TOPIC\norders-value +AVRO +2 +3 +kafka.orders\n$/,
     );
     expect(JSON.parse((await cli(running, 'schemas orders-value --schema-version 1')).out)).toEqual(ORDER);
+    const other = await startWithSchemas({ externalSchemaRegistry: { url: registryUrl } });
+    expect((await cli(other.running, 'schemas')).out).toMatch(/orders-value +AVRO +2 +3 /);
   });
 });
 
@@ -208,6 +286,18 @@ describe('a route', () => {
     expect(letters[0]?.attributes['polymq-reason']).toContain('schema 77, which the registry does not have');
   });
 
+  it('names `encode` when it dead-letters a tombstone for SQS', async () => {
+    const { running, api } = await startWithOrders();
+    await api.create('sqs-queue', { name: 'orders' });
+    await api.create('route', { name: 'json', from: ORDERS, to: 'sqs.orders', decode: true });
+    await api.call('POST', `queues/${ORDERS}/publish`, {
+      body: '',
+      properties: { key: 'k', tombstone: 'true' },
+    });
+    const [letter] = await browse(api, 'routes.json.dead-letters', 1);
+    expect(letter?.attributes['polymq-reason']).toMatch(/tombstone.*`encode`/);
+  });
+
   it('without `decode` takes the bytes to another protocol, where they are still shown decoded', async () => {
     const { running, api, value, key } = await startWithOrders();
     await api.create('native-queue', { name: 'copies' });
@@ -225,6 +315,7 @@ describe('a route', () => {
       key: { text: '{"shop":4711}' },
     });
     expect((await browse(api, 'sqs.texts', 1))[0]?.decoded?.body).toBe(PAID_JSON);
+    expect((await cli(running, 'peek sqs.texts')).out).toContain('[Avro]');
     expect((await cli(running, 'search copies --field state=PAID')).out).toContain('[Avro]');
   });
 });

@@ -75,10 +75,13 @@ export function RecordBrowser({ topic, params }: Props) {
     <Card>
       <Toolbar topic={topic} params={params} refresh={loaded.refresh} />
       <Await of={loaded}>
-        {({ records, more, cursor, examined, partlyDecoded }) => (
+        {({ records, more, cursor, examined, partlyDecoded, partlyDecodedReason }) => (
           <>
             {partlyDecoded !== undefined && (
-              <Alert>{plural(partlyDecoded, 'record')} did not match, but could not be decoded whole.</Alert>
+              <Alert>
+                {plural(partlyDecoded, 'record')} did not match, but could not be decoded whole.{' '}
+                {partlyDecodedReason}
+              </Alert>
             )}
             {records.length > 0 ? (
               <Table

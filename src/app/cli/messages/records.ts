@@ -121,17 +121,19 @@ export async function listRecords(
   const rows: TopicRecord[] = [];
   let [found, more] = [0, false];
   let partlyDecoded = 0;
+  let reason: string | undefined;
   for await (const page of pages(api, topic, options, { max, ...(filter && { filter }) })) {
     found += page.records.length;
     more = page.more;
     partlyDecoded += page.partlyDecoded ?? 0;
+    reason ??= page.partlyDecodedReason;
     if (options.json !== true) rows.push(...page.records);
     else for (const record of page.records) terminal.out(`${JSON.stringify(record)}\n`);
     await written(terminal);
   }
   if (partlyDecoded > 0)
     new Warnings(terminal).print([
-      `${countOf(partlyDecoded)} did not match, but could not be decoded whole.`,
+      `${countOf(partlyDecoded)} did not match, but could not be decoded whole. ${oneLine(reason ?? '', Infinity)}`.trimEnd(),
     ]);
   if (found === 0) throw new CommandFailure(EXIT.empty, []);
   if (options.json === true) return;

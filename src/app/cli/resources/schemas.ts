@@ -7,6 +7,8 @@ import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { table } from '../terminal/table.js';
 
 const PAGE_SUBJECTS = 1000;
+/** The subjects of an external registry whose latest version is fetched, each with requests of its own. */
+const FETCHED_SUBJECTS_MAX = 100;
 
 interface Options {
   readonly search?: string;
@@ -44,6 +46,20 @@ async function list(api: ApiClient, terminal: Terminal, { search, json }: Option
     const page = await api.get(responses.SubjectPage, withQuery('subjects', query));
     hasMore = subjects.push(...page.subjects) < page.total && page.subjects.length > 0;
   }
+  for (const [index, subject] of subjects.slice(0, FETCHED_SUBJECTS_MAX).entries()) {
+    if (subject.id !== undefined) continue;
+    // A subject that cannot be read stays in the list, and the note below counts it.
+    const latest = await api
+      .get(responses.SubjectVersion, `subjects/${inPath(subject.name)}`)
+      .catch(() => undefined);
+    if (latest !== undefined)
+      subjects[index] = { ...subject, type: latest.type, version: latest.version, id: latest.id };
+  }
+  const unread = subjects.filter(({ id }) => id === undefined).length;
+  if (unread > 0)
+    terminal.error(
+      `The latest version of ${unread} of the subjects was not read. Of an external registry, the list reads at most ${FETCHED_SUBJECTS_MAX}. Use --search, or name a subject.\n`,
+    );
   if (json === true) for (const subject of subjects) terminal.out(`${JSON.stringify(subject)}\n`);
   else if (subjects.length === 0) terminal.error('There are no subjects.\n');
   else

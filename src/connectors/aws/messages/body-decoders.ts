@@ -1,6 +1,8 @@
 import { jsonLimitProblem } from '../../../base/json-limits.js';
 import { isObject, tryParseObject } from '../../../base/json.js';
+import type { Tags } from '../../../core/message.js';
 import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
+import { ATTRIBUTE_TAG } from '../sqs/messages/message-tags.js';
 import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.js';
 import { fromBase64 } from '../wire/text.js';
 
@@ -30,4 +32,15 @@ const decodeForeignBody: BodyDecoder = ({ body, attributes }) => {
   return { encoding: 'base64', body: Buffer.from(bytes), attributes: others };
 };
 
-export const AWS_DECODERS: readonly BodyDecoder[] = [decodeForeignBody, decodeEnvelope];
+/** An attribute's tag has the form `{type}|{value}`. */
+function withAttributes(tags: Tags): Tags {
+  const attributes = [...tags]
+    .filter(([tag]) => tag.startsWith(ATTRIBUTE_TAG))
+    .map(([tag, text]) => [tag.slice(ATTRIBUTE_TAG.length), text.slice(text.indexOf('|') + 1)] as const);
+  return attributes.length === 0 ? tags : new Map([...attributes, ...tags]);
+}
+
+export const AWS_DECODERS: readonly BodyDecoder[] = [
+  Object.assign(decodeForeignBody, { withAttributes }),
+  decodeEnvelope,
+];

@@ -41,6 +41,15 @@ export function decodeBody({ body }: PortableMessage): string {
   );
 }
 
+/** Throws `invalid-argument` for a routed message without a body, for which the service's own error names only a parameter. */
+export function requireBody({ body }: PortableMessage): void {
+  if (body === null || body.length === 0)
+    throw new BrokerError(
+      'invalid-argument',
+      "SQS and SNS take no empty body or tombstone. The route's option `encode` sends one as `=`.",
+    );
+}
+
 export function groupIdOf({ key }: PortableMessage): string | undefined {
   return groupOfKey(key && formatBytes(key), isLegalId);
 }

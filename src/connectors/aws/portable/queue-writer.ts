@@ -7,7 +7,7 @@ import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
 import { checkMessage, prepareMessage } from '../sqs/messages/outgoing-message.js';
 import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.js';
 import { decodeOrigin } from '../wire/origin.js';
-import { attributesInput, decodeBody, groupIdOf, RULES } from './input.js';
+import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.js';
 
 /** Makes the checks of SendMessage. */
 export function queueWriter(services: AwsServices, { resource, senderId }: WriterRequest): PortableWriter {
@@ -19,6 +19,7 @@ export function queueWriter(services: AwsServices, { resource, senderId }: Write
     needsKey: queue.fifo,
     holds: (name) => name === 'trace-context',
     prepare(given, { note, moveId }) {
+      requireBody(given);
       const message = asRawDelivery(given);
       const trace = message.properties['trace-context'];
       const body = validBody(message);

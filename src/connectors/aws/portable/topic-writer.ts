@@ -5,7 +5,7 @@ import { inProcessCall, servicesOfKey } from '../requests/in-process-call.js';
 import { copiesOf, deliver } from '../sns/publishing/fan-out.js';
 import { isSubject, readPublication, type Publication } from '../sns/publishing/publication.js';
 import type { Topic } from '../sns/topics/topic-registry.js';
-import { attributesInput, decodeBody, groupIdOf, RULES } from './input.js';
+import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.js';
 
 /** The most copies that one publish to a FIFO topic stores. */
 const FIFO_COPIES_MAX = 1_000;
@@ -28,6 +28,7 @@ export async function topicWriter(
     toleratesRefusals: true,
     holds: (name, value) => name === 'trace-context' || (name === 'subject' && isSubject(value)),
     prepare(message, { note, moveId, isMove }) {
+      requireBody(message);
       const checked = readPublication(call, topic, {
         Message: decodeBody(message),
         Subject: message.properties.subject,

@@ -52,6 +52,8 @@ type Decode = (content: EncodedBody, bytesMax: number) => DecoderResult | Promis
 export interface BodyDecoder extends Decode {
   /** Decodes the message's key to JSON. */
   readonly decodeKey?: Decode;
+  /** Adds the attributes that its connector stores under other names to the tags of a stored message, for all decoders to see. */
+  readonly withAttributes?: (tags: Tags) => Tags;
   /** The same decoder, with only the schemas that a client may read. A sender can name any schema, and decoding would show its fields. */
   readonly forClient?: (client: Client) => BodyDecoder;
 }

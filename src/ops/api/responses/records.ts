@@ -30,6 +30,7 @@ export const RecordPage = object({
   partlyDecoded: v.optional(
     integer('The examined records that did not match, but could be decoded only in part or not at all.'),
   ),
+  partlyDecodedReason: v.optional(text('Why the first such record could not be decoded.')),
   more: boolean('Further records may follow now. A step can end before it has found `max` records.'),
   cursor: text('Pass it with the same `order` to continue.'),
   endCursor: text('Pass it with the order `oldest` to get the records that arrive after this request began.'),

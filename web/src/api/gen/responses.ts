@@ -585,6 +585,7 @@ export type RecordPage = {
   readonly records: ReadonlyArray<TopicRecord>;
   /** The number of records that this step looked at. */ readonly examined: number;
   /** The examined records that did not match, but could be decoded only in part or not at all. */ readonly partlyDecoded?: number;
+  /** Why the first such record could not be decoded. */ readonly partlyDecodedReason?: string;
   /** Further records may follow now. A step can end before it has found `max` records. */ readonly more: boolean;
   /** Pass it with the same `order` to continue. */ readonly cursor: string;
   /** Pass it with the order `oldest` to get the records that arrive after this request began. */ readonly endCursor: string;
