@@ -52,8 +52,10 @@ const ROUTED_KEY: Difference = () =>
   'its key may have become its message group, routing key or an attribute. Match on that, or at the source of the route';
 const OTHER_FORM: Difference = () =>
   'it may have the wanted values in another form or spelling. Write the condition as the message is decoded';
-/** These come last, because any certain difference decides. */
+const RAW_KEY: Difference = () => 'its key names an unknown schema, and its raw bytes lack the wanted key';
 const ATTRIBUTE_DOUBTS = [UNDECODED_KEY, BINARY, ROUTED_KEY, OTHER_FORM];
+/** These come last, because any certain difference decides. */
+const DEFERRED = [...ATTRIBUTE_DOUBTS, RAW_KEY];
 /** The differences that leave open whether a message matches. */
 const DOUBTS = [UNDECODED, UNPARSED, OPAQUE, UNPLACED, ...ATTRIBUTE_DOUBTS];
 /** Only an exact reading can tell whether this is a difference. */
@@ -95,6 +97,7 @@ export class ContentConditions {
     const { all, decoded } = yield* this.#compare(content, messageId, 1);
     const firsts = all.map(([first]) => first);
     if (firsts.includes(undefined)) return true;
+    if (firsts.includes(RAW_KEY)) this.missingSchema ??= decoded?.keyProblem?.problem;
     const doubt = DOUBTS.find((one) => firsts.includes(one));
     return doubt !== undefined && { unknown: inWords(doubt, decoded) };
   }
@@ -150,9 +153,10 @@ export class ContentConditions {
     if (part !== undefined && place !== undefined && ![place, ...further].some(part.matches))
       yield () => `its ${part.property} is ${shown(place)}`;
     const ofAttributes = [...this.#attributeDifferences(reading, content, known)];
-    yield* ofAttributes.filter((difference) => !ATTRIBUTE_DOUBTS.includes(difference));
+    const certain = ofAttributes.filter((difference) => !DEFERRED.includes(difference));
+    yield* certain;
     if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1) {
-      if (ofAttributes.length === 0 && decoded?.schemaProblem?.schemaFailure === 'missing')
+      if (certain.length === 0 && decoded?.schemaProblem?.schemaFailure === 'missing')
         this.missingSchema ??= decoded.schemaProblem.problem;
       yield isCut ? UNDECODED : opaque.text ? OPAQUE : () => `the body does not contain ${shown(text)}`;
     }
@@ -167,7 +171,7 @@ export class ContentConditions {
         if (opaque.body) break;
       }
     if (part !== undefined && place === undefined) yield UNPLACED;
-    yield* ATTRIBUTE_DOUBTS.filter((doubt) => ofAttributes.includes(doubt));
+    yield* DEFERRED.filter((doubt) => ofAttributes.includes(doubt));
   }
 
   *#attributeDifferences(
@@ -186,8 +190,6 @@ export class ContentConditions {
       const values = attributeValues(name, message, messageId);
       const matches = matchesAttribute(wanted, values);
       if (matches === true) continue;
-      if (name === 'key' && decoded?.keyProblem?.schemaFailure === 'missing')
-        this.missingSchema ??= decoded.keyProblem.problem;
       const key = namesKey(name) ? decoded?.decodedKey : undefined;
       const ofKey = keyValue(name, key);
       if (ofKey !== undefined && matchesAttribute(wanted, [ofKey]) === true) continue;
@@ -200,6 +202,7 @@ export class ContentConditions {
       else if (namesKey(name) && mayBeInKey(name, wanted, decoded)) yield UNDECODED_KEY;
       else if (matchesRouted === undefined) yield ROUTED_KEY;
       else if (matches === undefined) yield BINARY;
+      else if (name === 'key' && decoded?.keyProblem !== undefined) yield RAW_KEY;
       else if (values.length > 0)
         yield () => `attributes.${name} is ${shown(values[0])}, not ${shown(String(wanted))}`;
       else if (isUntracedProperty(name, content)) {

@@ -285,17 +285,20 @@ describe('a check does not pass', () => {
       createPartitioner: Partitioners.DefaultPartitioner,
     });
     await producer.connect();
-    const keys = ['00ff', '00fe', '0000000000000007', 'fffffffe', '00000000010a412d313031'];
+    const keys = ['00ff', '00fe', '0000000000000007', 'fffffffe'];
     const messages = keys.map((value) => ({ key: Buffer.from(value, 'hex'), value }));
     const headers = { v: '1.0', on: 'True', attempt: Buffer.from('00000003', 'hex') };
     await producer.send({ topic: 't', messages: [...messages, { value: 'headers', headers }] });
-    await producer.disconnect();
     for (const attributes of [{ key: 'AP8=' }, { key: 7 }, { key: '-2' }, { v: 1, on: true, attempt: 3 }])
       await mq.once('kafka.t', { attributes });
     for (const attributes of [{ key: 8 }, { v: '1' }, { on: 'true' }])
       await mq.none('kafka.t', { attributes });
     const key = (await mq.once('kafka.t', { body: '00ff' })).attributes!['kafka_key']!;
     await expect(mq.waitForMessage({ body: '00fe', attributes: { key }, ...NOW })).rejects.toThrow('Base64');
+    const prefixed = { key: Buffer.from('00000000010a412d313031', 'hex'), value: 'prefixed' };
+    await producer.send({ topic: 't', messages: [prefixed] });
+    await producer.disconnect();
+    await mq.once('kafka.t', { body: 'prefixed' });
     await expect(mq.none('kafka.t', { attributes: { key: 'A-101' } })).rejects.toThrow('Cannot know');
     await mq.none('kafka.t', { attributes: { key: 'A-101' }, text: 'other' });
   });
