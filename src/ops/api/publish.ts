@@ -84,7 +84,7 @@ async function withSchemas(
 function withSchemaHint(error: unknown): unknown {
   if (!(error instanceof BrokerError) || error.kind !== 'invalid-argument') return error;
   const hint =
-    'A schema makes the body binary. For a target that takes only text, such as SQS or SNS, send the JSON without one.';
+    'A schema makes the body binary. For a target that takes only text, send the JSON without one.';
   return new BrokerError(error.kind, `${error.message.replace(/\.$/, '')}. ${hint}`);
 }
 
