@@ -18,7 +18,7 @@ function countAllocatedBytes(): number {
 export function collectNearLimit(
   clock: Clock,
   limitBytes = memoryLimitBytes(),
-  memory: Omit<ProcessMemory, 'utilization'> = thisProcess(),
+  memory: Omit<ProcessMemory, 'utilization' | 'compact'> = thisProcess(),
   allocatedBytes = countAllocatedBytes,
 ): void {
   let liveBytes = 0;

@@ -14,6 +14,7 @@ function watched() {
     residentBytes: () => state.mebibytes * MIB,
     utilization: () => state.utilization,
     collectGarbage: () => actions.push('collect'),
+    compact: () => actions.push('compact'),
     trim: () => actions.push('trim'),
   });
   return (seconds: number, utilization: number, mebibytes: number): string[] => {
@@ -24,10 +25,13 @@ function watched() {
 }
 
 describe('releasing memory', () => {
-  it.each([0, 0.3])('follows a burst once, when the utilization drops to %s', (utilization) => {
+  it.each([
+    [0, 'compact'],
+    [0.3, 'collect'],
+  ])('follows a burst once, when the utilization drops to %s', (utilization, second) => {
     const pass = watched();
     expect(pass(10, 0.9, 300)).toEqual([]);
-    expect(pass(40, utilization, 300)).toEqual(['collect', 'collect', 'trim']);
+    expect(pass(40, utilization, 300)).toEqual(['collect', second, 'trim']);
     expect(pass(600, utilization, 300)).not.toContain('collect');
   });
 
@@ -35,7 +39,7 @@ describe('releasing memory', () => {
     const pass = watched();
     pass(10, 0.9, 300);
     pass(110, 0.4, 300);
-    expect(pass(40, 0, 300)).toEqual(['collect', 'collect', 'trim']);
+    expect(pass(40, 0, 300)).toEqual(['collect', 'compact', 'trim']);
     expect(pass(600, 0, 300)).toEqual([]);
   });
 
@@ -60,7 +64,25 @@ describe('releasing memory', () => {
     pass(40, 0, 300);
     pass(10, 0, 100);
     pass(10, 0.9, 200);
-    expect(pass(40, 0, 200)).toEqual(['collect', 'collect', 'trim']);
+    expect(pass(40, 0, 200)).toEqual(['collect', 'compact', 'trim']);
+  });
+
+  it('closes the gaps that dead objects have left in the heap', () => {
+    const script = `
+      import { setTimeout as sleep } from 'node:timers/promises';
+      import { thisProcess } from ${JSON.stringify(new URL('memory-release.ts', import.meta.url).href)};
+      const memory = thisProcess();
+      let objects = Array.from({ length: 600_000 }, (_, index) => ({ index, list: [index] }));
+      memory.collectGarbage();
+      objects = objects.filter((_, index) => index % 5 < 2);
+      memory.compact();
+      const gapBytes = () => process.memoryUsage().heapTotal - process.memoryUsage().heapUsed;
+      for (let i = 0; i < 1000 && gapBytes() > ${12 * MIB}; i++) await sleep(10);
+      console.log(gapBytes(), objects.length);`;
+    const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
+    const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    expect(stderr).not.toContain('flag');
+    expect(Number.parseInt(stdout, 10), stderr).toBeLessThanOrEqual(12 * MIB);
   });
 
   it('returns freed buffers to the operating system, even between buffers that are still in use', () => {

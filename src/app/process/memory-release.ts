@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { performance } from 'node:perf_hooks';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Clock } from '../../base/clock.js';
 
@@ -16,12 +16,17 @@ const IDLE_UTILIZATION = 0.05;
 const IDLE_BYTES = 96 << 20;
 /** The growth that is worth the pause of a full collection. */
 const GROWTH_BYTES = 24 << 20;
+/** Compacting takes about three times as long as collecting, so it needs a nearly idle broker and a small heap. */
+const COMPACT_UTILIZATION_MAX = 0.1;
+const COMPACT_HEAP_BYTES_MAX = 192 << 20;
 
 export interface ProcessMemory {
   residentBytes(): number;
   /** The event loop's utilization since the last call, from 0 to 1. */
   utilization(): number;
   collectGarbage(): void;
+  /** Collects garbage, closes the gaps in the heap and shrinks the young generation. */
+  compact(): void;
   /** Returns the allocator's free pages to the operating system. */
   trim(): void;
 }
@@ -45,9 +50,10 @@ export function releaseMemoryAfterBursts(clock: Clock, memory: ProcessMemory = t
     if (++checks % TRIM_CHECKS === 0 && isDue) memory.trim();
     calmChecks = isDue && utilization < peak * DROPPED_SHARE ? calmChecks + 1 : 0;
     if (calmChecks < CALM_CHECKS) return;
-    // V8 shrinks the young generation at the second collection, and frees buffers in the background after each.
+    // V8 frees buffers in the background after each collection.
     if (calmChecks < CALM_CHECKS + 2) {
-      memory.collectGarbage();
+      if (calmChecks > CALM_CHECKS && utilization < COMPACT_UTILIZATION_MAX) memory.compact();
+      else memory.collectGarbage();
       return;
     }
     memory.trim();
@@ -62,6 +68,7 @@ export function thisProcess(): ProcessMemory {
   let before = performance.eventLoopUtilization();
   let collect: (() => void) | undefined;
   let trim: (() => void) | undefined;
+  const collectGarbage = (): void => (collect ??= loadCollector())();
   return {
     residentBytes: () => process.memoryUsage.rss(),
     utilization: () => {
@@ -69,7 +76,12 @@ export function thisProcess(): ProcessMemory {
       before = performance.eventLoopUtilization();
       return utilization;
     },
-    collectGarbage: () => (collect ??= loadCollector())(),
+    collectGarbage,
+    compact: () => {
+      if (getHeapStatistics().used_heap_size > COMPACT_HEAP_BYTES_MAX) collectGarbage();
+      // Node.js may be built without the inspector, or its permission model may forbid it.
+      else compactHeap().catch(collectGarbage);
+    },
     trim: () => (trim ??= loadTrim())(),
   };
 }
@@ -77,6 +89,20 @@ export function thisProcess(): ProcessMemory {
 function loadCollector(): () => void {
   setFlagsFromString('--expose-gc');
   return runInNewContext('gc') as () => void;
+}
+
+/** An ordinary collection keeps pages that are partly used. Only the inspector can ask for one that saves memory. It opens no port. */
+async function compactHeap(): Promise<void> {
+  const session = new (await import('node:inspector/promises')).Session();
+  session.connect();
+  setFlagsFromString('--compact-on-every-full-gc');
+  try {
+    await session.post('HeapProfiler.collectGarbage');
+  } finally {
+    setFlagsFromString('--no-compact-on-every-full-gc');
+    // Disconnecting inside the inspector's own callback would deadlock.
+    setImmediate(() => session.disconnect());
+  }
 }
 
 /** The part of the optional `koffi` package that is used. */
