@@ -143,7 +143,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#socket.destroy();
   }
 
-  /** Enforces the timeout of the connection's current state. */
+  /** Enforces the timeout of the connection's current state. Input that waits for the broker's time is not the client's delay. */
   sweep(now: number): void {
     const { limits } = this.#host;
     const spent = now - this.#since;
@@ -152,7 +152,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       if (spent >= (isSent ? limits.lingerTimeoutMs : limits.unsentTimeoutMs)) this.destroy();
     } else if (this.#blocked) {
       if (spent >= limits.unsentTimeoutMs) this.destroy();
-    } else if (this.#open === 0) {
+    } else if (this.#open === 0 && !this.#isAwaitingSlice) {
       const { phase } = this.#parser;
       if (phase === 'head' && spent >= limits.headersTimeoutMs) this.#refuse(408);
       else if (phase === 'body' && spent >= limits.requestTimeoutMs) this.#refuse(408);

@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { ManualClock, SystemClock } from '../../base/clock.js';
 import type { Clock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
+import { Slice } from '../../base/slices.js';
 import type { HttpExchange } from './exchange.js';
 import { DEFAULT_HTTP_LIMITS } from './limits.js';
 import type { HttpLimits } from './limits.js';
@@ -339,6 +340,22 @@ describe('HTTP/1.1 server timeouts', () => {
     expect(server.badRequests).toBe(2);
     poll.socket.resetAndDestroy();
     await expect.poll(() => clock.pending).toBe(0);
+  });
+
+  it('does not count the time in which a request waits for its slice', async () => {
+    const clock = new ManualClock();
+    const { port } = await serve(echo, { clock, limits });
+    let resume = (): void => undefined;
+    vi.spyOn(Slice.prototype, 'isSpent').mockReturnValueOnce(true);
+    const next = vi
+      .spyOn(Slice.prototype, 'next')
+      .mockReturnValueOnce(new Promise((resolve) => (resume = resolve)));
+    const peer = new Peer(port);
+    peer.socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+    await expect.poll(() => next).toHaveBeenCalled();
+    clock.advance(3_600_000);
+    resume();
+    await peer.sees('200 OK');
   });
 
   it('ends an idle connection only once, however late its close event comes', async () => {
