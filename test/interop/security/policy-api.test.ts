@@ -113,6 +113,7 @@ const ROWS: readonly PolicyCase[] = [
     '/api/v1/topology',
     '/api/v1/trace/settings',
     '/api/v1/captures',
+    '/api/v1/subjects',
   ].map((path) => row(`GET ${path}`, [], path)),
   {
     ...row('GET /api/v1/cluster', [], '/api/v1/cluster'),
@@ -132,6 +133,16 @@ const ROWS: readonly PolicyCase[] = [
   }),
   row('GET /api/v1/connections', ADMINISTRATOR, '/api/v1/connections'),
   row('GET /api/v1/memory', ADMINISTRATOR, '/api/v1/memory'),
+  row('GET /api/v1/strict', ADMINISTRATOR, '/api/v1/strict'),
+  // A subject that the caller may not see looks like one that does not exist.
+  {
+    ...row('GET /api/v1/subjects/:subject', [], ''),
+    run: () =>
+      ask('GET', '/api/v1/subjects/orders-value').catch((error: unknown) => {
+        if (error instanceof Denied) throw error;
+        expect(String(error)).toContain('404');
+      }),
+  },
   {
     ...row('DELETE /api/v1/connections/:id', ADMINISTRATOR, ''),
     run: () =>

@@ -49,6 +49,7 @@ describe('npm start', () => {
           'mqtt-ws',
           'native-grpc',
           'native-rest',
+          'schema-registry',
           'service-bus',
           'stomp',
           'stomp-websocket',

@@ -52,6 +52,7 @@ describe('polymq serve, as a process', () => {
       'mqtt-ws',
       'native-grpc',
       'native-rest',
+      'schema-registry',
       'service-bus',
       'stomp',
       'stomp-websocket',

@@ -318,9 +318,7 @@ describe('definitions', () => {
     ).toMatchObject({
       status: 400,
       body: {
-        reason: expect.stringContaining(
-          "exchanges 'x': PRECONDITION_FAILED - unknown exchange type 'banana'",
-        ),
+        reason: expect.stringContaining("exchanges 'x': unknown exchange type 'banana'"),
       },
     });
     await server.stop();
