@@ -35,8 +35,8 @@ export function actsAsAws(
 }
 
 /** Whether an AWS client has made the call. The configuration file and the admin API have rules of their own. */
-export function isFromAwsClient({ connection }: Call): boolean {
-  return connection !== undefined;
+export function isFromAwsClient({ isInProcess }: Call): boolean {
+  return isInProcess !== true;
 }
 
 /** Whether an ARN names another region than the one that an AWS client has signed its request for. */

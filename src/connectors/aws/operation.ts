@@ -93,7 +93,9 @@ export interface Call {
   readonly origin: string;
   /** The request's path, which may name a queue. */
   readonly path: string;
-  /** Absent for a call from this process. */
+  /** Set for a call of the configuration or the admin API. */
+  readonly isInProcess?: true;
+  /** Absent for a call from this process, and often for one that another node has forwarded. */
   readonly connection?: ConsumerConnection | undefined;
   /** Returns a header's value. `name` must be in lower case. */
   header(name: string): string | undefined;

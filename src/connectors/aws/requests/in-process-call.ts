@@ -17,6 +17,7 @@ export function inProcessCall(services: AwsServices, senderId: string, input: In
     input,
     senderId,
     signed: true,
+    isInProcess: true,
     origin: services.origin(),
     path: '/',
     header: () => undefined,
