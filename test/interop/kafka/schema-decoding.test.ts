@@ -287,7 +287,7 @@ describe('a route', () => {
   });
 
   it('names `encode` when it dead-letters a tombstone for SQS', async () => {
-    const { running, api } = await startWithOrders();
+    const { api } = await startWithOrders();
     await api.create('sqs-queue', { name: 'orders' });
     await api.create('route', { name: 'json', from: ORDERS, to: 'sqs.orders', decode: true });
     await api.call('POST', `queues/${ORDERS}/publish`, {

@@ -58,7 +58,9 @@ export const QueueStats = object(
     ...MESSAGE_COUNTS,
     bytes: integer(),
     bodyBytes: v.optional(integer('Of the bodies alone.')),
-    readyBodyBytes: v.optional(integer('Of the bodies of the ready messages. Absent for a queue with message groups.')),
+    readyBodyBytes: v.optional(
+      integer('Of the bodies of the ready messages. Absent for a queue with message groups.'),
+    ),
     subChannels: integer('The number of message groups.'),
     consumers: integer(),
     waiters: integer('Receives that wait for a message.'),
