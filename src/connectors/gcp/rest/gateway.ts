@@ -16,7 +16,8 @@ import { whenRefused, type CredentialCheck, type Shown } from '../../kit/access/
 import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { brokerErrorOf, statusOf } from '../errors.js';
 import { decodedBody, isEncoded, payloadTooLarge, type BodyOptions } from './request-body.js';
-import { readRestRequest } from './request-reader.js';
+import { Conversions } from './conversions.js';
+import { readRestRequest, type RestRequest } from './request-reader.js';
 import { DETAIL_TYPES, replyError, replyJson } from './responses.js';
 import { RestCall } from './rest-call.js';
 import { RouteMatcher, variableField } from './route-matcher.js';
@@ -78,6 +79,7 @@ interface RoutedCall {
 export class RestGateway {
   readonly #matcher: RouteMatcher<Target>;
   readonly #options: GatewayOptions;
+  readonly #conversions = new Conversions();
 
   constructor(options: GatewayOptions) {
     this.#options = options;
@@ -108,20 +110,14 @@ export class RestGateway {
     const call = this.#route(exchange);
     if (call === undefined || call instanceof Promise) return call;
     const { target, value, query } = call;
-    const { field, input } = target;
+    const { field } = target;
     const { slice = new Slice() } = exchange;
     let request: unknown;
     try {
       const body = isEncoded(exchange) ? await decodedBody(exchange, this.#options) : exchange.body;
-      const reading = slice.run(
-        readRestRequest(input, { field, value, query, bodyField: target.route.body, body }),
-      );
-      const message = reading instanceof Promise ? await reading : reading;
-      if (slice.mustQueue()) await slice.next();
-      const bytes = target.request && toBinary(input, message);
-      if (slice.mustQueue()) await slice.next();
-      request = bytes === undefined ? message : target.request?.decode(bytes);
-      if (slice.mustQueue()) await slice.next();
+      const parts = { field, value, query, bodyField: target.route.body, body };
+      const reading = this.#conversions.run(slice, body.length, readRequest(target, parts));
+      request = reading instanceof Promise ? await reading : reading;
     } catch (caught) {
       this.#refuseUnread(exchange, peerName, caught);
       return;
@@ -186,11 +182,22 @@ export class RestGateway {
     }
     const reply = async (answer: unknown): Promise<void> => {
       const bytes = (response as { encode(value: unknown): Uint8Array } | undefined)?.encode(answer);
-      const paused = slice.run(write(answer, bytes));
+      const paused = this.#conversions.run(slice, bytes?.length ?? 0, write(answer, bytes));
       if (paused instanceof Promise) await holderOf(exchange.socket).whileLoading(bytes?.length ?? 0, paused);
     };
     handler(new RestCall({ exchange, request, peerName, reply }));
   }
+}
+
+function* readRequest({ input, request }: Target, parts: RestRequest): Steps<unknown> {
+  const message = yield* readRestRequest(input, parts);
+  if (request === undefined) return message;
+  yield;
+  const bytes = toBinary(input, message);
+  yield;
+  const decoded = request.decode(bytes);
+  yield;
+  return decoded;
 }
 
 function targetOf(route: RestRoute, { services, codecs }: GatewayOptions): Target | undefined {
