@@ -9,13 +9,14 @@ import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
  */
 
 // eslint-disable-next-line no-restricted-syntax -- the test commands set these
-const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER } = process.env;
+const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS } = process.env;
 
 const shared = {
   pool: 'forks',
   environment: 'node',
   restoreMocks: true,
   unstubEnvs: true,
+  setupFiles: POLYMQ_TEST_STALLS === '1' ? 'test/support/harness/stalls.setup.ts' : undefined,
   // A condition that is waited for may take long on a busy machine.
   expect: { poll: { timeout: 15_000 } },
   env: {

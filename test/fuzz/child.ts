@@ -1,6 +1,8 @@
 // Runs the cases of one fuzzer. Started by `runFuzzer`, which reads the seed of the current case from the progress file.
 import { ok } from 'node:assert/strict';
 import { openSync, writeSync } from 'node:fs';
+import { stallSlices } from '../support/harness/stalls.js';
+import { WITH_STALLS } from '../support/harness/switches.js';
 import { Mutator, type FuzzCase } from './mutator.js';
 
 /** Buffers lie outside the heap, so its cap misses an allocation of whatever length the input declares. */
@@ -12,12 +14,14 @@ const fuzzCase = ((await import(`./${file}.js`)) as Record<string, FuzzCase | un
 ok(fuzzCase, `${file}.ts does not export ${name}`);
 const progress = openSync(progressPath, 'r+');
 const bufferBytes = (): number => process.memoryUsage().arrayBuffers;
+const allowStalls = WITH_STALLS ? stallSlices() : undefined;
 
 let accepted = 0;
 let before = bufferBytes();
 for (let index = 0; index < Number(cases); index++) {
   const seed = Number(firstSeed) + index;
   writeSync(progress, String(seed), 0);
+  allowStalls?.();
   if (await fuzzCase(new Mutator(seed))) accepted++;
   const allocated = bufferBytes() - before;
   ok(allocated <= CASE_BUFFER_BYTES_MAX, `One case allocated ${allocated} bytes of buffers`);

@@ -4,7 +4,6 @@ import { connect, type IncomingHttpHeaders } from 'node:http2';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
 import { Http2Connection } from '../../src/transport/http2/connection.js';
@@ -12,6 +11,7 @@ import { encodeHeaders } from '../../src/transport/http2/hpack-encoder.js';
 import { HTTP2_LIMITS } from '../../src/transport/http2/limits.js';
 import { ErrorCode, Flag, FrameType, PREFACE } from '../../src/transport/http2/protocol.js';
 import { fieldOf } from '../../src/transport/http2/request-head.js';
+import { quietTurns } from '../support/harness/turns.js';
 import { RandomEncoder, type Field } from './hpack.js';
 import type { FuzzCase, Mutator } from './mutator.js';
 
@@ -156,8 +156,9 @@ async function serve(
     requests,
   );
   for (const piece of pieces) connection.read(piece);
-  await nextTurn();
+  await quietTurns(1);
   connection.gone();
+  await quietTurns(1);
   deepEqual([connection.streams, connection.pendingBytes, connection.blocked.size], [0, 0, 0]);
   const output = Buffer.concat(written);
   let goaway: number | undefined;

@@ -76,7 +76,7 @@ describe('sqs-producer and sqs-consumer', () => {
     expect(seen.find(({ Body }) => Body === 'typed')?.MessageAttributes).toMatchObject({
       kind: { StringValue: 'order' },
     });
-    expect(await countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
+    await expect.poll(() => countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
   });
 
   it('handle whole batches, and redeliver the messages that a handler failed on', async () => {
@@ -103,7 +103,7 @@ describe('sqs-producer and sqs-consumer', () => {
     await stopped(consumer);
     expect(failures).toHaveLength(1);
     expect(batches.slice(1).flat().sort()).toEqual(['a', 'b', 'c']);
-    expect(await countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
+    await expect.poll(() => countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
   });
 
   it('keep a message hidden by heartbeats while it is worked on', async () => {
@@ -139,7 +139,7 @@ describe('sqs-producer and sqs-consumer', () => {
     await until(() => processed);
     await Promise.all([stopped(consumer), stopped(other)]);
     expect(handled).toBe(1);
-    expect(await countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
+    await expect.poll(() => countsOf(url)).toEqual({ ready: '0', inFlight: '0' });
   });
 
   it('stop at once when told to, in the middle of a long poll, and lose nothing', async () => {

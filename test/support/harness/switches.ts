@@ -1,6 +1,7 @@
 /* The environment variables that change what the tests do. CONTRIBUTING.md describes them. */
 
-const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_SDKS, POLYMQ_TEST_TERRAFORM } = process.env;
+const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_SDKS, POLYMQ_TEST_STALLS, POLYMQ_TEST_TERRAFORM } =
+  process.env;
 
 function numberOf(name: string, text: string): number {
   if (/^\d+(\.\d+)?$/.test(text)) return Number(text);
@@ -34,6 +35,9 @@ export function repeatAlone(seed: number): string {
 
 /** Whether to run the examples that have to be compiled or need further libraries. */
 export const WITH_SDKS = POLYMQ_TEST_SDKS === '1';
+
+/** Whether to stop the process now and then, as a busy machine does. */
+export const WITH_STALLS = POLYMQ_TEST_STALLS === '1';
 
 /** A folder with Terraform's providers. */
 export const TERRAFORM_PROVIDERS = POLYMQ_TEST_TERRAFORM;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { quietTurns } from '../../../../test/support/harness/turns.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LogEvent, LogSubscription } from '../../../core/log-types.js';
@@ -77,7 +78,7 @@ class FakeMember implements ReaderMember {
   }
 }
 
-const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const settled = (): Promise<void> => quietTurns(1);
 
 describe('a reader', () => {
   it('gives a sole member everything in order and moves its position', async () => {
