@@ -17,7 +17,7 @@ export interface CallMetadata {
 export interface UnaryCall<Request, Response> {
   readonly request: Request;
   readonly metadata: CallMetadata;
-  /** The client cancelled or disconnected, or the deadline passed. */
+  /** The client cancelled or disconnected, or the deadline passed. If that has happened already, the listener is called at once. */
   on(event: 'cancelled', listener: () => void): unknown;
   off(event: 'cancelled', listener: () => void): unknown;
   reply(response: Response): void;

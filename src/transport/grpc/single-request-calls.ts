@@ -1,5 +1,6 @@
 import { GrpcError, status } from './status-codes.js';
 import { Call } from './call.js';
+import { Cancellation } from './cancellation.js';
 import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js';
 import { Listeners } from './listeners.js';
 
@@ -70,14 +71,14 @@ abstract class SingleRequestCall extends Call {
 
 /** A call with one request and one response. */
 export class UnaryServerCall extends SingleRequestCall implements UnaryCall<unknown, unknown> {
-  #listeners: (() => void)[] | undefined;
+  #cancellation: Cancellation | undefined;
 
   on(_event: 'cancelled', listener: () => void): void {
-    (this.#listeners ??= []).push(listener);
+    (this.#cancellation ??= new Cancellation()).on(listener);
   }
 
   off(_event: 'cancelled', listener: () => void): void {
-    this.#listeners = this.#listeners?.filter((one) => one !== listener);
+    this.#cancellation?.off(listener);
   }
 
   reply(response: unknown): void {
@@ -91,11 +92,11 @@ export class UnaryServerCall extends SingleRequestCall implements UnaryCall<unkn
   }
 
   protected cancelled(): void {
-    for (const listener of this.#listeners ?? []) listener();
+    (this.#cancellation ??= new Cancellation()).cancel();
   }
 
   protected closed(): void {
-    this.#listeners = undefined;
+    // A unary call has no `close` event.
   }
 }
 

@@ -1,3 +1,4 @@
+import { Cancellation } from '../../../transport/grpc/cancellation.js';
 import type { UnaryCall } from '../../../transport/grpc/service-calls.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
@@ -12,7 +13,7 @@ export class RestCall implements UnaryCall<unknown, unknown> {
   readonly metadata: CallMetadata;
   readonly #exchange: WholeRequest;
   readonly #reply: (answer: unknown) => Promise<void>;
-  readonly #cancelled = new Set<() => void>();
+  readonly #cancellation = new Cancellation();
 
   constructor(parts: {
     readonly exchange: WholeRequest;
@@ -29,17 +30,15 @@ export class RestCall implements UnaryCall<unknown, unknown> {
     };
     this.#exchange = exchange;
     this.#reply = reply;
-    exchange.onPeerGone(() => {
-      for (const listener of this.#cancelled) listener();
-    });
+    exchange.onPeerGone(() => this.#cancellation.cancel());
   }
 
   on(_event: 'cancelled', listener: () => void): void {
-    this.#cancelled.add(listener);
+    this.#cancellation.on(listener);
   }
 
   off(_event: 'cancelled', listener: () => void): void {
-    this.#cancelled.delete(listener);
+    this.#cancellation.off(listener);
   }
 
   reply(answer: unknown): void {

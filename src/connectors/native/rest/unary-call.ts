@@ -1,3 +1,4 @@
+import { Cancellation } from '../../../transport/grpc/cancellation.js';
 import type { UnaryCall } from '../../../transport/grpc/service-calls.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
@@ -16,7 +17,7 @@ export class RestUnaryCall implements UnaryCall<unknown, Record<string, unknown>
   readonly request: unknown;
   readonly metadata: CallMetadata;
   readonly #parts: RestUnaryParts;
-  #listeners: readonly (() => void)[] = [];
+  readonly #cancellation = new Cancellation();
 
   constructor(parts: RestUnaryParts) {
     this.#parts = parts;
@@ -25,16 +26,12 @@ export class RestUnaryCall implements UnaryCall<unknown, Record<string, unknown>
   }
 
   on(_event: 'cancelled', listener: () => void): void {
-    if (this.#listeners.length === 0) {
-      this.#parts.exchange.onPeerGone(() => {
-        for (const each of this.#listeners) each();
-      });
-    }
-    this.#listeners = [...this.#listeners, listener];
+    this.#parts.exchange.onPeerGone(() => this.#cancellation.cancel());
+    this.#cancellation.on(listener);
   }
 
   off(_event: 'cancelled', listener: () => void): void {
-    this.#listeners = this.#listeners.filter((each) => each !== listener);
+    this.#cancellation.off(listener);
   }
 
   reply(response: Record<string, unknown>): void {

@@ -1,3 +1,4 @@
+import { Cancellation } from '../../../../transport/grpc/cancellation.js';
 import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
 import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.js';
 import { Listeners } from '../../../../transport/grpc/listeners.js';
@@ -22,7 +23,7 @@ export class ServedUnary implements Unary {
   readonly metadata: CallMetadata;
   readonly #parts: ServedParts;
   #answer: ((body: Uint8Array) => void) | undefined;
-  #listeners: readonly (() => void)[] = [];
+  readonly #cancellation = new Cancellation();
 
   constructor(parts: ServedParts, answer: (body: Uint8Array) => void) {
     this.#parts = parts;
@@ -32,11 +33,11 @@ export class ServedUnary implements Unary {
   }
 
   on(_event: 'cancelled', listener: () => void): void {
-    this.#listeners = [...this.#listeners, listener];
+    this.#cancellation.on(listener);
   }
 
   off(_event: 'cancelled', listener: () => void): void {
-    this.#listeners = this.#listeners.filter((one) => one !== listener);
+    this.#cancellation.off(listener);
   }
 
   reply(response: unknown): void {
@@ -54,7 +55,7 @@ export class ServedUnary implements Unary {
   cut(status: GrpcStatus): void {
     if (this.#answer === undefined) return;
     this.fail(status);
-    for (const listener of this.#listeners) listener();
+    this.#cancellation.cancel();
   }
 
   #finish(kind: number, bytes: Uint8Array): void {
