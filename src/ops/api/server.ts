@@ -51,7 +51,8 @@ export function createApiServer(options: ApiOptions): ApiServer {
       );
     else serveAdmin(request, response);
   };
-  const listener = new ApiListener({ ...options, connectionsMax: CONNECTIONS_MAX, kindOfGet }, serve);
+  const name = { listener: 'api' };
+  const listener = new ApiListener({ ...options, name, connectionsMax: CONNECTIONS_MAX, kindOfGet }, serve);
   return {
     start: async () => ({ name: 'api', host: options.host, port: await listener.start() }),
     admit: (socket) => listener.admit(socket),

@@ -8,6 +8,7 @@ import type { Log } from '../../base/log.js';
 import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
 import { headRequestOf } from '../browser-guard/node-request.js';
 import { loadFastifyInSteps } from './fastify.js';
+import type { ListenerName } from '../net/consumer-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
 
@@ -60,6 +61,8 @@ export interface ApiListenerOptions extends ApiOptions {
   readonly tls?: TlsSource | undefined;
   readonly connectionsMax: number;
   readonly memory?: MemoryAccount | undefined;
+  /** Without it, receives are not charged to their connections. */
+  readonly name?: ListenerName | undefined;
 }
 
 /** The port of the admin API, which belongs to no connector. */

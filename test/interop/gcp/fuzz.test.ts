@@ -7,6 +7,7 @@ import { GrpcLane } from '../../support/clients/grpc-lane.js';
 import { randomFrom } from '../../support/harness/random.js';
 import { startServer, urlOf } from '../../support/broker/server.js';
 import { scaled, seedOr } from '../../support/harness/switches.js';
+import { runClockFast } from '../../support/harness/turns.js';
 import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.js';
 
 /*
@@ -67,7 +68,7 @@ async function makeResources(): Promise<void> {
 beforeEach(async () => {
   clock = new ManualClock();
   // Advance the clock quickly, so that the waits of requests end soon.
-  time = setInterval(() => clock.advance(1000), 5);
+  time = runClockFast(clock, { stepMs: 1000, everyMs: 5 });
   await start();
 });
 afterEach(async () => {

@@ -8,6 +8,7 @@ import { MalformedMessage } from '../../../src/base/protobuf/reader.js';
 import { GrpcLane } from '../../support/clients/grpc-lane.js';
 import { randomFrom } from '../../support/harness/random.js';
 import { scaled, seedOr } from '../../support/harness/switches.js';
+import { runClockFast } from '../../support/harness/turns.js';
 import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inputs.js';
 import { startNativeServer, until, type NativeServer } from './native-server.js';
 
@@ -33,7 +34,7 @@ let time: NodeJS.Timeout;
 beforeEach(async () => {
   clock = new ManualClock();
   // Advance the clock quickly, so that the waits of requests end soon.
-  time = setInterval(() => clock.advance(500), 1);
+  time = runClockFast(clock, { stepMs: 500, everyMs: 1 });
   server = await startNativeServer({ clock });
 });
 afterEach(async () => {

@@ -5,3 +5,13 @@ import { nextTurn } from '../../../src/base/turn.js';
 export async function quietTurns(count: number): Promise<void> {
   for (let quiet = 0; quiet < count; quiet = hasWaitingSlices() ? 0 : quiet + 1) await nextTurn();
 }
+
+/** Moves a clock on until the interval is cleared. It stands still while work is paused, or a short pause would time out connections. */
+export function runClockFast(
+  clock: { advance(ms: number): void },
+  { stepMs, everyMs }: { readonly stepMs: number; readonly everyMs: number },
+): NodeJS.Timeout {
+  return setInterval(() => {
+    if (!hasWaitingSlices()) clock.advance(stepMs);
+  }, everyMs);
+}

@@ -13,8 +13,14 @@ const ENTITY: Readonly<Record<string, string>> = {
   // A parser would turn a raw carriage return into a line feed, and the checksum would no longer match.
   '\r': '&#xD;',
 };
-const ENTITY_BY_BYTE = Array.from({ length: 256 }, (_, byte) => ENTITY[String.fromCharCode(byte)]);
 const ENTITY_BYTES_MAX = 6;
+/** What each byte becomes, in a row of 8 bytes whose last one is the length. A row is copied as two words. */
+const ROW_BYTES = 8;
+const ROWS = Buffer.alloc(256 * ROW_BYTES);
+for (let byte = 0; byte < 256; byte++) {
+  const character = String.fromCharCode(byte);
+  ROWS[(byte + 1) * ROW_BYTES - 1] = ROWS.write(ENTITY[character] ?? character, byte * ROW_BYTES, 'latin1');
+}
 /** Longer texts are escaped byte by byte, because `replace` takes over 100 ns for each match. */
 const REPLACED_CHARS_MAX = 4096;
 
@@ -34,13 +40,15 @@ export function escapeXml(text: string): string {
 }
 
 function escapeBytes(bytes: Buffer): string {
-  const out = Buffer.allocUnsafe(bytes.length * ENTITY_BYTES_MAX);
+  const out = Buffer.allocUnsafe(bytes.length * ENTITY_BYTES_MAX + ROW_BYTES);
+  const target = new DataView(out.buffer, out.byteOffset, out.length);
+  const rows = new DataView(ROWS.buffer, ROWS.byteOffset, ROWS.length);
   let end = 0;
   for (let at = 0; at < bytes.length;) {
-    const byte = bytes[at++] as number;
-    const entity = ENTITY_BY_BYTE[byte];
-    if (entity === undefined) out[end++] = byte;
-    else for (let i = 0; i < entity.length; i++) out[end++] = entity.charCodeAt(i);
+    const row = (bytes[at++] as number) * ROW_BYTES;
+    target.setInt32(end, rows.getInt32(row, true), true);
+    target.setInt32(end + 4, rows.getInt32(row + 4, true), true);
+    end += rows.getUint8(row + ROW_BYTES - 1);
   }
   return out.toString('utf8', 0, end);
 }

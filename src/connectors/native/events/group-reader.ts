@@ -2,7 +2,7 @@ import { Slice } from '../../../base/slices.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { LogEvent, LogSubscription, StartPosition } from '../../../core/log-types.js';
+import type { LogEvent, LogSubscription, StartPosition, SubscribeRequest } from '../../../core/log-types.js';
 import { NATIVE_LIMITS } from '../limits.js';
 
 /** One stream that takes events. */
@@ -23,6 +23,8 @@ export interface ReaderRequest {
   readonly isTransient?: boolean;
   /** The client, or its group, as message events name it. */
   readonly consumer?: string | undefined;
+  /** Who is charged for the events. Absent for a group, whose members come and go. */
+  readonly connection?: SubscribeRequest['connection'];
   readonly start: StartPosition;
   /** Several members share the position, and each event goes to one of them. Otherwise a second member is refused. */
   readonly isShared: boolean;
@@ -72,6 +74,7 @@ export class GroupReaders {
         start: request.start,
         durable: request.isTransient === true ? undefined : request.durable,
         consumer: request.consumer,
+        connection: request.connection,
         createMissing: true,
       });
     } catch (caught) {

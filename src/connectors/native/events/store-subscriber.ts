@@ -60,7 +60,7 @@ export class StoreSubscriber {
 
   async #join(): Promise<void> {
     const { request } = this.#call;
-    const reader = readerRequest(request);
+    const reader = readerRequest(this.#call);
     if (!reader.isShared) await this.#awaitFree(reader);
     if (this.#writer.ended) return;
     this.#leaveReader = this.#groups.join(reader, this.#member(request.channel));
@@ -88,7 +88,7 @@ export class StoreSubscriber {
   }
 }
 
-function readerRequest(request: Subscribe): ReaderRequest {
+function readerRequest({ request, metadata }: Call): ReaderRequest {
   const { channel, group, clientId } = request;
   return {
     channel: channel as ChannelName,
@@ -96,6 +96,7 @@ function readerRequest(request: Subscribe): ReaderRequest {
     durable: group === '' ? `client:${clientId}` : `group:${group}`,
     isTransient: isPrivateGroup(group),
     consumer: group === '' || isPrivateGroup(group) ? clientId : `group ${group}`,
+    connection: group === '' || isPrivateGroup(group) ? metadata.connection?.() : undefined,
     start: startPosition(request),
     isShared: group !== '',
     takenText: OWN_TEXTS.alreadySubscribed(clientId, channel),
