@@ -1,13 +1,7 @@
-import {
-  fastify,
-  type FastifyError,
-  type FastifyInstance,
-  type FastifyReply,
-  type FastifyRequest,
-} from 'fastify';
+import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import type { MemoryAccount } from '../../base/memory/account.js';
-import { FASTIFY_OPTIONS } from '../../transport/api/fastify.js';
+import { createFastify } from '../../transport/api/fastify.js';
 import { nextTurn } from '../../base/turn.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../core/channel-name.js';
@@ -107,10 +101,9 @@ export interface AdminApi {
 
 /** The admin API without a listener. Adding routes is slow, so messages get a turn of the event loop in between. */
 export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
-  const app = fastify({
+  const app = createFastify({
     bodyLimit: BODY_BYTES_MAX,
     routerOptions: { maxParamLength: PATH_PART_MAX },
-    ...FASTIFY_OPTIONS,
   });
   app.setErrorHandler((error: FastifyError | BrokerError | Error, _request, reply) => {
     const status = statusOf(error);

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { FastifyServerOptions } from 'fastify';
+import type { fastify, FastifyInstance, FastifyServerOptions } from 'fastify';
 import { nextTurn } from '../../base/turn.js';
 
 const require = createRequire(import.meta.url);
@@ -22,7 +22,12 @@ function refuseSchemas(): never {
 }
 
 /** Options of every Fastify application. By default it would load two schema compilers, which takes 80 ms and is of no use here. */
-export const FASTIFY_OPTIONS = {
+const FASTIFY_OPTIONS = {
   logger: false,
   schemaController: { compilersFactory: { buildValidator: refuseSchemas, buildSerializer: refuseSchemas } },
 } satisfies FastifyServerOptions;
+
+/** An `import` would scan Fastify's source for its exports, which holds the event loop for 50 ms. */
+export function createFastify(options: FastifyServerOptions): FastifyInstance {
+  return (require('fastify') as typeof fastify)({ ...FASTIFY_OPTIONS, ...options });
+}

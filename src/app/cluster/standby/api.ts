@@ -8,7 +8,7 @@ import {
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import { FASTIFY_OPTIONS } from '../../../transport/api/fastify.js';
+import { createFastify } from '../../../transport/api/fastify.js';
 import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
 import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
@@ -161,9 +161,7 @@ function apiListener(
 ): ApiListener {
   const { host, api, security } = options.config;
   const serve = lazyApp(options.log, async () => {
-    const { fastify } = await import('fastify');
-    const app = fastify({
-      ...FASTIFY_OPTIONS,
+    const app = createFastify({
       routerOptions: { defaultRoute: otherwise, onBadUrl: (_, ...rest) => otherwise(...rest) },
     });
     app.get('/health', () => ({ status: 'healthy', version: options.version }));

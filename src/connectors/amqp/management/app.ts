@@ -1,15 +1,9 @@
-import {
-  fastify,
-  type FastifyError,
-  type FastifyInstance,
-  type FastifyReply,
-  type FastifyRequest,
-} from 'fastify';
+import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { Listing } from './views/lists.js';
 import { runInSlices } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../../transport/api/body-budget.js';
-import { FASTIFY_OPTIONS } from '../../../transport/api/fastify.js';
+import { createFastify } from '../../../transport/api/fastify.js';
 import { allRoutes } from './routes/index.js';
 import type { Api } from './api.js';
 import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
@@ -36,8 +30,7 @@ export function managementApp(api: Api): FastifyInstance {
       api.context.log.error('Internal error in an AMQP management API request', { error: cause ?? caught });
     send(reply, { status, body: { error: word, reason: message }, headers: status === 401 ? CHALLENGE : {} });
   };
-  const app = fastify({
-    ...FASTIFY_OPTIONS,
+  const app = createFastify({
     bodyLimit: BODY_BYTES_MAX,
     routerOptions: { maxParamLength: PATH_PART_MAX },
     rewriteUrl: ({ url = '' }) =>
