@@ -1,6 +1,6 @@
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { Listing } from './views/lists.js';
-import { runInSlices } from '../../../base/slices.js';
+import { inSlices, runInSlices } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../../transport/api/body-budget.js';
 import { createFastify } from '../../../transport/api/fastify.js';
@@ -23,7 +23,7 @@ const DEFAULT_LOGIN = { user: 'guest', password: 'guest' };
 type Login = Pick<ApiCall, 'identity' | 'password'>;
 
 /** The management API without a listener: RabbitMQ's paths and answers below `/api`. */
-export function managementApp(api: Api): FastifyInstance {
+export async function managementApp(api: Api): Promise<{ readonly app: FastifyInstance }> {
   const fail = (caught: unknown, _: unknown, reply: FastifyReply): void => {
     const { status, word, message, cause } = errorOf(caught);
     if (status === 500)
@@ -50,7 +50,8 @@ export function managementApp(api: Api): FastifyInstance {
     done(null, body),
   );
   countRequestBodies(app, api.context.bodies);
-  for (const route of allRoutes(api)) {
+  // Adding all routes takes about 40 ms.
+  await inSlices(allRoutes(api), (route) => {
     app.route({
       method: route.method,
       url: `/api/${route.path.map((part, i) => (part === ':' ? `:part${i}` : part)).join('/')}`,
@@ -71,8 +72,8 @@ export function managementApp(api: Api): FastifyInstance {
         return send(reply, { ...answer, body: Buffer.from(await runInSlices(answer.body.toJsonText())) });
       },
     });
-  }
-  return app;
+  });
+  return { app };
 }
 
 /** Checks HTTP basic authentication (RFC 7617). While there are no users, credentials are optional and not checked. */

@@ -13,7 +13,7 @@ export function managementConnections(
 ): ApiConnections {
   const { log, browserOrigins } = api.context;
   const options = { host, log, browserOrigins, kindOfGet, finishesRequests: true };
-  const serveApi = lazyApp(log, async () => ({ app: (await import('./app.js')).managementApp(api) }));
+  const serveApi = lazyApp(log, async () => (await import('./app.js')).managementApp(api));
   return new ApiConnections(options, (request, response) => {
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (isRead && isHomePage(request.url ?? '')) sendHomePage(request, response, consolePort?.());
