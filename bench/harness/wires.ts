@@ -9,7 +9,7 @@ import type { Against, WireMeasure } from './wire-measures.js';
 /** A peer's drain is cut short, because its rate shows early and only Polymq is checked for lost messages. */
 const PEER_DRAIN_SECONDS_MAX = 6;
 const QUICK_PEER_DRAIN_SECONDS_MAX = 2;
-const BASELINE_RATIO_MIN = 0.9;
+export const BASELINE_RATIO_MIN = 0.9;
 
 export interface Measurement {
   readonly rows: readonly Row[];

@@ -1,10 +1,12 @@
 import { spawnSync } from 'node:child_process';
 import { BODY_BYTES } from '../client/body.js';
 import type { BenchOptions } from '../harness/options.js';
-import { REPOSITORY } from '../harness/paths.js';
+import { productMain, REPOSITORY } from '../harness/paths.js';
 import { withSpareCoreForCompiler } from '../harness/process.js';
-import type { Row } from '../harness/report.js';
+import { BASELINE, type Row } from '../harness/report.js';
 import { median } from '../harness/stats.js';
+import { BASELINE_RATIO_MIN } from '../harness/wires.js';
+import { polymqKafka } from '../server/polymq.js';
 import type { Server } from '../server/server.js';
 import { contendersOf } from './servers.js';
 import { consume, produce, type Load, type ToolRun } from './tools.js';
@@ -52,8 +54,16 @@ export async function measureRates(id: string, workload: Workload, options: Benc
   });
   const load = scaled(workload.load.records);
   const sides: Side[] = [];
+  const contenders = contendersOf(options);
+  const { baseline } = options;
+  if (baseline !== undefined)
+    contenders.push({
+      ...polymqKafka,
+      name: BASELINE,
+      start: () => polymqKafka.start(productMain(baseline)),
+    });
   try {
-    for (const contender of contendersOf(options)) {
+    for (const contender of contenders) {
       const server = await contender.start();
       sides.push({ name: contender.name, server, load, produced: [], consumed: [] });
       await withSpareCoreForCompiler(server.pid, async () => {
@@ -61,9 +71,10 @@ export async function measureRates(id: string, workload: Workload, options: Benc
         await consume(server, 'warm-up', load);
       });
     }
-    if (sides[1] !== undefined && workload.synced !== undefined && !options.headline) {
+    const kafka = sides.find(({ name }) => name === 'kafka');
+    if (kafka !== undefined && workload.synced !== undefined && !options.headline) {
       const synced = { ...scaled(workload.synced.records), topicSettings: { 'flush.messages': '1' } };
-      sides.push({ name: 'kafka-sync', server: sides[1].server, load: synced, produced: [] });
+      sides.push({ name: 'kafka-sync', server: kafka.server, load: synced, produced: [] });
     }
     for (let run = 0; run < options.runs; run++) for (const side of sides) await takeTurn(side, run);
   } finally {
@@ -86,7 +97,10 @@ async function takeTurn({ name, server, load, produced, consumed }: Side, run: n
   consumed?.push(await consume(server, topic, load));
 }
 
-function rowsOf(id: string, workload: Workload, [ours, unsynced, synced]: readonly Side[]): Row[] {
+function rowsOf(id: string, workload: Workload, [ours, ...others]: readonly Side[]): Row[] {
+  const [unsynced, synced, baseline] = ['kafka', 'kafka-sync', BASELINE].map((wanted) =>
+    others.find(({ name }) => name === wanted),
+  );
   const row = (phase: 'produced' | 'consumed', theirs: Side | undefined, atLeast: number): Row => {
     const figure = (side: Side | undefined, name: keyof ToolRun): number | undefined =>
       side && median((side[phase] ?? []).map((run) => run[name]));
@@ -112,5 +126,8 @@ function rowsOf(id: string, workload: Workload, [ours, unsynced, synced]: readon
     row('produced', unsynced, workload.producedAtLeast),
     ...(synced && workload.synced ? [row('produced', synced, workload.synced.producedAtLeast)] : []),
     row('consumed', unsynced, workload.consumedAtLeast),
+    ...(baseline
+      ? (['produced', 'consumed'] as const).map((phase) => row(phase, baseline, BASELINE_RATIO_MIN))
+      : []),
   ];
 }
