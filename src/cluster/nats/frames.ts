@@ -1,4 +1,4 @@
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
+import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
 
 /**
  * The frames of the bus. The layout is little-endian, with sizes in bytes: kind (1), last (1), call (4), part (4), then
@@ -96,13 +96,15 @@ export function decodeFrame(bytes: Buffer): Frame | undefined {
 }
 
 export function encodeFailure(error: BrokerError): Uint8Array {
-  return Buffer.from(JSON.stringify({ kind: error.kind, message: error.message }));
+  const { kind, message } = error;
+  return Buffer.from(JSON.stringify({ kind, message, isTooLarge: error instanceof TooLarge || undefined }));
 }
 
 export function decodeFailure(payload: Uint8Array): BrokerError {
-  const { kind, message } = JSON.parse(Buffer.from(payload).toString()) as {
+  const { kind, message, isTooLarge } = JSON.parse(Buffer.from(payload).toString()) as {
     kind: ErrorKind;
     message: string;
+    isTooLarge?: true;
   };
-  return new BrokerError(kind, message);
+  return isTooLarge === true ? new TooLarge(message) : new BrokerError(kind, message);
 }

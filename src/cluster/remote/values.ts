@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
+import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
 import { NotHere } from '../partitions/partition.js';
 
 /**
@@ -93,14 +93,19 @@ export function readValue(r: ByteReader): unknown {
   }
 }
 
+/** Ends the message of a `TooLarge`. An older node would not know another kind, and would misread another field. */
+const TOO_LARGE_END = ' ';
+
 export function writeError(w: ByteWriter, error: BrokerError): void {
   w.text(error instanceof NotHere ? '' : error.kind);
-  w.text(error.message);
+  w.text(error instanceof TooLarge ? error.message + TOO_LARGE_END : error.message);
 }
 
 export function readError(r: ByteReader): BrokerError {
   const kind = r.text();
-  return kind === '' ? new NotHere(r.text()) : new BrokerError(kind as ErrorKind, r.text());
+  const message = r.text();
+  if (kind === 'limit' && message.endsWith(TOO_LARGE_END)) return new TooLarge(message.slice(0, -1));
+  return kind === '' ? new NotHere(message) : new BrokerError(kind as ErrorKind, message);
 }
 
 /** The size of the name table for one direction of a session. A full table is cleared. */
