@@ -260,7 +260,12 @@ describe('REST', () => {
 });
 
 it('a shutdown answers pending requests and closes the connection', async () => {
-  const server = await startServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });
+  // Among nodes that stop together, the queue's leader may go first, and the answer is then 503.
+  const server = await startServer({
+    connectors: ['gcp'],
+    alone: true,
+    config: { store: { engine: 'memory' } },
+  });
   const base = `${urlOf(server, 'gcp')}/v1/projects/${PROJECT}`;
   await fetch(`${base}/topics/last`, { method: 'PUT' });
   const body = JSON.stringify({ topic: `projects/${PROJECT}/topics/last` });
