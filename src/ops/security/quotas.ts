@@ -74,7 +74,7 @@ export class UserQuotas implements Quotas {
     return {
       hasRate,
       messagesPerSecond: limits.messagesPerSecond,
-      connect: (socket) => this.#connect(user, limits.connections, socket),
+      connect: (socket, replaced) => this.#connect(user, limits.connections, socket, replaced),
       charge: (sent) => {
         this.#count(user, limits, sent);
         const waitMs = this.#waitMs(user);
@@ -92,11 +92,12 @@ export class UserQuotas implements Quotas {
     };
   }
 
-  #connect(user: string, max: number, socket: Socket): void {
+  #connect(user: string, max: number, socket: Socket, replaced?: Socket): void {
     if (max === Infinity || socket.destroyed) return;
     const sockets = this.#sockets.get(user) ?? new Set();
     if (sockets.has(socket)) return;
-    if (sockets.size >= max) {
+    const isReplacing = replaced !== undefined && sockets.has(replaced);
+    if (sockets.size - Number(isReplacing) >= max) {
       this.#report('refused_connection', user);
       throw new QuotaExceeded(`The user '${user}' has reached the quota on connections, which is ${max}`);
     }

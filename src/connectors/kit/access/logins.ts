@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Origin } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
 import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.js';
@@ -19,6 +20,8 @@ export interface Credentials {
   readonly refusedUser?: string | undefined;
   /** `claimedId` is not believed even without authentication. It is for a connector that has users of its own. */
   readonly needsProof?: boolean;
+  /** A connection that this one takes over, and that therefore does not count against the user's quota. */
+  readonly replaces?: Socket | undefined;
 }
 
 /** An unknown user's password is compared with this, and so takes as long as a known one's. */

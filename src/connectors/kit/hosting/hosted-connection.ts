@@ -112,7 +112,7 @@ export class HostedConnection implements PeerConnection {
     };
     const proven = await prove(identity, credentials, shown);
     const user = proven ?? (claimedId === '' ? ANONYMOUS : claimedId);
-    clients.quotas?.of(user)?.connect(this.#socket);
+    clients.quotas?.of(user)?.connect(this.#socket, credentials.replaces);
     this.#user = user;
     this.#loginDeadline.end();
     this.#unwatchToken?.();

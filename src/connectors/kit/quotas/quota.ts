@@ -23,8 +23,8 @@ export interface Quota {
   readonly hasRate: boolean;
   /** Infinity without a limit. */
   readonly messagesPerSecond: number;
-  /** Counts a connection until it closes. A repeated call does nothing. Throws QuotaExceeded. */
-  connect(socket: Socket): void;
+  /** Counts a connection until it closes. A repeated call does nothing. Throws QuotaExceeded. `replaced` is about to be closed for it. */
+  connect(socket: Socket, replaced?: Socket): void;
   /** For a send that has been taken. Returns how many milliseconds the connection must wait before its next one. */
   charge(sent: Sent): number;
   /** For a connection that holds back one send at a time. */

@@ -26,7 +26,9 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     throw new MqttError(REASON.clientIdentifierNotValid, 'MQTT 3.1 needs a client id');
   if (packet.clientId === '' && version === 4 && !cleanStart)
     throw new MqttError(REASON.clientIdentifierNotValid, 'A persistent session needs a client id');
-  const client = await context.logIn(credentialsOf(shared.users, packet));
+  const earlier = shared.sessions.get(packet.clientId)?.link;
+  const replaces = earlier instanceof Peer ? earlier.connection.context.socket : undefined;
+  const client = await context.logIn({ ...credentialsOf(shared.users, packet), replaces });
   const clientId = packet.clientId || `auto-${context.ids.uuid()}`;
   const askedExpiry = version === 5 ? (properties.sessionExpiry ?? 0) : cleanStart ? 0 : NEVER;
   const expirySeconds = Math.min(askedExpiry, capabilities.maxSessionExpirySeconds);
