@@ -153,7 +153,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         });
         this.#hasStoredData = started(this.#journal).position > 0;
         this.#serving.serve(this.#broker);
-        await this.#serving.setAliases();
+        await this.#serving.memory.whileStarting(() => this.#serving.setAliases());
       },
       // Long polls end at once, and new sends get their protocol's retryable error.
       drain: async () => this.#broker?.drain(),

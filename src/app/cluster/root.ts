@@ -296,7 +296,7 @@ export class ClusterRoot implements Instance, RunningBroker {
           return;
         }
         if (!this.config.nats.gateway) node.takePartitions();
-        this.#takingOver = this.#takeOver();
+        this.#takingOver = this.#serving.memory.whileStarting(() => this.#takeOver());
         this.#takingOver.catch(() => undefined);
         await this.#until(() => node.access.isController || membership.standbyAddresses !== undefined);
         if (node.access.isController) await this.#takingOver;

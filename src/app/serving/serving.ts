@@ -314,7 +314,7 @@ export class Serving {
   connectorsStage(start: () => Promise<void>): Stage {
     return {
       name: 'connectors',
-      start,
+      start: () => this.memory.whileStarting(start),
       drain: (graceMs) => this.drainConnectors(graceMs),
       stop: async () => {
         this.#running.length = 0;

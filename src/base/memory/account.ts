@@ -61,6 +61,7 @@ export class MemoryAccount {
   readonly #log: Log | undefined;
   readonly #refused = new Set<string>();
   #periodEndsAt = 0;
+  #startSteps = 0;
   #logLinesLeft = 0;
 
   constructor(clock: Clock, limits = NO_LIMITS, log?: Log) {
@@ -77,6 +78,20 @@ export class MemoryAccount {
     let bytes = 0;
     for (const state of this.stored) bytes += state.memoryBytes;
     return bytes;
+  }
+
+  get isStarting(): boolean {
+    return this.#startSteps > 0;
+  }
+
+  /** What a start declares passes the memory alarm, because nobody could end the alarm of a broker that does not start. */
+  async whileStarting<T>(step: () => Promise<T>): Promise<T> {
+    this.#startSteps++;
+    try {
+      return await step();
+    } finally {
+      this.#startSteps--;
+    }
   }
 
   /** Whether a resource may hold more. If not, that is reported, and the caller must refuse the message. */

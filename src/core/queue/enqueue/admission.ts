@@ -26,8 +26,10 @@ const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 export class Admission implements StoredState {
   readonly #core: CoreContext;
   draining = false;
-  /** The node's stored state when `check` last admitted a batch, or 0 for a move. */
+  /** The node's stored state when `check` last admitted a batch, or 0 for a move that cannot wait. */
   #checkedBytes = 0;
+  /** What the source of that batch holds, if it is a move that can wait. */
+  #sourceBytes = 0;
   /** Set during a memory alarm. */
   #otherBytesMax: number | undefined;
   /** Memory held outside the queues, by the registry. */
@@ -64,17 +66,23 @@ export class Admission implements StoredState {
       if (!queue.isGroup) yield describeQueue(queue.groupedQueue);
   }
 
+  /** The batch that `check` has just admitted is a move that can wait in its source, and so must not fill the memory through its target. */
+  allowWaiting(source: GroupedQueue | undefined): void {
+    this.#checkedBytes = this.#core.memory.storedBytes;
+    this.#sourceBytes = source === undefined ? 0 : describeQueue(source).bytes;
+  }
+
   /**
    * For the batch that `check` has just admitted: the refusal if memory is short and this queue is among its largest holders.
-   * `comingBytes` is what the batch's earlier messages add to the memory. With `isGrowth`, a move is refused too.
+   * `comingBytes` is what the batch's earlier messages add to the memory.
    */
-  refusalFor(queue: GroupedQueue, comingBytes = 0, isGrowth = false): string | undefined {
+  refusalFor(queue: GroupedQueue, comingBytes = 0): string | undefined {
     const { memory, limits } = this.#core;
-    const shareBytes = storedShareBytes(
-      (isGrowth ? memory.storedBytes : this.#checkedBytes) + comingBytes,
-      limits.memoryBytesMax,
-    );
-    if (shareBytes === Infinity || memory.mayGrow(describeQueue(queue), shareBytes)) return undefined;
+    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, limits.memoryBytesMax);
+    if (shareBytes === Infinity) return undefined;
+    // A source that is the larger holder is still emptied onto the disk.
+    const bytesMax = queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes;
+    if (memory.mayGrow(describeQueue(queue), bytesMax)) return undefined;
     return `${LOW_MEMORY}, and queue '${queue.base.name}' holds too much of it. Consume or purge that queue`;
   }
 
@@ -107,7 +115,7 @@ export class Admission implements StoredState {
    */
   checkChange(adds: false | 'entries' | 'channels'): void {
     if (this.draining) throw new BrokerError('draining', 'The broker is shutting down');
-    if (adds !== false && this.#lacksMemory()) {
+    if (adds !== false && this.#lacksMemory() && !this.#core.memory.isStarting) {
       const roomBytes = Math.max(ENTRY_ROOM.bytesMin, this.#core.limits.memoryBytesMax * ENTRY_ROOM.part);
       this.#otherBytesMax ??= this.otherBytes() + roomBytes;
       if (adds === 'channels' || this.otherBytes() > this.#otherBytesMax)
@@ -149,6 +157,7 @@ export class Admission implements StoredState {
     if (!isMove && !isShared && crowdsOut(this.#core, bytes - sharedBytes))
       throw new BrokerError('unavailable', BEHIND);
     this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
+    this.#sourceBytes = 0;
     return bytes - sharedBytes;
   }
 
@@ -167,7 +176,7 @@ function describeQueue(queue: GroupedQueue): Holding {
     delayed.count * EXTRAS_BYTES +
     members.size * GROUP_BYTES +
     dedup.size * DEDUP_ID_BYTES +
-    (settings.durable ? 0 : queue.bytes + messages * KEPT_MESSAGE_BYTES);
+    (settings.durable ? 0 : queue.bytesInMemory + messages * KEPT_MESSAGE_BYTES);
   return { kind: 'queue', name: base.name, bytes };
 }
 

@@ -59,9 +59,12 @@ export class Enqueuer {
     const outcomes = new Array<SendOutcome>(messages.length);
     const hasRoom = options.transfer !== undefined && options.allOrNothing === true;
     this.#channels.outboxPort?.sortMessages(messages, outcomes, hasRoom);
+    this.#noteWaiting(options);
     const duplicates = this.#decide(messages, options, outcomes, now);
     const along = this.#along(options, outcomes);
     const { acks, events } = along;
+    // The events were admitted as a batch of their own.
+    if (events !== undefined) this.#noteWaiting(options);
     // The remove records must follow the deferred records of their deliveries.
     if (acks !== undefined) this.#core.pipeline.flushDeferred();
     this.#records = 0;
@@ -258,11 +261,7 @@ export class Enqueuer {
         }
         const { durable } = last.groupedQueue.settings;
         if (!durable || options.isShared !== true) {
-          memoryRefusal = this.#admission.refusalFor(
-            last.groupedQueue,
-            keptBytes,
-            !durable && canWait(options),
-          );
+          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes);
           if (memoryRefusal !== undefined && options.isShared === true)
             this.#deadLetters.refuse(last, message);
           if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
@@ -289,6 +288,12 @@ export class Enqueuer {
       }
     }
     return duplicates;
+  }
+
+  #noteWaiting(options: SendOptions): void {
+    if (!canWait(options)) return;
+    const source = options.acks?.[0]?.channel;
+    this.#admission.allowWaiting(source && this.#core.queues.byName.get(source)?.groupedQueue);
   }
 
   #checkRoom(queue: Queue, message: OutgoingMessage): void {
@@ -411,7 +416,7 @@ export class Enqueuer {
 
 const NOBODY: readonly Acceptance[] = [];
 
-/** A route or shovel keeps what is refused in its source, which is better than loading it into a full queue in memory. */
+/** A route or shovel keeps what is refused in its source, which is better than raising the memory alarm. */
 function canWait({ transfer, isMove, isShared }: SendOptions): boolean {
   return transfer !== undefined || (isMove === true && isShared !== true);
 }

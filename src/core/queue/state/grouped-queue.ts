@@ -208,6 +208,8 @@ export class GroupedQueue {
   lastReceiveAt = 0;
   ready = 0;
   bytes = 0;
+  /** The part of `bytes` that is not in the store. A dead letter stays there, even in a queue that is not durable. */
+  bytesInMemory = 0;
   bodyBytes = 0;
   sent = 0;
   delivered = 0;

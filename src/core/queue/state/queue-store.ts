@@ -158,6 +158,7 @@ export class QueueStore {
     queue.arriving++;
     queue.arrivingBytes += stored.bodyBytes;
     queue.groupedQueue.bytes += stored.length;
+    if (position === -1) queue.groupedQueue.bytesInMemory += stored.length;
     queue.groupedQueue.bodyBytes += stored.bodyBytes;
     const slot = this.table.allocate(queue.id, position, stored);
     const c = this.table.chunk(slot);
@@ -200,6 +201,7 @@ export class QueueStore {
     this.live.add(position, length);
     table.forgetMemory(slot);
     queue.groupedQueue.bytes += length - table.length(slot);
+    queue.groupedQueue.bytesInMemory += (position === -1 ? length : 0) - this.#bytesInMemory(slot);
     queue.groupedQueue.bodyBytes += bodyBytes - table.bodyBytes(slot);
     if (table.state(slot) === State.ready) queue.readyBytes += bodyBytes - table.bodyBytes(slot);
     const c = table.chunk(slot);
@@ -216,6 +218,10 @@ export class QueueStore {
     this.#release(slot);
   }
 
+  #bytesInMemory(slot: number): number {
+    return this.table.position(slot) === -1 ? this.table.length(slot) : 0;
+  }
+
   #release(slot: number): void {
     const table = this.table;
     const length = table.length(slot);
@@ -224,6 +230,7 @@ export class QueueStore {
     if (queue !== undefined) {
       const { groupedQueue } = queue;
       groupedQueue.bytes -= length;
+      groupedQueue.bytesInMemory -= this.#bytesInMemory(slot);
       groupedQueue.bodyBytes -= table.bodyBytes(slot);
       if (groupedQueue.bytes === 0 && (groupedQueue.index?.size ?? 0) > KEPT_INDEX_MAX)
         groupedQueue.index = undefined;
@@ -494,6 +501,8 @@ export class QueueStore {
     to.arrivingBytes += c.bodyBytes[i] as number;
     from.groupedQueue.bytes -= c.length[i] as number;
     to.groupedQueue.bytes += c.length[i] as number;
+    from.groupedQueue.bytesInMemory -= this.#bytesInMemory(slot);
+    to.groupedQueue.bytesInMemory += this.#bytesInMemory(slot);
     from.groupedQueue.bodyBytes -= c.bodyBytes[i] as number;
     to.groupedQueue.bodyBytes += c.bodyBytes[i] as number;
     c.queue[i] = to.id;

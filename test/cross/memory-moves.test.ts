@@ -1,0 +1,110 @@
+import { connect, type ConfirmChannel } from 'amqplib';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { callHttp } from '../../bench/isolation/clients.js';
+import type { RunningBroker } from '../../src/app/index.js';
+import { channelName } from '../../src/core/channel-name.js';
+import type { Json } from '../../src/ops/api/responses/json.js';
+import { startServer, urlOf, type ServerOptions } from '../support/broker/server.js';
+import { temporaryFolder } from '../support/harness/folder.js';
+
+const MIB = 2 ** 20;
+const LIMIT_BYTES = 16 * MIB;
+
+async function start(options: ServerOptions): Promise<RunningBroker> {
+  const server = await startServer({ connectors: ['amqp', 'aws', 'gcp'], alone: true, ...options });
+  onTestFinished(() => server.stop());
+  return server;
+}
+
+async function report(server: RunningBroker): Promise<Json<'Memory'>> {
+  return (await (await fetch(`${urlOf(server, 'api')}/api/v1/memory`)).json()) as Json<'Memory'>;
+}
+
+async function openChannel(server: RunningBroker): Promise<ConfirmChannel> {
+  const connection = await connect(`amqp://127.0.0.1:${server.address('amqp').port}`, { noDelay: true });
+  return connection.on('error', () => undefined).createConfirmChannel();
+}
+
+describe('a route whose durable target holds too much of the memory', () => {
+  const BALLAST = channelName('ballast');
+
+  it.each([
+    { to: 'sqs.fed.fifo', holder: 'sqs.fed.fifo' },
+    { to: 'sqs.fed', holder: 'sqs.fed' },
+    { to: 'gcp.fed', holder: 'gcp.sub.fed' },
+  ])('keeps its messages in the source until there is room: $to', async ({ to, holder }) => {
+    const server = await start({
+      config: {
+        store: { engine: 'memory', memoryMaxBytes: LIMIT_BYTES },
+        connectors: { aws: { queues: ['fed', 'fed.fifo'] }, amqp: { queues: ['feed'] } },
+      },
+    });
+    const { broker } = server;
+    const gcp = (path: string, body: object) =>
+      callHttp(server.address('gcp').port, 'PUT', `/v1/projects/p/${path}`, body);
+    await gcp('topics/fed', {});
+    await gcp('subscriptions/fed', { topic: 'projects/p/topics/fed' });
+    const route = { name: 'r', from: 'amqp.default.feed', to };
+    await callHttp(server.address('api').port, 'POST', '/api/v1/resources/route', route);
+    const channel = await openChannel(server);
+    const feed = async (count: number) => {
+      for (let i = 0; i < count; i++) channel.sendToQueue('feed', Buffer.from('m'), { persistent: true });
+      await channel.waitForConfirms();
+    };
+    const arrived = () => broker.queueStats(channelName(holder))?.ready;
+    await feed(1000);
+    await expect.poll(arrived).toBe(1000);
+
+    await broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
+    const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
+    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+    await feed(10);
+    await expect.poll(async () => (await report(server)).actions[0]?.name).toBe(holder);
+    expect([arrived(), broker.resourceAlarms()]).toEqual([1000, []]);
+
+    await broker.change([{ do: 'delete-queue', channel: BALLAST }]);
+    await expect.poll(arrived).toBe(1010);
+  });
+});
+
+it('does not count dead letters that stay on disk as the memory of a transient queue', async () => {
+  const server = await start({});
+  const channel = await openChannel(server);
+  await channel.assertQueue('dead', { durable: false });
+  await channel.assertQueue('dying', { messageTtl: 1, deadLetterExchange: '', deadLetterRoutingKey: 'dead' });
+  const heldMib = async () => {
+    const { holders } = await report(server);
+    return Math.floor((holders.find(({ name }) => name === 'amqp.default.dead')?.bytes ?? 0) / MIB);
+  };
+  channel.sendToQueue('dying', Buffer.alloc(2 * MIB), { persistent: true });
+  channel.sendToQueue('dead', Buffer.alloc(MIB));
+  await expect.poll(() => channel.checkQueue('dead')).toMatchObject({ messageCount: 2 });
+  expect(await heldMib()).toBe(1);
+  await channel.purgeQueue('dead');
+  expect(await heldMib()).toBe(0);
+});
+
+it('starts during a memory alarm with all that its configuration declares', async () => {
+  const folder = temporaryFolder();
+  const first = await startServer({ connectors: ['native'], alone: true, folder: folder.path });
+  const backlog = channelName('backlog');
+  const messages = Array.from({ length: 1000 }, () => ({ channel: backlog, body: Buffer.from('m') }));
+  for (let i = 0; i < 4; i++) await first.broker.send(messages, { createMissing: true });
+  await first.stop();
+
+  onTestFinished(() => folder.remove());
+  const server = await start({
+    folder: folder.path,
+    config: {
+      store: { memoryMaxBytes: 100_000 },
+      aliases: [{ alias: 'other', channel: 'backlog' }],
+      connectors: { aws: { queues: ['new'] }, amqp: { queues: [{ name: 'transient', durable: false }] } },
+      routes: [{ name: 'r', from: 'amqp.default.amq.fanout', to: 'sqs.new' }],
+    },
+  });
+  expect(server.broker.resourceAlarms()).toEqual(['memory']);
+  expect(await (await openChannel(server)).checkQueue('transient')).toMatchObject({ messageCount: 0 });
+  await expect(
+    server.broker.change([{ do: 'create-queue', channel: channelName('later'), settings: {} }]),
+  ).rejects.toThrow('memory is nearly full');
+});
