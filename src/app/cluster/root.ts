@@ -266,6 +266,10 @@ export class ClusterRoot implements Instance, RunningBroker {
   /** Waits until this node leads the controller partition, and then starts what runs only there. */
   async #takeOver(): Promise<void> {
     const controller = await this.#election.leading;
+    await this.#serving.memory.whileStarting(() => this.#startOnController(controller));
+  }
+
+  async #startOnController(controller: Opened): Promise<void> {
     const [node, serving] = [this.#node, this.#serving];
     if (this.#stopping !== undefined) throw stoppedWhileStarting();
     this.#controller = controller;
@@ -296,7 +300,7 @@ export class ClusterRoot implements Instance, RunningBroker {
           return;
         }
         if (!this.config.nats.gateway) node.takePartitions();
-        this.#takingOver = this.#serving.memory.whileStarting(() => this.#takeOver());
+        this.#takingOver = this.#takeOver();
         this.#takingOver.catch(() => undefined);
         await this.#until(() => node.access.isController || membership.standbyAddresses !== undefined);
         if (node.access.isController) await this.#takingOver;
