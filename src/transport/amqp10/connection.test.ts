@@ -299,6 +299,7 @@ describe('an incoming link', () => {
     rig.client.send(0, BYTE);
     const { state } = (await rig.client.next('disposition')).disposition;
     expect(state).toMatchObject({ kind: 'rejected', error: { description: '200000 5' } });
+    await settled();
     expect(deliveries).toHaveLength(1);
   });
 
