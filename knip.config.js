@@ -13,6 +13,7 @@ export default {
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
     'test/conformance/support/record-modules.ts',
+    'test/support/harness/stalls.setup.ts',
     'test/system/clients/service-bus/vendor/*.ts',
     'web/src/main.tsx',
     'web/vite.config.ts',
