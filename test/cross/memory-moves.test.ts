@@ -65,6 +65,28 @@ describe('a route whose durable target holds too much of the memory', () => {
     await broker.change([{ do: 'delete-queue', channel: BALLAST }]);
     await expect.poll(arrived).toBe(1010);
   });
+
+  it('still empties a source that holds more', async () => {
+    const server = await start({
+      config: {
+        store: { engine: 'memory', memoryMaxBytes: LIMIT_BYTES },
+        connectors: { aws: { queues: ['fed'] }, amqp: { queues: [{ name: 'feed', durable: false }] } },
+      },
+    });
+    const { broker } = server;
+    const target = channelName('sqs.fed');
+    await broker.send(Array.from({ length: 1000 }, () => ({ channel: target, body: Buffer.from('m') })));
+    const channel = await openChannel(server);
+    channel.sendToQueue('feed', Buffer.alloc(200_000, 'm'));
+    await channel.waitForConfirms();
+    await broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
+    const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
+    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+
+    const route = { name: 'r', from: 'amqp.default.feed', to: 'sqs.fed' };
+    await callHttp(server.address('api').port, 'POST', '/api/v1/resources/route', route);
+    await expect.poll(() => broker.queueStats(target)?.ready).toBe(1001);
+  });
 });
 
 it('does not count dead letters that stay on disk as the memory of a transient queue', async () => {
