@@ -24,6 +24,8 @@ const HISTORY_LIMITS = {
   pointsMax: 120,
   /** Stored samples of all resources. Beyond it, no resource's history gets longer. */
   samplesMax: 100_000,
+  /** Histories of resources without a channel, such as MQTT topics. Beyond it, those that have been silent longest are dropped. */
+  othersMax: 10_000,
 } as const;
 
 export interface HistoryParts {
@@ -185,8 +187,10 @@ export class History {
     for (const [group, all] of Object.entries(this.#series)) {
       await each(all, ([name, series]) => {
         if (series.round === round.number) return;
-        if (group === 'other') this.#record(round, series, name, EMPTY_SAMPLE);
-        if (group === 'other' && series.size > 0) return;
+        if (group === 'other' && all.size <= HISTORY_LIMITS.othersMax) {
+          this.#record(round, series, name, EMPTY_SAMPLE);
+          if (series.size > 0) return;
+        }
         this.#samples -= series.size;
         all.delete(name);
       });
@@ -234,8 +238,11 @@ export class History {
   }
 
   #open(group: 'queue' | 'log' | 'other', name: string): Series {
-    let series = this.#series[group].get(name);
-    if (series === undefined) this.#series[group].set(name, (series = new Series()));
+    const all = this.#series[group];
+    const series = all.get(name) ?? new Series();
+    // That keeps them in the order of their last use.
+    if (group === 'other') all.delete(name);
+    all.set(name, series);
     return series;
   }
 

@@ -1,0 +1,33 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { quietTurns } from '../../../test/support/harness/turns.js';
+import { ManualClock } from '../../base/clock.js';
+import { silentLog } from '../../base/log.js';
+import { openBroker } from '../../core/broker.js';
+import { MemoryJournal } from '../../journal/memory/index.js';
+import { History } from './history.js';
+
+it('topics that never repeat do not pile up, and one that is still used keeps its history', async () => {
+  const clock = new ManualClock();
+  const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
+  onTestFinished(() => broker.close());
+  let published: string[] = [];
+  const takePublishCounts = () => published.map((id) => ({ kind: 'mqtt-topic', id, count: 5 }));
+  const history = new History({
+    broker,
+    connectors: [],
+    routes: { takePublishCounts },
+    clock,
+    log: silentLog,
+  });
+  await history.start();
+  for (let round = 0; round < 6; round++) {
+    published = Array.from({ length: 4000 }, (_, index) => `orders/${round}/${index}`);
+    if (round % 2 === 0) published.unshift('steady');
+    clock.advance(5000);
+    await quietTurns(3);
+  }
+  const rates = (topic: string) => history.pointsOf(`mqtt-topic:${topic}`).map(({ inRate }) => inRate);
+  expect(rates('steady')).toEqual([0, 1, 0, 1, 0, 1, 0]);
+  expect(rates('orders/5/0')).toEqual([0, 0, 0, 0, 0, 0, 1]);
+  expect(rates('orders/0/0')).toEqual([0, 0, 0, 0, 0, 0, 0]);
+});
