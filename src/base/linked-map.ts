@@ -32,9 +32,13 @@ export class LinkedMap<K, V> {
   }
 
   get(key: K): V | undefined {
+    return this.#linkOf(key)?.value[1];
+  }
+
+  #linkOf(key: K): Link<Entry<K, V>> | undefined {
     for (const segment of this.#segments) {
       const link = segment.get(key);
-      if (link !== undefined) return link.value[1];
+      if (link !== undefined) return link;
     }
     return undefined;
   }
@@ -74,11 +78,20 @@ export class LinkedMap<K, V> {
   }
 
   /** Oldest first. The loop body may delete the current entry, but no other. */
-  *[Symbol.iterator](): Generator<Entry<K, V>> {
-    for (let link = this.#order.first; link !== undefined;) {
-      const { value, next } = link;
-      yield value;
-      link = next;
-    }
+  [Symbol.iterator](): Generator<Entry<K, V>> {
+    return valuesFrom(this.#order.first);
+  }
+
+  /** The entries that were written after the one with this key. None if the key is absent. */
+  after(key: K): Generator<Entry<K, V>> {
+    return valuesFrom(this.#linkOf(key)?.next);
+  }
+}
+
+function* valuesFrom<T>(first: Link<T> | undefined): Generator<T> {
+  for (let link = first; link !== undefined;) {
+    const { value, next } = link;
+    yield value;
+    link = next;
   }
 }

@@ -13,9 +13,10 @@ import type { SlotList } from '../queue/state/slot-list.js';
 import type { QueueSettings } from '../queue-types.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.js';
+import { CheckpointDraft } from './checkpoint-draft.js';
 import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
 import { restoreTable, usedOf } from './table-image.js';
-import { EVENT_TABLE, IndexTables } from './index-tables.js';
+import { EVENT_TABLE, type IndexTables } from './index-tables.js';
 import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
 
 /*
@@ -42,9 +43,9 @@ export interface PartitionState {
 export function writeCheckpoint(
   state: PartitionState,
   arriving: readonly number[],
-  blanks: Uint8Array[] = [],
-  tables = new IndexTables(),
+  draft = new CheckpointDraft(state),
 ): Uint8Array[] {
+  const { tables, blanks } = draft;
   const { core, queues, logs, registry } = state;
   const { table } = core.queues;
   const w = new ByteWriter(64 * 1024);
@@ -56,7 +57,7 @@ export function writeCheckpoint(
     if (!queue.isGroup && queue.groupedQueue.settings.durable) groupedQueues.push(queue.groupedQueue);
   }
   w.varint(groupedQueues.length);
-  for (const groupedQueue of groupedQueues) writeGroupedQueue(w, groupedQueue);
+  for (const groupedQueue of groupedQueues) writeGroupedQueue(w, groupedQueue, draft);
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
@@ -101,17 +102,17 @@ function bytesOf(settings: QueueSettings): Uint8Array {
   return bytes;
 }
 
-function writeGroupedQueue(w: ByteWriter, groupedQueue: GroupedQueue): void {
+function writeGroupedQueue(
+  w: ByteWriter,
+  groupedQueue: GroupedQueue,
+  { dedup, tables }: CheckpointDraft,
+): void {
   w.u32(groupedQueue.base.id);
   w.text(groupedQueue.base.name);
   w.block(bytesOf(groupedQueue.settings));
   w.u64(groupedQueue.nextSequence);
   writeList(w, groupedQueue.delayed);
-  w.varint(groupedQueue.dedup.size);
-  for (const [id, entry] of groupedQueue.dedup) {
-    w.text(id);
-    w.text(JSON.stringify(entry));
-  }
+  dedup.write(w, groupedQueue, (bytes) => tables.insert(w, bytes));
   w.varint(groupedQueue.members.size);
   for (const member of groupedQueue.members) {
     w.u32(member.id);

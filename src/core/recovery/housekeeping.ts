@@ -3,9 +3,9 @@ import type { Changes } from '../registry/changes.js';
 import type { PartitionState } from './checkpoint.js';
 import { writeCheckpoint } from './checkpoint.js';
 import { Reclaimer } from './reclaimer.js';
-import { addBlankChunks, lacksBlankChunks } from './table-image.js';
 import { Pager, type PagingFeature } from '../log/pages/pager.js';
-import { EVENT_TABLE, IndexTables } from './index-tables.js';
+import { CheckpointDraft } from './checkpoint-draft.js';
+import { EVENT_TABLE } from './index-tables.js';
 import { Cleaner } from './cleaner.js';
 
 /** Journal bytes between checkpoints, as a multiple of the last one's size. Lower means faster replay. */
@@ -30,8 +30,6 @@ export class Housekeeping {
   readonly #cleaner: Cleaner;
   readonly #pager: Pager;
   readonly #reclaimer: Reclaimer;
-  /** Buffers allocated in advance, to shorten the tick in which the table is copied. */
-  readonly #blanks: Uint8Array[] = [];
   /** The last extent of each open snapshot. Nothing up to it is discarded. */
   readonly #pins = new Set<{ readonly extent: number }>();
   #running: Promise<void> | undefined;
@@ -200,14 +198,13 @@ export class Housekeeping {
   }
 
   async #checkpoint(): Promise<boolean> {
-    const { pipeline, journal, queues } = this.#state.core;
+    const { pipeline, journal } = this.#state.core;
     const { batches } = this.#state.logs;
     const [begunAt, commits] = [journal.position, this.#commits];
     // A page takes effect once it is durable, so a checkpoint cannot represent a pending one. The pager stops after its current step.
     if (this.#pager.running !== undefined) await this.#pager.running;
-    const tables = new IndexTables();
-    if (IndexTables.areLong(this.#state.logs)) await tables.prepare(this.#state.logs);
-    if (lacksBlankChunks(this.#blanks, queues.table)) await addBlankChunks(this.#blanks, queues.table);
+    const draft = new CheckpointDraft(this.#state);
+    if (draft.isLarge) await draft.prepare();
     // Compaction of a batch log may have begun a rewrite meanwhile.
     if (batches.pendingRewrites > 0) await journal.flush();
     if (this.#changes.pending > 0) await this.#changes.pause();
@@ -215,7 +212,7 @@ export class Housekeeping {
     pipeline.flushDeferred();
     const position = journal.position;
     const arriving = pipeline.waiting().flatMap((operation) => operation.slots ?? []);
-    const parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0), tables);
+    const parts = writeCheckpoint(this.#state, arriving, draft);
     this.#repeatAcks();
     // The entries that the checkpoint depends on must be durable before it is.
     await journal.flush();

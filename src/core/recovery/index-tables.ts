@@ -28,8 +28,9 @@ export const BATCH_TABLE: Table = {
 
 /** The rows that are encoded in one step. */
 const SLICE_EVENTS = 65_536;
-/** A shorter tail is not worth a part of its own in the checkpoint. */
+/** A shorter tail, and fewer bytes, are not worth a part of their own in the checkpoint. */
 const PREPARED_EVENTS_MIN = 256;
+const INSERTED_BYTES_MIN = 4096;
 
 interface Rows {
   readonly table: Table;
@@ -82,10 +83,16 @@ export class IndexTables {
     for (const rows of this.#prepared.get(index) ?? []) {
       if (rows.table !== table || rows.revision !== index.revision || rows.first < next) continue;
       writeUpTo(rows.first);
-      this.#inserts.push({ at: w.length, bytes: rows.bytes });
+      this.insert(w, rows.bytes);
       next = rows.end;
     }
     writeUpTo(index.end);
+  }
+
+  /** Puts prepared bytes at the writer's current place, without copying many. */
+  insert(w: ByteWriter, bytes: Uint8Array): void {
+    if (bytes.length < INSERTED_BYTES_MIN) w.bytes(bytes);
+    else this.#inserts.push({ at: w.length, bytes });
   }
 
   /** The bytes of `w`, with the prepared rows in their places. */

@@ -10,7 +10,7 @@ import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.js';
 import { Recovery } from './recovery.js';
 import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
 import { Bodies } from './bodies.js';
-import { IndexTables } from './index-tables.js';
+import { CheckpointDraft } from './checkpoint-draft.js';
 import { requireExportable } from './whole-indexes.js';
 
 /**
@@ -195,7 +195,8 @@ function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
 
 /** A long index comes in many parts, because a frame of an export is limited. */
 async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
-  const tables = new IndexTables();
-  await tables.prepare(state.logs);
-  return writeCheckpoint(state, [], [], tables);
+  const draft = new CheckpointDraft(state);
+  await draft.tables.prepare(state.logs);
+  await draft.dedup.prepare();
+  return writeCheckpoint(state, [], draft);
 }

@@ -7,8 +7,7 @@ import { notLeader } from '../ports/leadership.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { writeCheckpoint, type PartitionState } from './checkpoint.js';
 import type { Housekeeping } from './housekeeping.js';
-import { addBlankChunks } from './table-image.js';
-import { IndexTables } from './index-tables.js';
+import { CheckpointDraft } from './checkpoint-draft.js';
 
 /** How long a snapshot waits for a moment with a valid lease, and without a registry change or a seek in progress. */
 const QUIET_WAIT_MS_MAX = 10_000;
@@ -31,8 +30,7 @@ export interface SnapshotHead {
 export class Snapshot {
   readonly #state: PartitionState;
   readonly #housekeeping: Housekeeping;
-  readonly #blanks: Uint8Array[] = [];
-  #tables: IndexTables | undefined;
+  #draft: CheckpointDraft | undefined;
   #parts: readonly Uint8Array[] = [];
   #position = 0;
   #unpin: (() => void) | undefined;
@@ -46,9 +44,8 @@ export class Snapshot {
 
   /** Allocates the memory for `take` in small steps. */
   async prepare(): Promise<void> {
-    this.#tables = new IndexTables();
-    await this.#tables.prepare(this.#state.logs);
-    await addBlankChunks(this.#blanks, this.#state.core.queues.table);
+    this.#draft = new CheckpointDraft(this.#state);
+    await this.#draft.prepare();
   }
 
   /**
@@ -77,8 +74,8 @@ export class Snapshot {
     pipeline.flushDeferred();
     const waiting = pipeline.waiting();
     const arriving = waiting.flatMap((operation) => operation.slots ?? []);
-    this.#parts = writeCheckpoint(this.#state, arriving, this.#blanks.splice(0), this.#tables);
-    this.#tables = undefined;
+    this.#parts = writeCheckpoint(this.#state, arriving, this.#draft);
+    this.#draft = undefined;
     const tail = new EntryWriter();
     tail.begin(0);
     for (const { acks } of waiting) if (acks?.durable === true) acks.write(tail);

@@ -15,6 +15,8 @@ export const EXPIRED_PER_STEP_MAX = 20_000;
 export class DedupWindows {
   /** Ids in all windows. */
   count = 0;
+  /** How often an id was removed because its message could not be stored. */
+  forgotten = 0;
   /** By queue id: when the queue's window is swept next. */
   readonly #ends = new DeadlineHeap();
 
@@ -43,7 +45,9 @@ export class DedupWindows {
 
   /** Removes the id of a message that could not be stored. */
   forget(groupedQueue: GroupedQueue, dedupId: string, sequence: number): void {
-    if (groupedQueue.dedup.get(dedupId)?.sequence === sequence) this.#delete(groupedQueue, dedupId);
+    if (groupedQueue.dedup.get(dedupId)?.sequence !== sequence) return;
+    this.#delete(groupedQueue, dedupId);
+    this.forgotten++;
   }
 
   /** Removes all ids of a queue. */

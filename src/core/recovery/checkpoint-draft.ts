@@ -1,0 +1,34 @@
+import type { PartitionState } from './checkpoint.js';
+import { DedupTables } from './dedup-tables.js';
+import { IndexTables } from './index-tables.js';
+import { addBlankChunks, lacksBlankChunks } from './table-image.js';
+
+/** The parts of one checkpoint that can be made in slices. The checkpoint itself is written in one tick, and completes them. */
+export class CheckpointDraft {
+  readonly tables = new IndexTables();
+  readonly dedup: DedupTables;
+  /** Memory for the copy of the message table. */
+  readonly blanks: Uint8Array[] = [];
+  readonly #state: PartitionState;
+
+  constructor(state: PartitionState) {
+    this.#state = state;
+    this.dedup = new DedupTables(state.core.queues);
+  }
+
+  /** Whether the state is so large that `prepare` should come first. */
+  get isLarge(): boolean {
+    const { logs, core } = this.#state;
+    return (
+      IndexTables.areLong(logs) || this.dedup.areLong || lacksBlankChunks(this.blanks, core.queues.table)
+    );
+  }
+
+  async prepare(): Promise<void> {
+    const { logs, core } = this.#state;
+    if (IndexTables.areLong(logs)) await this.tables.prepare(logs);
+    if (this.dedup.areLong) await this.dedup.prepare();
+    if (lacksBlankChunks(this.blanks, core.queues.table))
+      await addBlankChunks(this.blanks, core.queues.table);
+  }
+}
