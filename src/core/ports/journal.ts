@@ -129,6 +129,11 @@ export interface Journal {
    * caller will soon need a good part of the megabyte that follows.
    */
   read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array>;
+  /**
+   * Reads written bytes that are needed once, without filling a cache. Returns fewer from the first damage on, which `read` then
+   * explains. The next call reuses the memory, and must not begin before this one has ended.
+   */
+  scan?(position: Position, length: number): Promise<Uint8Array>;
   /** Announces the positions and lengths that an export will read next, in order. */
   readAhead?(bodies: Iterable<readonly [Position, number]>): void;
 

@@ -2,7 +2,7 @@ import { ByteWriter } from '../../base/bytes.js';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
 
 /** Size of an arena. Entries are placed in it back to back, so that a commit writes a few large buffers. */
-const ARENA_BYTES = 1024 * 1024;
+export const ARENA_BYTES = 1024 * 1024;
 /** Arenas start small and grow by a factor, because many brokers are short-lived and write little. */
 const FIRST_ARENA_BYTES = 64 * 1024;
 const ARENA_GROWTH = 4;

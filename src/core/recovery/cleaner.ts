@@ -1,139 +1,130 @@
-import type { EventLog } from '../log/event-log.js';
+import { Slice } from '../../base/slices.js';
 import { setAsideEvent } from '../log/damaged-events.js';
-import { DamagedBytes } from '../ports/journal.js';
+import { DamagedBytes, ENTRY_HEADER_BYTES } from '../ports/journal.js';
 import { State } from '../queue/state/message-table.js';
 import { readOrDamage, setAsideWaiting } from '../queue/state/damaged-bodies.js';
-import { EntryWriter } from '../records/entry-writer.js';
+import { ARENA_BYTES, EntryWriter } from '../records/entry-writer.js';
 import { RecordType } from '../records/records.js';
 import { SparseExtents } from './sparse-extents.js';
 import type { PartitionState } from './checkpoint.js';
 import { cleanPages } from './page-cleaner.js';
-import type { IndexPart } from '../log/pages/index-pages.js';
+import { Survivors, type Survivor } from './survivors.js';
 
-/** Bytes of live bodies that compaction puts into one entry. */
-const CLEAN_ENTRY_BYTES = 1024 * 1024;
+/** One entry of copies fills an arena at most, unless a single body is larger. */
+const ENTRY_BYTES_MAX = ARENA_BYTES - ENTRY_HEADER_BYTES;
+const ENTRY_BODIES_MAX = 4096;
+/** The type, the former position and the length. */
+const RECORD_HEAD_BYTES = 13;
+/** The most of the journal that is read at once. */
+const SCAN_BYTES_MAX = 1024 * 1024;
+/** Compaction asks for time only once it has this much to copy, so that small stores behave the same on any machine. */
+const UNSLICED_BODIES_MAX = 256;
 
-/** A live body that compaction copies, with the messages and events that refer to it. */
-interface Survivor {
-  readonly position: number;
-  readonly length: number;
-  readonly slots: number[];
-  /** See `EventLog.keyOf`. */
-  readonly events: { readonly log: EventLog; readonly key: number }[];
-}
-
-/** Compacts sparse extents by copying their live bodies forward. The next checkpoint discards those extents. */
+/**
+ * Compacts sparse extents by copying their live bodies forward. The next checkpoint discards those extents. It reuses its memory,
+ * because the garbage of one round would otherwise cause several full collections in a row.
+ */
 export class Cleaner {
   readonly #state: PartitionState;
   readonly #sparse: SparseExtents;
-  readonly #writer = new EntryWriter(CLEAN_ENTRY_BYTES + 64 * 1024);
+  readonly #writer: EntryWriter;
+  readonly #slice = new Slice();
   isEnabled = true;
   cleanedBytes = 0;
 
   constructor(state: PartitionState) {
+    const { journal } = state.core;
     this.#state = state;
     this.#sparse = new SparseExtents(state);
+    this.#writer = new EntryWriter(undefined, journal.arena?.bind(journal));
   }
 
   /** Copies up to `bytesMax` out of the extents below `boundary`. */
   async clean(boundary: number, bytesMax: number): Promise<void> {
     const extents = this.#sparse.choose(boundary, bytesMax);
     if (extents.size === 0) return;
-    const found = await this.#survivors(extents);
+    const survivors = new Survivors(this.#state, extents);
+    await survivors.search();
     const arePagesDone = await cleanPages(this.#state, {
       extents,
       bytesMax,
       mayGoOn: () => this.isEnabled,
       copied: (bytes) => (this.cleanedBytes += bytes),
       takeSharers: (position) => {
-        const survivor = found.get(position);
-        found.delete(position);
+        const survivor = survivors.take(position);
         return survivor && ((place) => this.#place(survivor, place, 1));
       },
     });
     // The other messages may share their bodies with the remaining pages.
     if (!arePagesDone) return;
-    const survivors = [...found.values()].sort((a, b) => a.position - b.position);
-    for (let i = 0; i < survivors.length && this.isEnabled;) i = await this.#copy(survivors, i);
+    for (const entry of inEntries(survivors)) {
+      if (entry.length > UNSLICED_BODIES_MAX && this.#slice.isSpent()) await this.#slice.next();
+      if (!this.isEnabled) return;
+      await this.#copy(entry);
+    }
   }
 
-  /** By position, without the events of pages. */
-  async #survivors(extents: ReadonlySet<number>): Promise<Map<number, Survivor>> {
-    const { journal, queues } = this.#state.core;
-    const { table } = queues;
-    const found = new Map<number, Survivor>();
-    const poll = (position: number, length: number): Survivor | undefined => {
-      if (position < 0 || length === 0 || !extents.has(Math.floor(position / journal.extentBytes)))
-        return undefined;
-      let survivor = found.get(position);
-      if (survivor === undefined) {
-        survivor = { position, length, slots: [], events: [] };
-        found.set(position, survivor);
-      }
-      return survivor;
-    };
-    for (let slot = 0; slot < table.end; slot++) {
-      if (table.state(slot) !== State.free) poll(table.position(slot), table.length(slot))?.slots.push(slot);
-    }
-    const { byId, pages } = this.#state.logs;
-    for (const log of [...byId.values()]) {
-      const visit = ({ index, first, last }: IndexPart): boolean => {
-        for (let s = first; s <= last; s++)
-          poll(index.position(s), index.length(s))?.events.push({ log, key: log.keyOf(s) });
-        return true;
-      };
-      if (log.index.size > 0) await pages.scan(log, 0, { skips: () => true, visit });
-    }
-    return found;
-  }
-
-  /** Copies about one entry's worth of bodies, starting at `from`. Resolves to the next index on commit. */
-  async #copy(survivors: readonly Survivor[], from: number): Promise<number> {
-    const { journal, pipeline } = this.#state.core;
-    const copied: Survivor[] = [];
-    const payloads: Uint8Array[] = [];
-    let bytes = 0;
-    let next = from;
-    while (next < survivors.length && (bytes === 0 || (bytes < CLEAN_ENTRY_BYTES && this.isEnabled))) {
-      const survivor = survivors[next++] as Survivor;
-      const { position, length } = survivor;
-      const payload =
-        journal.peek(position, length) ?? (await readOrDamage(this.#state.core, position, length));
-      // A copy would give the damaged bytes a valid checksum.
-      if (payload instanceof DamagedBytes) {
-        this.#setAside(survivor, payload);
-        continue;
-      }
-      copied.push(survivor);
-      payloads.push(payload);
-      bytes += length;
-    }
-    if (copied.length === 0) return next;
+  /** Copies the bodies in one entry, and resolves when that is committed. */
+  async #copy(survivors: readonly Survivor[]): Promise<void> {
     const w = this.#writer;
-    w.begin(bytes + payloads.length * 16);
-    const offsets = payloads.map((payload, i) => {
-      w.u8(RecordType.relocate);
-      w.u64((copied[i] as Survivor).position);
-      w.u32(payload.length);
-      const offset = w.offset;
-      w.bytes(payload);
-      return offset;
-    });
+    const copies: { readonly survivor: Survivor; readonly offset: number }[] = [];
+    w.begin(survivors.reduce((sum, { length }) => sum + RECORD_HEAD_BYTES + length, 0));
+    try {
+      await this.#read(survivors, (survivor, body) => {
+        w.u8(RecordType.relocate);
+        w.u64(survivor.position);
+        w.u32(body.length);
+        copies.push({ survivor, offset: w.offset });
+        w.bytes(body);
+      });
+    } catch (caught) {
+      w.abandon();
+      throw caught;
+    }
+    if (copies.length === 0) {
+      w.abandon();
+      return;
+    }
     await new Promise<void>((resolve, reject) => {
       // Synced, because we await it: an unsynced entry waits for a timer that keeps no process alive.
-      const base = pipeline.append(w, true, {
+      const base = this.#state.core.pipeline.append(w, true, {
         position: -1,
         commit: () => {
-          offsets.forEach((offset, i) => {
-            this.#place(copied[i] as Survivor, base + offset);
-          });
-          this.cleanedBytes += bytes;
+          for (const { survivor, offset } of copies) {
+            this.#place(survivor, base + offset);
+            this.cleanedBytes += survivor.length;
+          }
           resolve();
         },
         lose: reject,
       });
     });
-    return next;
+  }
+
+  /** Calls `use` for each intact body. The bytes are valid only during that call. It stops early if compaction is turned off. */
+  async #read(
+    survivors: readonly Survivor[],
+    use: (survivor: Survivor, body: Uint8Array) => void,
+  ): Promise<void> {
+    const { core } = this.#state;
+    const { journal } = core;
+    let scanned = { start: 0, end: 0, bytes: new Uint8Array(0) as Uint8Array };
+    for (const [at, survivor] of survivors.entries()) {
+      const { position, length } = survivor;
+      if (at > 0 && !this.isEnabled) return;
+      if (journal.scan !== undefined && position + length > scanned.end && length <= SCAN_BYTES_MAX) {
+        const end = endOfScan(survivors, at, journal.extentBytes);
+        scanned = { start: position, end, bytes: await journal.scan(position, end - position) };
+      }
+      const offset = position - scanned.start;
+      const body =
+        offset + length <= scanned.bytes.length
+          ? scanned.bytes.subarray(offset, offset + length)
+          : (journal.peek(position, length) ?? (await readOrDamage(core, position, length)));
+      // A copy would give the damaged bytes a valid checksum.
+      if (body instanceof DamagedBytes) this.#setAside(survivor, body);
+      else use(survivor, body);
+    }
   }
 
   /** A message that is in flight stays where it is: its consumer has the body already. */
@@ -169,4 +160,32 @@ export class Cleaner {
     }
     if (moved > 1) live.share(place);
   }
+}
+
+function* inEntries(survivors: Iterable<Survivor>): Generator<Survivor[]> {
+  let entry: Survivor[] = [];
+  let bytes = 0;
+  for (const survivor of survivors) {
+    const recordBytes = RECORD_HEAD_BYTES + survivor.length;
+    if (entry.length === ENTRY_BODIES_MAX || (bytes > 0 && bytes + recordBytes > ENTRY_BYTES_MAX)) {
+      yield entry;
+      [entry, bytes] = [[], 0];
+    }
+    entry.push(survivor);
+    bytes += recordBytes;
+  }
+  if (entry.length > 0) yield entry;
+}
+
+/** The end of the last body that can be read together with the one at `from`. */
+function endOfScan(survivors: readonly Survivor[], from: number, extentBytes: number): number {
+  const { position: start, length: firstLength } = survivors[from] as Survivor;
+  const limit = Math.min(start + SCAN_BYTES_MAX, (Math.floor(start / extentBytes) + 1) * extentBytes);
+  let end = start + firstLength;
+  for (let at = from + 1; at < survivors.length; at++) {
+    const { position, length } = survivors[at] as Survivor;
+    if (position + length > limit) break;
+    end = Math.max(end, position + length);
+  }
+  return end;
 }

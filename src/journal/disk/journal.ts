@@ -210,6 +210,10 @@ export class DiskJournal implements Journal {
     return this.#reader.read(position, length, isStreaming);
   }
 
+  scan(position: Position, length: number): Promise<Uint8Array> {
+    return this.#reader.scan(position, length);
+  }
+
   async flush(): Promise<void> {
     await this.#writer?.flush();
     if (this.#discarded.length === 0) return;

@@ -5,6 +5,7 @@ import { BlockCache, view } from './block-cache.js';
 import type { Block } from './block-cache.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment } from '../segments.js';
+import { PAGE_BYTES } from './segment-verifier.js';
 import type { VerifiedReads } from './verified-reads.js';
 
 /** Block size for sequential reads. An extent is a multiple of it, or smaller than one block. */
@@ -35,6 +36,8 @@ export class Reader {
   /** The last small block that was read, and the length of the run of consecutive blocks up to it. */
   #lastChunk = -1;
   #run = 0;
+  /** The memory of `scan`. */
+  #scanned: Buffer | undefined;
   /** Positions below this were written by earlier runs. Above it, a missing range may be a failed write that is retried. */
   writtenBefore: Position = 0;
 
@@ -96,6 +99,20 @@ export class Reader {
     return bytes;
   }
 
+  /** See `Journal.scan`. */
+  async scan(position: Position, length: number): Promise<Uint8Array> {
+    const segment = this.#source.at(position);
+    if (segment === undefined || position >= segment.end) return new Uint8Array(0);
+    const wanted = { start: position, end: Math.min(position + length, segment.end) };
+    const start = Math.max(segment.start, position - STREAM_OVERLAP_BYTES);
+    const size = Math.min(segment.end, wanted.end + PAGE_BYTES) - start;
+    if (this.#scanned === undefined || this.#scanned.length < size)
+      this.#scanned = Buffer.allocUnsafeSlow(Math.max(size, STREAM_BYTES + 2 * STREAM_OVERLAP_BYTES));
+    const bytes = this.#scanned.subarray(0, size);
+    const verified = await this.#source.fill(segment, { bytes, start }, wanted);
+    return bytes.subarray(position - start, Math.min(verified.end, wanted.end) - start);
+  }
+
   /** Drops the cached data of a freed segment. */
   forget(segment: Segment): void {
     const end = segment.start + segment.extents * this.#extentBytes;
@@ -112,6 +129,7 @@ export class Reader {
     if (this.#last !== undefined) this.#last.used = true;
     this.#streams.releaseUnused();
     this.#chunks.releaseUnused();
+    this.#scanned = undefined;
   }
 
   #cached(position: Position, length: number): Uint8Array | undefined {
