@@ -3,6 +3,9 @@ const ARENA_BYTES = 1 << 20;
 /** The most free arenas that are kept. More become free only when the write rate drops. */
 const SPARES_MAX = 8;
 
+/** A few large reads among many small ones are copied too. Otherwise one of them would make garbage of the whole arena. */
+const COPIED_BYTES_MAX = ARENA_BYTES / 8;
+
 /** The references to one arena. */
 export interface ArenaUse {
   readonly arena: Buffer;
@@ -12,6 +15,15 @@ export interface ArenaUse {
   open: boolean;
   /** Whether a reader holds a view of the arena, which it may keep for any length of time. */
   shared: boolean;
+  /** The bytes of large reads that were copied to keep the arena from being shared. */
+  copiedBytes: number;
+}
+
+/** Whether a large read should be a copy. If so, it is counted. */
+export function isWorthCopying(use: ArenaUse, length: number): boolean {
+  if (use.shared || use.copiedBytes + length > COPIED_BYTES_MAX) return false;
+  use.copiedBytes += length;
+  return true;
 }
 
 /**
@@ -41,7 +53,7 @@ export class Arenas {
 
   #take(): Buffer {
     const arena = this.#spares.pop() ?? Buffer.allocUnsafeSlow(ARENA_BYTES);
-    this.#uses.set(arena.buffer, { arena, runs: 0, open: true, shared: false });
+    this.#uses.set(arena.buffer, { arena, runs: 0, open: true, shared: false, copiedBytes: 0 });
     return arena;
   }
 

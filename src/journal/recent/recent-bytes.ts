@@ -1,5 +1,5 @@
 import type { Position } from '../../core/ports/journal.js';
-import type { Arenas, ArenaUse } from './arenas.js';
+import { isWorthCopying, type Arenas, type ArenaUse } from './arenas.js';
 import { copyOf, isCopied } from './views.js';
 
 /**
@@ -99,7 +99,7 @@ export class RecentBytes {
     if (position + length > endOf(run)) return undefined;
     const offset = run.offset + position - run.start;
     if (run.use !== undefined) {
-      if (isCopied(length)) return copyOf(run.memory, offset, length);
+      if (isCopied(length) || isWorthCopying(run.use, length)) return copyOf(run.memory, offset, length);
       run.use.shared = true;
     }
     return Buffer.from(run.memory, offset, length);

@@ -92,6 +92,16 @@ describe('reused arenas', () => {
     scene.check();
   });
 
+  it('stay few if a small part of the messages is large', () => {
+    const scene = new Scene();
+    for (let i = 0; i < 20_000; i++) {
+      scene.append(0, i % 200 === 0 ? 20_000 : 2000, i % 200 === 0);
+      if (i % 50 === 49) scene.commit();
+    }
+    expect(scene.memory.size).toBeLessThan(RECENT_BYTES / ARENA_BYTES + 12);
+    scene.check();
+  });
+
   it('exclude an arena in which a lost entry follows a written one', () => {
     const arenas = new Arenas();
     const recent = new RecentBytes(0, arenas);
