@@ -54,6 +54,11 @@ export interface Broker {
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
   resourceAlarms(): readonly ResourceAlarm[];
+  /**
+   * The reason to keep these messages out of a batch with `isShared`: one is for a durable queue that holds too much of the memory.
+   * In a cluster, it knows only the controller's queues.
+   */
+  memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined;
   receive(request: ReceiveRequest): Promise<readonly Delivery[]>;
   /** Throws `not-found`, `forbidden` (exclusive). */
   consume(request: ConsumeRequest): Consumer;
@@ -145,4 +150,5 @@ export type BrokerView = Pick<
   | 'holds'
   | 'pendingDeadLetters'
   | 'resourceAlarms'
+  | 'memoryRefusal'
 >;

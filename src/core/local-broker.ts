@@ -104,6 +104,10 @@ export class LocalBroker implements OpenBroker {
     return this.#queues.admission.resourceAlarms();
   }
 
+  memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
+    return this.#queues.admission.durableRefusal(messages, this.#queues.channels);
+  }
+
   remembers(channel: ChannelName, dedupId: string): boolean {
     if (!this.#core.leadership.held) throw notLeader();
     return this.#queues.remembers(channel, dedupId);

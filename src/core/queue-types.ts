@@ -178,7 +178,7 @@ export interface SendOptions {
   readonly isMove?: boolean;
   /**
    * For a batch of many publishers. A queue that holds too much memory does not fail the send: if it is not durable, it refuses its own
-   * messages as a full queue does, and otherwise it takes them. Nor does the batch count as a flood, so send one at a time.
+   * messages as a full queue does, and otherwise it takes them, so ask `memoryRefusal` first. Nor does the batch count as a flood, so send one at a time.
    */
   readonly isShared?: boolean;
   /** Makes the send a transfer: its messages take the place of those that `acks` and the positions name, exactly once. */

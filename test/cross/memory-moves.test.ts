@@ -1,4 +1,5 @@
 import { connect, type ConfirmChannel } from 'amqplib';
+import { connect as connectMqtt } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { callHttp } from '../../bench/isolation/clients.js';
 import type { RunningBroker } from '../../src/app/index.js';
@@ -129,4 +130,75 @@ it('starts during a memory alarm with all that its configuration declares', asyn
   await expect(
     server.broker.change([{ do: 'create-queue', channel: channelName('later'), settings: {} }]),
   ).rejects.toThrow('memory is nearly full');
+});
+
+describe('a persistent MQTT session that holds too much of the memory', () => {
+  /** The session has 1,000 messages and no client, and the memory is nearly full. */
+  async function withAbsentSubscriber(maxQueuedMessages?: number) {
+    const server = await start({
+      connectors: ['amqp', 'mqtt'],
+      config: {
+        store: { engine: 'memory', memoryMaxBytes: LIMIT_BYTES },
+        connectors: { mqtt: { maxQueuedMessages, exchange: 'amq.topic' } },
+      },
+    });
+    const url = `mqtt://127.0.0.1:${server.address('mqtt').port}`;
+    const options = { protocolVersion: 5, reconnectPeriod: 0 } as const;
+    const subscriber = (clientId: string) => {
+      const properties = { sessionExpiryInterval: 3600 };
+      const client = connectMqtt(url, { ...options, clientId, clean: false, properties });
+      const received: string[] = [];
+      onTestFinished(() => client.endAsync(true));
+      return { client: client.on('message', (_, body) => received.push(body.toString())), received };
+    };
+    const publisher = subscriber('publisher').client;
+    const publish = (topic: string, body: string) => publisher.publishAsync(topic, body, { qos: 1 });
+    const absent = subscriber('absent').client;
+    await absent.subscribeAsync('busy', { qos: 1 });
+    await absent.endAsync();
+    for (let i = 0; i < 20; i++) await Promise.all(Array.from({ length: 50 }, () => publish('busy', 'old')));
+    const present = subscriber('present');
+    await present.client.subscribeAsync(['busy', 'quiet'], { qos: 1 });
+
+    const ballast = channelName('ballast');
+    await server.broker.change([{ do: 'create-queue', channel: ballast, settings: { durable: false } }]);
+    const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
+    await server.broker.send([{ channel: ballast, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+    return { server, subscriber, publish, present };
+  }
+
+  it('stops only the publishes that it would queue, until its client is back', async () => {
+    const { server, subscriber, publish, present } = await withAbsentSubscriber();
+    await expect(publish('busy', 'refused')).rejects.toThrow('Publish error');
+    await publish('quiet', 'other');
+    expect((await report(server)).actions[0]).toMatchObject({
+      action: 'refused',
+      name: 'mqtt.~session.absent',
+    });
+    expect(server.broker.resourceAlarms()).toEqual([]);
+
+    const back = subscriber('absent');
+    await expect.poll(() => back.received.length).toBe(1000);
+    await expect.poll(() => server.broker.queueStats(channelName('mqtt.~session.absent'))?.inFlight).toBe(0);
+    await publish('busy', 'new');
+    await expect.poll(() => back.received.slice(1000)).toEqual(['new']);
+    await expect.poll(() => present.received).toEqual(['other', 'new']);
+  });
+
+  it('stops nobody once its own limit is reached', async () => {
+    const { publish, present } = await withAbsentSubscriber(1000);
+    await publish('busy', 'new');
+    await expect.poll(() => present.received).toEqual(['new']);
+  });
+
+  it("makes the bridged exchange's messages wait for it", async () => {
+    const { server, subscriber, present } = await withAbsentSubscriber();
+    const channel = await openChannel(server);
+    channel.publish('amq.topic', 'busy', Buffer.from('bridged'), { persistent: true });
+    await channel.waitForConfirms();
+    await expect.poll(async () => (await report(server)).actions[0]?.name).toBe('mqtt.~session.absent');
+    const back = subscriber('absent');
+    await expect.poll(() => back.received.slice(1000), { timeout: 15_000 }).toEqual(['bridged']);
+    await expect.poll(() => present.received).toEqual(['bridged']);
+  });
 });

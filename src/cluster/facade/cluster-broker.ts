@@ -118,6 +118,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#parts.own.get(CONTROLLER)?.broker.resourceAlarms() ?? [];
   }
 
+  memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
+    return this.#parts.own.get(CONTROLLER)?.broker.memoryRefusal(messages);
+  }
+
   receive({ createMissing, ...request }: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {
     const scope = createMissing === true ? QUEUES_OR_CREATE : QUEUES;
     return this.#at(scope, request.channel, (partition) => partition.receive(request));

@@ -97,6 +97,11 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     return this.#broker.resourceAlarms();
   }
 
+  memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
+    for (const { channel } of messages) this.#requireVisible('queue', channel);
+    return this.#broker.memoryRefusal(messages);
+  }
+
   /** The refusals by index in `messages`, or undefined if all messages are allowed. */
   #refusalsOf(messages: readonly OutgoingMessage[]): ReadonlyMap<number, AccessDenied> | undefined {
     let refusals: Map<number, AccessDenied> | undefined;

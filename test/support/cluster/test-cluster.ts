@@ -229,6 +229,7 @@ export function countedAtLeaders(nodes: readonly Pick<RunningBroker, 'broker' | 
     sequenceAt: (log, time) => at({ log }).sequenceAt(log, time),
     copiesLeft: (queue, log) => at({ queue }).copiesLeft(queue, log),
     trimConsumed: (log, time) => at({ log }).trimConsumed(log, time),
+    memoryRefusal: (messages) => at('home').memoryRefusal(messages),
     resourceAlarms: () => at('home').resourceAlarms(),
     ...(isBalanced && { live: overlaid(broker.live, { stats: () => liveStats(nodes) }) }),
   };

@@ -126,6 +126,13 @@ export class Publisher {
     }
     const messages = queued?.list() ?? [];
     for (const copy of bridged?.messages ?? []) messages.push(copy);
+    // A route's own send is checked by the core. A will comes once for each connection, so it may pass.
+    const isChecked = writer === this.#parts.writer && publication.toExchange !== 'if-possible';
+    const refusal = !isChecked ? undefined : ownBrokerOf(this.#parts).memoryRefusal(messages);
+    if (refusal !== undefined) {
+      done(new BrokerError('unavailable', refusal));
+      return;
+    }
     if (change !== undefined) messages.push(change.record);
     if (state !== undefined) messages.push(state);
     publication.backlog?.countCopies(messages.length + direct.length);

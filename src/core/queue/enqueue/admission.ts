@@ -4,6 +4,8 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError, TooLarge } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
+import { exceeds } from '../state/bounds.js';
+import type { Channels } from '../state/channels.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
@@ -77,12 +79,35 @@ export class Admission implements StoredState {
    * `comingBytes` is what the batch's earlier messages add to the memory.
    */
   refusalFor(queue: GroupedQueue, comingBytes = 0): string | undefined {
-    const { memory, limits } = this.#core;
-    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, limits.memoryBytesMax);
+    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, this.#core.limits.memoryBytesMax);
     if (shareBytes === Infinity) return undefined;
     // A source that is the larger holder is still emptied onto the disk.
-    const bytesMax = queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes;
-    if (memory.mayGrow(describeQueue(queue), bytesMax)) return undefined;
+    return this.#refusalAbove(
+      queue,
+      queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes,
+    );
+  }
+
+  /** See `Broker.memoryRefusal`. A queue at its length limit cannot grow, so it is no reason. */
+  durableRefusal(messages: readonly OutgoingMessage[], channels: Pick<Channels, 'find'>): string | undefined {
+    const { memory, limits } = this.#core;
+    const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
+    if (shareBytes === Infinity) return undefined;
+    for (const { channel, body } of messages) {
+      const queue = channels.find(channel)?.groupedQueue;
+      if (queue?.settings.durable !== true) continue;
+      const { settings, base } = queue;
+      const isFull =
+        exceeds(settings.maxLength, base.ready + 1) ||
+        exceeds(settings.maxLengthBytes, base.readyBytes + body.length);
+      const refusal = isFull ? undefined : this.#refusalAbove(queue, shareBytes);
+      if (refusal !== undefined) return refusal;
+    }
+    return undefined;
+  }
+
+  #refusalAbove(queue: GroupedQueue, bytesMax: number): string | undefined {
+    if (this.#core.memory.mayGrow(describeQueue(queue), bytesMax)) return undefined;
     return `${LOW_MEMORY}, and queue '${queue.base.name}' holds too much of it. Consume or purge that queue`;
   }
 
