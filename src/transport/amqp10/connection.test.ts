@@ -146,6 +146,23 @@ describe('a connection', () => {
     expect([rig.stream.destroyed, rig.clock.pending]).toEqual([true, 0]);
   });
 
+  it.each([
+    { idleMs: 60_000, expected: ['heartbeat'] },
+    { idleMs: 0, expected: [] },
+  ])('answers a frame that needs no answer if the client expects empty frames: $idleMs ms', async (given) => {
+    const rig = await opened({}, { idleMs: given.idleMs });
+    const { deliveries } = await rig.incoming({ window: 10 });
+    rig.clock.advance(2);
+    expect(await rig.names()).toEqual([]);
+    rig.client.send(0, BYTE);
+    await settled();
+    rig.clock.advance(2);
+    expect(await rig.names()).toEqual(given.expected);
+    deliveries[0]?.settle(ACCEPTED);
+    rig.clock.advance(100);
+    expect(await rig.names()).toEqual(['disposition']);
+  });
+
   it('is closed when an answer does not fit the frames of the client', async () => {
     const rig = await opened({}, { frameBytesMax: 512 });
     const link = (await rig.offered({ address: 'a'.repeat(600) })) as IncomingLink;

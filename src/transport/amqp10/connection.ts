@@ -7,7 +7,7 @@ import { holderOf } from '../../base/memory/holder.js';
 import { readError } from './delivery-state.js';
 import type { Connection, Dialect, Link, OpenAnswer } from './dialect.js';
 import { Handshake } from './endpoints/handshake.js';
-import { CLIENT_IDLE_MS_MIN, sendHeartbeats, watchSilence } from './endpoints/heartbeat.js';
+import { CLIENT_IDLE_MS_MIN, PromptAnswers, sendHeartbeats, watchSilence } from './endpoints/heartbeat.js';
 import { Intake, type IntakeOwner } from './endpoints/intake.js';
 import { readPerformative, Sessions } from './endpoints/sessions.js';
 import type { ConnectionState } from './endpoints/shared.js';
@@ -79,6 +79,8 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   /** The dialect is deciding about the login or the `open`. */
   #isWaiting = false;
   #hasHeard = false;
+  /** Only for a client that has asked for heartbeats, and so expects empty frames. */
+  #promptAnswers: PromptAnswers | undefined;
   readonly #slice = new Slice();
   /** Set while frames that have been read wait for the slice. */
   #nextSlice: Promise<void> | undefined;
@@ -228,6 +230,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     const { type, channel, body } = frame;
     if (type !== FRAME_TYPES.amqp) throw framingError(`A frame has the type ${type} instead of 0`);
     if (body.length === 0) return true;
+    this.#promptAnswers?.onInput();
     const fields = new FieldReader(body);
     const code = readDescriptor(fields);
     if (this.#isOpen === (code === CODES.open))
@@ -252,7 +255,11 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   }
 
   #heartbeatTimers(clientIdleMs: number): Timer[] {
-    const timers = clientIdleMs > 0 ? [sendHeartbeats(this.#clock, clientIdleMs, this.output)] : [];
+    const timers: Timer[] = [];
+    if (clientIdleMs > 0) {
+      this.#promptAnswers = new PromptAnswers(this.#clock, this.output);
+      timers.push(sendHeartbeats(this.#clock, clientIdleMs, this.output), this.#promptAnswers);
+    }
     const silenceMs = 2 * this.limits.idleMs;
     if (silenceMs === 0) return timers;
     const takeActivity = (): boolean => {

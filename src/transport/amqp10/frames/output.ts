@@ -42,6 +42,8 @@ export class Output {
   frameBytesMax = FRAME_BYTES_MIN;
   /** Set by every write, for the heartbeat to clear. */
   hasWritten = false;
+  /** The same, for `PromptAnswers` to clear. */
+  hasAnswered = false;
   isBlocked = false;
   readonly #stream: Duplex;
   readonly #fail: (error: ErrorInfo) => void;
@@ -158,7 +160,7 @@ export class Output {
     this.#encoder = undefined;
     if (encoder === undefined || encoder.length === 0 || this.#isEnded || !this.#stream.writable) return;
     this.#lastBatchBytes = encoder.length;
-    this.hasWritten = true;
+    this.hasWritten = this.hasAnswered = true;
     if (!this.#stream.write(encoder.written()))
       this.isBlocked = this.#stream.writableLength >= OUTPUT_LIMITS.blockedBytes;
   }
