@@ -101,6 +101,8 @@ async function soak(
     await load.run(Math.min(1, options.minutes - minute) * 60, options.rate);
     console.log(minuteLine(minute + 1, recorder.endMinute()));
     save();
+    // Until now, the compilers of both processes needed more than the generator's core.
+    if (minute === 0) reserveCoreForEventLoop(broker.pid, [process.pid]);
   }
   await load.drain(DRAIN_SECONDS_MAX);
   console.log(`The load has ended. Memory is measured again in ${REST_SECONDS} seconds.`);
@@ -131,7 +133,6 @@ async function main(): Promise<boolean> {
       return ports;
     },
   });
-  reserveCoreForEventLoop(broker.pid, [process.pid]);
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => abort(new Error(`Stopped by ${signal}`)));
   process.on('uncaughtException', abort);
