@@ -304,7 +304,7 @@ export class BrokerLife {
   async empty(): Promise<void> {
     const scope = { ready: true, delayed: true, inFlight: true };
     // All purges start in this tick, so no message can move from a queue that is still full to one that is already empty.
-    const purges = this.queues.names('').map((name) => this.queues.purge(name, scope));
+    const purges = this.queues.names('').map((name) => this.queues.purge(name, scope, true));
     for (const log of this.logs.byId.values()) this.logs.dropBefore(log, log.endKey);
     for (const groupedQueue of this.#groupedQueues()) this.queues.locks.markUnused(groupedQueue);
     this.queues.commits.clearStates();

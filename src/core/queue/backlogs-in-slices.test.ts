@@ -1,24 +1,28 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { shortenSlices } from '../../../test/support/core/short-slices.js';
 import { ManualClock } from '../../base/clock.js';
 import { silentLog } from '../../base/log.js';
+import { Slice } from '../../base/slices.js';
+import { nextTurn } from '../../base/turn.js';
 import { MemoryJournal } from '../../journal/memory/index.js';
 import { openBroker } from '../broker.js';
 import { channelName } from '../channel-name.js';
+import { PURGE_STEP_MESSAGES } from './settle/purger.js';
 
 const channel = channelName('q');
 const body = Buffer.from('x');
 
 async function withBacklog(thousands: number, { delayMs = 0, retentionMs = 0 } = {}) {
   const clock = new ManualClock();
-  const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
+  const journal = new MemoryJournal();
+  const broker = await openBroker({ journal, clock, log: silentLog });
   onTestFinished(() => broker.close());
   await broker.change([{ do: 'create-queue', channel, settings: { retentionMs } }]);
   for (let i = 0; i < thousands; i++)
     await broker.send(
       Array.from({ length: 1000 }, () => ({ channel, body, policy: { delayMs: delayMs && delayMs + i } })),
     );
-  return { broker, clock, ready: () => broker.queueStats(channel)?.ready };
+  return { broker, clock, journal, ready: () => broker.queueStats(channel)?.ready };
 }
 
 describe('a large backlog', () => {
@@ -46,6 +50,28 @@ describe('a large backlog', () => {
     await broker.send([{ channel, body }]);
     expect(ready()).toBeGreaterThan(5);
     await expect.poll(ready).toBe(5);
+  });
+
+  it('is purged over several turns, oldest first, and a restart agrees at each of them', async () => {
+    const count = 2 * PURGE_STEP_MESSAGES + 10_000;
+    const { broker, clock, journal, ready } = await withBacklog(count / 1000);
+    const restarted = async () => {
+      const image = journal.image();
+      const next = await openBroker({ journal: new MemoryJournal({ image }), clock, log: silentLog });
+      return next.queueStats(channel)?.ready;
+    };
+    let resume = (): void => undefined;
+    vi.spyOn(Slice.prototype, 'isSpent').mockReturnValueOnce(true);
+    vi.spyOn(Slice.prototype, 'next').mockReturnValueOnce(new Promise((resolve) => (resume = resolve)));
+    const purging = broker.purge(channel, { ready: true, delayed: true, inFlight: true });
+    await nextTurn();
+    const [first] = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
+    expect(first?.sequence).toBe(PURGE_STEP_MESSAGES + 1);
+    await broker.send([{ channel, body }]);
+    expect([ready(), await restarted()]).toEqual(Array(2).fill(count - PURGE_STEP_MESSAGES));
+    resume();
+    expect(await purging).toEqual({ ready: count, delayed: 0, inFlight: 0 });
+    expect([ready(), await restarted()]).toEqual([0, 0]);
   });
 
   it('ends its delays in several runs of the timer', async () => {

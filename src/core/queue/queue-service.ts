@@ -4,8 +4,7 @@ import { isInternal, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
-import { isFarBehind, refuseWhenFarBehind } from './state/backlog.js';
-import { PurgeBits } from '../records/records.js';
+import { isFarBehind } from './state/backlog.js';
 import { readOrDamage, setAsideWaiting } from './state/damaged-bodies.js';
 import { DamagedBytes } from '../ports/journal.js';
 import { notLeader } from '../ports/leadership.js';
@@ -30,13 +29,11 @@ import { Dispatcher } from './dispatch/dispatcher.js';
 import { LapsedLeases } from './settle/lapsed-leases.js';
 import type { DeadLetterLogs } from './dead-letter/dead-letter-routes.js';
 import { PendingDeadLetters } from './dead-letter/pending-dead-letters.js';
-import type { MessageTable } from './state/message-table.js';
-import { State } from './state/message-table.js';
 import { Mover } from './dead-letter/mover.js';
-import { applyPurge } from './settle/purge.js';
+import { Purger } from './settle/purger.js';
 import { Returns } from './settle/returns.js';
 import { Settlements } from './settle/settlements.js';
-import type { SlotList } from './state/slot-list.js';
+import { slotsOf } from './state/slot-list.js';
 import { Sweeper } from './settle/sweeper.js';
 import { UnansweredSettlements } from './settle/unanswered-settlements.js';
 import type {
@@ -70,7 +67,6 @@ export class QueueService {
   readonly channels: Channels;
   readonly admission: Admission;
   readonly bodies: Bodies;
-  readonly #effects: Effects;
   readonly #enqueuer: Enqueuer;
   readonly dispatcher: Dispatcher;
   readonly #settlements: Settlements;
@@ -78,6 +74,7 @@ export class QueueService {
   readonly #lapsed: LapsedLeases;
   readonly returns: Returns;
   readonly #sweeper: Sweeper;
+  readonly #purger: Purger;
   readonly deadLetters: DeadLetters;
   readonly browser: Browser;
   readonly pendingDeadLetters: PendingDeadLetters;
@@ -99,7 +96,6 @@ export class QueueService {
     this.channels = channels;
     this.bodies = bodies;
     this.admission = new Admission(core);
-    this.#effects = effects;
     const dispatcher = new Dispatcher(core, { bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
@@ -109,6 +105,13 @@ export class QueueService {
     const returns = new Returns(core, { effects, deadLetters, lapsed });
     this.returns = returns;
     this.#sweeper = new Sweeper(core, { deadLetters, returns });
+    this.#purger = new Purger(core, {
+      channels,
+      effects,
+      serveDirty,
+      sweeper: this.#sweeper,
+      admission: this.admission,
+    });
     this.#settlements = new Settlements(core, { effects, deadLetters, mover, lapsed, returns });
     this.#unanswered = new UnansweredSettlements(core, {
       slotOf: (token) => this.#settlements.slotOf(token),
@@ -323,90 +326,8 @@ export class QueueService {
     for (const slot of slots) if (one === undefined || table.queue(slot) === one.id) yield slot;
   }
 
-  async purge(name: ChannelName, scope: PurgeScope): Promise<PurgeResult> {
-    const { groupedQueue, only } = this.channels.forConsumer(name, false);
-    refuseWhenFarBehind(this.#core);
-    // Wait for a running rewind, so that the messages it restores are purged too.
-    while (groupedQueue.rewinding !== undefined) await groupedQueue.rewinding;
-    if (groupedQueue.base.deleted) throw new BrokerError('not-found', `Queue '${name}' does not exist`);
-    const bits =
-      (scope.ready ? PurgeBits.ready : 0) |
-      (scope.delayed ? PurgeBits.delayed : 0) |
-      (scope.inFlight ? PurgeBits.inFlight : 0);
-    const member = only === undefined ? undefined : this.#core.queues.byName.get(only);
-    if (only !== undefined && member === undefined) return { ready: 0, delayed: 0, inFlight: 0 };
-    // Apply overdue deadlines first: a message whose delay has ended counts as ready.
-    const now = this.#core.clock.now();
-    this.#sweeper.sweep(now, Infinity);
-    // Messages that are not durable yet are not purged.
-    const below = this.#firstArriving(groupedQueue);
-    const gone: Mutable<PurgeResult> = { ready: 0, delayed: 0, inFlight: 0 };
-    const remove = (): void => {
-      if (member === undefined) {
-        this.#effects.purge(groupedQueue, bits, below, now);
-        // The record must precede later sends, because a full purge clears the dedup window.
-        this.#core.pipeline.flushDeferred();
-        add(gone, applyPurge(this.#core, groupedQueue, { scope: bits, below, only: undefined }));
-      }
-      // A purge record covers neither a single group nor messages behind a pending one.
-      if (member !== undefined || below < groupedQueue.nextSequence)
-        this.#removeEach(groupedQueue, { bits, member, gone });
-    };
-    const purged = { dropReason: 'purged', reason: 'the queue was purged', client: scope.client } as const;
-    reportRemoval(this.#core, groupedQueue, purged, remove);
-    this.dispatcher.serveDirty();
-    if (!groupedQueue.settings.durable) return gone;
-    return new Promise((resolve, reject) => {
-      this.#core.pipeline.deferred(0);
-      this.#core.pipeline.syncDeferred({
-        position: -1,
-        commit: () => {
-          resolve(gone);
-        },
-        lose: reject,
-      });
-    });
-  }
-
-  #removeEach(
-    groupedQueue: GroupedQueue,
-    order: { bits: number; member: Queue | undefined; gone: Mutable<PurgeResult> },
-  ): void {
-    const { queues } = this.#core;
-    const { table } = queues;
-    const members = order.member === undefined ? [...groupedQueue.members] : [order.member];
-    const ready = members.flatMap((member) => member.lists.flatMap((list) => [...slotsOf(table, list)]));
-    const isOurs = (slot: number): boolean =>
-      order.member === undefined || table.queue(slot) === order.member.id;
-    const delayed = [...slotsOf(table, groupedQueue.delayed)].filter(isOurs);
-    const inFlight = groupedQueue.inFlight.values().filter(isOurs);
-    const take = (bit: number, slots: readonly number[]): number => {
-      if ((order.bits & bit) === 0 || slots.length === 0) return 0;
-      this.#effects.remove(
-        groupedQueue,
-        slots.map((slot) => table.sequence(slot)),
-      );
-      for (const slot of slots) queues.remove(queues.byId.get(table.queue(slot)) as Queue, slot);
-      return slots.length;
-    };
-    order.gone.ready += take(PurgeBits.ready, ready);
-    order.gone.delayed += take(PurgeBits.delayed, delayed);
-    order.gone.inFlight += take(PurgeBits.inFlight, inFlight);
-  }
-
-  /** The lowest pending sequence, or the next sequence if no message is pending. */
-  #firstArriving(groupedQueue: GroupedQueue): number {
-    let arriving = false;
-    for (const member of groupedQueue.members) if (member.arriving > 0) arriving = true;
-    let lowest = groupedQueue.nextSequence;
-    if (!arriving) return lowest;
-    const { table, byId } = this.#core.queues;
-    for (let slot = 0; slot < table.end; slot++) {
-      if (table.state(slot) !== State.pending || byId.get(table.queue(slot))?.groupedQueue !== groupedQueue)
-        continue;
-      lowest = Math.min(lowest, table.sequence(slot));
-    }
-    return lowest;
+  purge(name: ChannelName, scope: PurgeScope, isOneStep = false): Promise<PurgeResult> {
+    return this.#purger.purge(name, scope, isOneStep);
   }
 
   /** Applies new settings in memory. The caller has journaled them. */
@@ -489,18 +410,6 @@ export class QueueService {
     }
     return out.sort();
   }
-}
-
-type Mutable<T> = { -readonly [K in keyof T]: T[K] };
-
-function add(sum: Mutable<PurgeResult>, more: PurgeResult): void {
-  sum.ready += more.ready;
-  sum.delayed += more.delayed;
-  sum.inFlight += more.inFlight;
-}
-
-function* slotsOf(table: MessageTable, list: SlotList): Generator<number> {
-  for (let slot = list.head; slot >= 0; slot = table.next(slot)) yield slot;
 }
 
 const UNREAD = new Uint8Array(1);

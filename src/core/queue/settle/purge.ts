@@ -22,11 +22,11 @@ export function applyPurge(
   let ready = 0;
   let delayed = 0;
   let inFlight = 0;
-  const take = (list: SlotList): number => removeListed(core, list, order);
   if ((scope & PurgeBits.ready) !== 0) {
-    for (const member of members) for (const list of member.lists) ready += take(list);
+    for (const member of members)
+      for (const list of member.lists) ready += removeListed(core, list, order, order.below);
   }
-  if ((scope & PurgeBits.delayed) !== 0) delayed = take(groupedQueue.delayed);
+  if ((scope & PurgeBits.delayed) !== 0) delayed = removeListed(core, groupedQueue.delayed, order, Infinity);
   if ((scope & PurgeBits.inFlight) !== 0) {
     for (const slot of groupedQueue.inFlight.values()) if (removeIf(core, slot, order)) inFlight++;
   }
@@ -36,9 +36,15 @@ export function applyPurge(
   return { ready, delayed, inFlight };
 }
 
-function removeListed(core: Pick<CoreContext, 'queues'>, list: SlotList, order: PurgeOrder): number {
+/** It stops at the sequence `end`, for a list that is sorted. */
+function removeListed(
+  core: Pick<CoreContext, 'queues'>,
+  list: SlotList,
+  order: PurgeOrder,
+  end: number,
+): number {
   let removed = 0;
-  for (let slot = list.head; slot >= 0;) {
+  for (let slot = list.head; slot >= 0 && core.queues.table.sequence(slot) < end;) {
     const next = core.queues.table.next(slot);
     if (removeIf(core, slot, order)) removed++;
     slot = next;

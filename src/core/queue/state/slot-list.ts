@@ -98,6 +98,10 @@ export class SlotList {
   }
 }
 
+export function* slotsOf(table: MessageTable, list: SlotList): Generator<number> {
+  for (let slot = list.head; slot >= 0; slot = table.next(slot)) yield slot;
+}
+
 function prevOf(table: MessageTable, slot: number): number {
   return table.chunk(slot).prev[table.index(slot)] ?? NO_SLOT;
 }
