@@ -1,12 +1,14 @@
 import type { PartitionState } from './checkpoint.js';
 import { DedupTables } from './dedup-tables.js';
 import { IndexTables } from './index-tables.js';
+import { RegistryTable } from './registry-table.js';
 import { addBlankChunks, lacksBlankChunks } from './table-image.js';
 
 /** The parts of one checkpoint that can be made in slices. The checkpoint itself is written in one tick, and completes them. */
 export class CheckpointDraft {
   readonly tables = new IndexTables();
   readonly dedup: DedupTables;
+  readonly registry: RegistryTable;
   /** Memory for the copy of the message table. */
   readonly blanks: Uint8Array[] = [];
   readonly #state: PartitionState;
@@ -14,13 +16,17 @@ export class CheckpointDraft {
   constructor(state: PartitionState) {
     this.#state = state;
     this.dedup = new DedupTables(state.core.queues);
+    this.registry = new RegistryTable(state.registry);
   }
 
   /** Whether the state is so large that `prepare` should come first. */
   get isLarge(): boolean {
     const { logs, core } = this.#state;
     return (
-      IndexTables.areLong(logs) || this.dedup.areLong || lacksBlankChunks(this.blanks, core.queues.table)
+      IndexTables.areLong(logs) ||
+      this.dedup.areLong ||
+      this.registry.isLarge ||
+      lacksBlankChunks(this.blanks, core.queues.table)
     );
   }
 
@@ -28,6 +34,7 @@ export class CheckpointDraft {
     const { logs, core } = this.#state;
     if (IndexTables.areLong(logs)) await this.tables.prepare(logs);
     if (this.dedup.areLong) await this.dedup.prepare();
+    if (this.registry.isLarge) await this.registry.prepare();
     if (lacksBlankChunks(this.blanks, core.queues.table))
       await addBlankChunks(this.blanks, core.queues.table);
   }

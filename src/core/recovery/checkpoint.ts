@@ -62,7 +62,7 @@ export function writeCheckpoint(
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
   writeLogs(w, logs, tables);
-  writeNames(w, queues, registry);
+  writeNames(w, queues, draft);
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
   while (end > 0 && table.state(end - 1) === State.free) end--;
@@ -169,15 +169,8 @@ function writeLogs(w: ByteWriter, logs: LogService, tables: IndexTables): void {
   }
 }
 
-function writeNames(w: ByteWriter, queues: QueueService, registry: RegistryStore): void {
-  const entries = [...registry.all()];
-  w.varint(entries.length);
-  for (const { kind, key, version, value } of entries) {
-    w.text(kind);
-    w.text(key);
-    w.varint(version);
-    w.text(JSON.stringify(value));
-  }
+function writeNames(w: ByteWriter, queues: QueueService, { registry, tables }: CheckpointDraft): void {
+  registry.write(w, (bytes) => tables.insert(w, bytes));
   w.varint(queues.channels.aliases.size);
   for (const [alias, channel] of queues.channels.aliases) {
     w.text(alias);

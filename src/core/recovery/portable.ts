@@ -197,6 +197,5 @@ function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
 async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
   const draft = new CheckpointDraft(state);
   await draft.tables.prepare(state.logs);
-  await draft.dedup.prepare();
   return writeCheckpoint(state, [], draft);
 }
