@@ -1,4 +1,3 @@
-import { Slice } from '../../base/slices.js';
 import { setAsideEvent } from '../log/damaged-events.js';
 import { DamagedBytes, ENTRY_HEADER_BYTES } from '../ports/journal.js';
 import { State } from '../queue/state/message-table.js';
@@ -12,13 +11,12 @@ import { Survivors, type Survivor } from './survivors.js';
 
 /** One entry of copies fills an arena at most, unless a single body is larger. */
 const ENTRY_BYTES_MAX = ARENA_BYTES - ENTRY_HEADER_BYTES;
+/** Other work runs between entries, so this bounds a step. */
 const ENTRY_BODIES_MAX = 4096;
 /** The type, the former position and the length. */
 const RECORD_HEAD_BYTES = 13;
 /** The most of the journal that is read at once. */
 const SCAN_BYTES_MAX = 1024 * 1024;
-/** Compaction asks for time only once it has this much to copy, so that small stores behave the same on any machine. */
-const UNSLICED_BODIES_MAX = 256;
 
 /**
  * Compacts sparse extents by copying their live bodies forward. The next checkpoint discards those extents. It reuses its memory,
@@ -28,7 +26,6 @@ export class Cleaner {
   readonly #state: PartitionState;
   readonly #sparse: SparseExtents;
   readonly #writer: EntryWriter;
-  readonly #slice = new Slice();
   isEnabled = true;
   cleanedBytes = 0;
 
@@ -58,7 +55,6 @@ export class Cleaner {
     // The other messages may share their bodies with the remaining pages.
     if (!arePagesDone) return;
     for (const entry of inEntries(survivors)) {
-      if (entry.length > UNSLICED_BODIES_MAX && this.#slice.isSpent()) await this.#slice.next();
       if (!this.isEnabled) return;
       await this.#copy(entry);
     }
