@@ -16,6 +16,8 @@ const LOG_LINES = {
   closed: 'Closed the stalled connection that held the most memory (CONNECTIONS_MEMORY_MAX_BYTES)',
   refused: 'Refusing messages for a resource that holds too much of the memory (STORE_MEMORY_MAX_BYTES)',
 } as const;
+const ALARM_LINE =
+  'Memory alarm: all sends are refused until the stored state is below STORE_MEMORY_MAX_BYTES. GET /api/v1/memory lists the largest holders';
 
 export type MemoryLimits = Readonly<Record<'stored' | 'connections' | 'requests', number>>;
 
@@ -61,6 +63,7 @@ export class MemoryAccount {
   readonly #log: Log | undefined;
   readonly #refused = new Set<string>();
   #periodEndsAt = 0;
+  #alarmLoggedAt = -Infinity;
   #startSteps = 0;
   #logLinesLeft = 0;
 
@@ -101,6 +104,14 @@ export class MemoryAccount {
     if (!this.#refused.has(holding.name)) this.#report('refused', holding);
     this.#refused.add(holding.name);
     return false;
+  }
+
+  /** Logs that the stored state is over its limit, at most once a minute. */
+  reportAlarm(): void {
+    const now = this.#clock.now();
+    if (now < this.#alarmLoggedAt + REPORT_EVERY_MS) return;
+    this.#alarmLoggedAt = now;
+    this.#log?.warn(ALARM_LINE, { usedBytes: this.storedBytes, limitBytes: this.limits.stored });
   }
 
   *holdings(): Iterable<Holding> {

@@ -9,6 +9,7 @@ import type { Channels } from '../state/channels.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
+import { LOW_MEMORY, refusalOfOne, SendTargets } from './send-targets.js';
 
 // Heap bytes per object, measured with names of typical length and rounded up.
 const QUEUE_BYTES = 2048;
@@ -22,7 +23,6 @@ const DEDUP_ID_BYTES = 700;
 const MOVE_MEMORY_FACTOR = 1.25;
 /** How much the registry may grow during a memory alarm. */
 const ENTRY_ROOM = { part: 1 / 16, bytesMin: 64 * 1024 };
-const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 
 /** Checks sends against size limits and resource alarms. It never blocks settling or consuming. */
 export class Admission implements StoredState {
@@ -32,6 +32,8 @@ export class Admission implements StoredState {
   #checkedBytes = 0;
   /** What the source of that batch holds, if it is a move that can wait. */
   #sourceBytes = 0;
+  /** The queues of that batch, if memory is short. */
+  #targets: SendTargets | undefined;
   /** Set during a memory alarm. */
   #otherBytesMax: number | undefined;
   /** Memory held outside the queues, by the registry. */
@@ -76,16 +78,15 @@ export class Admission implements StoredState {
 
   /**
    * For the batch that `check` has just admitted: the refusal if memory is short and this queue is among its largest holders.
-   * `comingBytes` is what the batch's earlier messages add to the memory.
+   * `comingBytes` is what the batch's earlier messages add to the memory. In a batch that `isShared`, each queue counts by itself.
    */
-  refusalFor(queue: GroupedQueue, comingBytes = 0): string | undefined {
+  refusalFor(queue: GroupedQueue, comingBytes = 0, isShared = false): string | undefined {
     const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, this.#core.limits.memoryBytesMax);
     if (shareBytes === Infinity) return undefined;
     // A source that is the larger holder is still emptied onto the disk.
-    return this.#refusalAbove(
-      queue,
-      queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes,
-    );
+    const bytesMax = queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes;
+    if (isShared) return refusalOfOne(this.#core.memory, describeQueue(queue), bytesMax);
+    return (this.#targets ??= new SendTargets(this.#core.memory)).add(queue, describeQueue(queue), bytesMax);
   }
 
   /** See `Broker.memoryRefusal`. A queue at its length limit cannot grow, so it is no reason. */
@@ -93,6 +94,7 @@ export class Admission implements StoredState {
     const { memory, limits } = this.#core;
     const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
     if (shareBytes === Infinity) return undefined;
+    const targets = new SendTargets(memory);
     for (const { channel, body } of messages) {
       const queue = channels.find(channel)?.groupedQueue;
       if (queue?.settings.durable !== true) continue;
@@ -100,15 +102,10 @@ export class Admission implements StoredState {
       const isFull =
         exceeds(settings.maxLength, base.ready + 1) ||
         exceeds(settings.maxLengthBytes, base.readyBytes + body.length);
-      const refusal = isFull ? undefined : this.#refusalAbove(queue, shareBytes);
+      const refusal = isFull ? undefined : targets.add(queue, describeQueue(queue), shareBytes);
       if (refusal !== undefined) return refusal;
     }
     return undefined;
-  }
-
-  #refusalAbove(queue: GroupedQueue, bytesMax: number): string | undefined {
-    if (this.#core.memory.mayGrow(describeQueue(queue), bytesMax)) return undefined;
-    return `${LOW_MEMORY}, and queue '${queue.base.name}' holds too much of it. Consume or purge that queue`;
   }
 
   /** The reason for the current resource alarm, or undefined when there is none. */
@@ -130,8 +127,9 @@ export class Admission implements StoredState {
   }
 
   #ownResourceAlarm(): string | undefined {
-    if (this.#lacksMemory()) return LOW_MEMORY;
-    return isBehind(this.#core) ? BEHIND : undefined;
+    if (!this.#lacksMemory()) return isBehind(this.#core) ? BEHIND : undefined;
+    this.#core.memory.reportAlarm();
+    return LOW_MEMORY;
   }
 
   /**
@@ -183,6 +181,7 @@ export class Admission implements StoredState {
       throw new BrokerError('unavailable', BEHIND);
     this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
     this.#sourceBytes = 0;
+    this.#targets = undefined;
     return bytes - sharedBytes;
   }
 

@@ -261,7 +261,7 @@ export class Enqueuer {
         }
         const { durable } = last.groupedQueue.settings;
         if (!durable || options.isShared !== true) {
-          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes);
+          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes, options.isShared);
           if (memoryRefusal !== undefined && options.isShared === true)
             this.#deadLetters.refuse(last, message);
           if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
