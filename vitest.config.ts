@@ -85,7 +85,7 @@ export default defineConfig({
       {
         name: 'fast:unit',
         ...quick,
-        include: ['{src,web}/**/*.test.ts', 'test/{contract,repository}/**/*.test.ts'],
+        include: ['{src,web}/**/*.test.ts', 'test/{contract,repository,rig}/**/*.test.ts'],
         exclude: [ALONE, ...SLOW_UNITS],
         isolate: false,
       },
