@@ -1,7 +1,7 @@
 import { clusterQuery } from '../../src/ops/api/admin.js';
-import { readRequest } from '../../src/ops/api/backups.js';
-import { listQuery } from '../../src/ops/api/connections.js';
-import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/limits.js';
+import { readRequest } from '../../src/ops/api/broker/backups.js';
+import { listQuery } from '../../src/ops/api/broker/connections.js';
+import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/requests/limits.js';
 import { fromShape, query, type Topic } from './schema.js';
 
 const READINESS_RESPONSES = { 200: ['Ready.', 'Readiness'], 503: ['Not ready.', 'Readiness'] } as const;

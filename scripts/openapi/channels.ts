@@ -1,11 +1,11 @@
-import { newAlias } from '../../src/ops/api/aliases.js';
-import { listQuery } from '../../src/ops/api/channels.js';
-import { watchQuery } from '../../src/ops/api/watch.js';
-import { streamQuery } from '../../src/ops/api/event-streams.js';
-import { eventsQuery } from '../../src/ops/api/logs.js';
-import { newMessages, prefixQuery } from '../../src/ops/api/message-json.js';
-import { settleBody } from '../../src/ops/api/leases.js';
-import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues.js';
+import { newAlias } from '../../src/ops/api/channels/aliases.js';
+import { listQuery } from '../../src/ops/api/channels/channels.js';
+import { watchQuery } from '../../src/ops/api/channels/watch.js';
+import { streamQuery } from '../../src/ops/api/channels/event-streams.js';
+import { eventsQuery } from '../../src/ops/api/channels/logs.js';
+import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-json.js';
+import { settleBody } from '../../src/ops/api/queues/leases.js';
+import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.js';
 import { fromShape, named, query, type Topic } from './schema.js';
 
 const PREFIX = { prefix: 'Only names that begin with this.' };

@@ -1,5 +1,5 @@
-import { browseQuery, deleteBody, redriveBody, searchBody } from '../../src/ops/api/messages.js';
-import { publishBody } from '../../src/ops/api/publish.js';
+import { browseQuery, deleteBody, redriveBody, searchBody } from '../../src/ops/api/messages/messages.js';
+import { publishBody } from '../../src/ops/api/messages/publish.js';
 import { fromShape, named, query, type Operation, type Topic } from './schema.js';
 
 const CURSOR = { cursor: 'The `cursor` of the previous response.' };

@@ -1,6 +1,11 @@
 import * as v from 'valibot';
-import { recordsBody, resetBody } from '../../src/ops/api/partitions.js';
-import { cursorQuery, purgeBody, searchQuery, topologyQuery } from '../../src/ops/api/resource-routes.js';
+import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.js';
+import {
+  cursorQuery,
+  purgeBody,
+  searchQuery,
+  topologyQuery,
+} from '../../src/ops/api/resources/resource-routes.js';
 import { fromShape, query, type Topic } from './schema.js';
 
 export const RESOURCES: Topic = {

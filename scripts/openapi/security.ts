@@ -1,5 +1,5 @@
-import { auditQuery, signInFinish, signInStart } from '../../src/ops/api/security.js';
-import { newUser, rightsChange, rotation } from '../../src/ops/api/users.js';
+import { auditQuery, signInFinish, signInStart } from '../../src/ops/api/security/security.js';
+import { newUser, rightsChange, rotation } from '../../src/ops/api/security/users.js';
 import { fromShape, query, type Topic } from './schema.js';
 
 export const SECURITY: Topic = {

@@ -1,4 +1,4 @@
-import { subjectsQuery, versionQuery } from '../../src/ops/api/subjects.js';
+import { subjectsQuery, versionQuery } from '../../src/ops/api/resources/subjects.js';
 import { query, type Topic } from './schema.js';
 
 export const SUBJECTS: Topic = {

@@ -1,4 +1,4 @@
-import { captureQuery } from '../../src/ops/api/captures.js';
+import { captureQuery } from '../../src/ops/api/messages/captures.js';
 import { faultInput } from '../../src/ops/test-api/fault-api.js';
 import {
   clockRequest,

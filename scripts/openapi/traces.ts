@@ -1,4 +1,4 @@
-import { newRule, traceQuery } from '../../src/ops/api/trace.js';
+import { newRule, traceQuery } from '../../src/ops/api/messages/trace.js';
 import { fromShape, query, type Topic } from './schema.js';
 
 export const TRACES: Topic = {

@@ -1,5 +1,5 @@
 import { DamagedBytes, type Position } from '../../core/ports/journal.js';
-import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../../ops/api/limits.js';
+import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../../ops/api/requests/limits.js';
 import type { ByteRange, ReadRequest, SnapshotBytes } from '../../ops/backup/node-snapshots.js';
 
 /** Reads from the snapshot of one partition, over the admin API. */

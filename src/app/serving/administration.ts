@@ -1,4 +1,4 @@
-import type { ResourceAdmin } from '../../ops/api/resource-routes.js';
+import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.js';
 import { Connections } from '../../ops/connections.js';
 import { ClusterHistory } from '../../ops/history/cluster-history.js';
 import { History, type HistoryParts } from '../../ops/history/history.js';

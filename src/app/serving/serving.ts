@@ -36,7 +36,7 @@ import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
 import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
-import type { SecuritySource } from '../../ops/api/security.js';
+import type { SecuritySource } from '../../ops/api/security/security.js';
 import type { OwnBroker } from '../../core/own-broker.js';
 import { StrictMode } from '../../core/strict/strict-mode.js';
 import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';

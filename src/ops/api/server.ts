@@ -3,9 +3,9 @@ import type { Socket } from 'node:net';
 import { ApiListener, lazyApp } from '../../transport/api/listener.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { AdminApi, AdminOptions } from './admin.js';
-import { kindOfGet } from './browser-guard.js';
+import { kindOfGet } from './security/browser-guard.js';
 import { findPage, mayBePage } from './pages.js';
-import { answerProbe, type ProbeOptions } from './probes.js';
+import { answerProbe, type ProbeOptions } from './broker/probes.js';
 
 /** Most open connections. */
 const CONNECTIONS_MAX = 1_000;

@@ -3,7 +3,7 @@ import type { OpenBroker } from '../../core/broker-types.js';
 import { BrokerError } from '../../core/errors.js';
 import { DamagedBytes } from '../../core/ports/journal.js';
 import type { Snapshot, SnapshotHead } from '../../core/recovery/snapshot.js';
-import { BACKUP_IDLE_MS } from '../api/limits.js';
+import { BACKUP_IDLE_MS } from '../api/requests/limits.js';
 
 /** Backups that may be open at once. Each holds a copy of the state in memory. */
 const BACKUPS_MAX = 2;

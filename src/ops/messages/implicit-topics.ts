@@ -7,7 +7,7 @@ import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Resources } from '../api/resources.js';
+import type { Resources } from '../api/resources/resources.js';
 import type { Json } from '../api/responses/json.js';
 
 /** Makes a dry run of an empty message. */

@@ -15,7 +15,7 @@ import type {
   MessageState,
 } from '../../core/browse-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Resources } from '../api/resources.js';
+import type { Resources } from '../api/resources/resources.js';
 import { runWaiting, type WaitingSteps } from './decode/waiting-steps.js';
 import { matcherOf, type Filter } from './filter.js';
 import { cursorText, type Cursor } from './refs.js';

@@ -3,7 +3,7 @@ import { bufferOf } from '../../base/bytes.js';
 import { Slice } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { BrokerError } from '../../core/errors.js';
-import { ANSWER_BYTES_MAX } from '../api/limits.js';
+import { ANSWER_BYTES_MAX } from '../api/requests/limits.js';
 import type { Json } from '../api/responses/json.js';
 import { decodeKey, DECODING_LIMITS } from '../messages/decode/decode-body.js';
 import { LISTED_BODY_BYTES_MAX } from '../messages/decode/decoded-json.js';

@@ -1,8 +1,8 @@
 import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
 import type { Definition } from '../../connectors/kit/resources/resources.js';
 import { isTable } from '../../input/schemas/read.js';
-import { deleteQueue } from '../api/delete-queue.js';
-import { Resources } from '../api/resources.js';
+import { deleteQueue } from '../api/queues/delete-queue.js';
+import { Resources } from '../api/resources/resources.js';
 import type { Json } from '../api/responses/json.js';
 import { detailOf } from './detail.js';
 import { listResources } from './list.js';

@@ -1,7 +1,7 @@
 import { oneLine } from '../../base/terminal-text.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { Json } from '../api/responses/json.js';
-import { journeyJson, searchJson, type TraceParts } from '../api/trace.js';
+import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.js';
 import { journeyTree } from '../trace/journey-text.js';
 
 const MESSAGES_MAX = 10;

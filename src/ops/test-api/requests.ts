@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { filledText, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.js';
 import { BrokerError } from '../../core/errors.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import { readBody } from '../api/message-json.js';
+import { readBody } from '../api/messages/message-json.js';
 import { queryProblem } from './plain-data.js';
 
 export const TEST_API_LIMITS = {

@@ -2,9 +2,9 @@ import * as v from 'valibot';
 import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import { BrokerError } from '../../core/errors.js';
-import { readBody } from '../api/message-json.js';
+import { readBody } from '../api/messages/message-json.js';
 import type { Json } from '../api/responses/json.js';
-import { journeyJson, searchJson, type TraceParts } from '../api/trace.js';
+import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.js';
 import { hasConditions } from '../trace/search/matches.js';
 
 /** Most messages that a search returns. */

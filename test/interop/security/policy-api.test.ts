@@ -284,7 +284,7 @@ const ROWS: readonly PolicyCase[] = [
 
 /** Routes as the sources add them. */
 const SOURCES = new URL('../../../src/ops/api/', import.meta.url);
-const sources = readdirSync(SOURCES)
+const sources = readdirSync(SOURCES, { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
   .map((file) => readFileSync(new URL(file, SOURCES), 'utf8'));
 const routes = sources.flatMap((source) => [

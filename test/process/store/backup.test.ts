@@ -7,7 +7,7 @@ import type { OpenBroker } from '../../../src/core/broker.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
-import { BACKUP_IDLE_MS } from '../../../src/ops/api/limits.js';
+import { BACKUP_IDLE_MS } from '../../../src/ops/api/requests/limits.js';
 import { bodiesIn, restore } from '../../support/broker/backups.js';
 import { runCli } from '../../support/broker/cli.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

@@ -1,5 +1,5 @@
 import { OpenGate } from '../../../core/access/gatekeeper.js';
-import { journeyJson, searchJson } from '../../../ops/api/trace.js';
+import { journeyJson, searchJson } from '../../../ops/api/messages/trace.js';
 import { started } from '../../instance.js';
 import type { SingleNodeRoot } from '../../single-node-root.js';
 import { oneLine } from '../../../base/terminal-text.js';

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import * as v from 'valibot';
 import { DamagedBytes } from '../../../core/ports/journal.js';
 import type { PortableStats } from '../../../core/recovery/portable.js';
-import { BACKUP_IDLE_MS } from '../../../ops/api/limits.js';
+import { BACKUP_IDLE_MS } from '../../../ops/api/requests/limits.js';
 import { writeStoreFile } from '../../store/store-file.js';
 import { addApi, ApiClient } from '../client/api-client.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';

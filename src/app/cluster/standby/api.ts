@@ -12,7 +12,7 @@ import { createFastify } from '../../../transport/api/fastify.js';
 import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
 import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
-import { kindOfGet } from '../../../ops/api/browser-guard.js';
+import { kindOfGet } from '../../../ops/api/security/browser-guard.js';
 import type { Metrics } from '../../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';

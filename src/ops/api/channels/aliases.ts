@@ -1,0 +1,41 @@
+import type { FastifyInstance } from 'fastify';
+import * as v from 'valibot';
+import type { ApiClients } from '../requests/clients.js';
+import { structure } from '../../../input/schemas/shapes.js';
+import { channelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { setAlias } from '../../set-alias.js';
+import { readBody } from '../messages/message-json.js';
+import type { ResourceSource } from '../resources/resources.js';
+import type { Json } from '../responses/json.js';
+
+export const newAlias = structure({ alias: v.string(), channel: v.string() });
+
+export function aliasRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+): void {
+  app.get('/api/v1/aliases', async (request): Promise<Json<'AliasList'>> => {
+    const broker = clients.brokerOf(request);
+    await broker.refresh([]);
+    return { aliases: broker.aliases() };
+  });
+
+  app.post('/api/v1/aliases', async (request, reply) => {
+    const { alias, channel } = readBody(newAlias, request.body);
+    await setAlias(clients.brokerOf(request), { alias, channel }, await source?.open());
+    return reply.status(201).send({ alias, channel } satisfies Json<'Alias'>);
+  });
+
+  app.delete<{ Params: { alias: string } }>('/api/v1/aliases/:alias', async (request, reply) => {
+    const broker = clients.brokerOf(request);
+    const alias = channelName(request.params.alias);
+    await broker.refresh([]);
+    if (!broker.aliases(alias).some((known) => known.alias === alias)) {
+      throw new BrokerError('not-found', `Alias '${alias}' does not exist.`);
+    }
+    await broker.change([{ do: 'remove-alias', alias }]);
+    return reply.status(204).send();
+  });
+}

@@ -1,0 +1,79 @@
+// The routes of topics with partitions and of their readers. They run on the node that receives them.
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import * as v from 'valibot';
+import { oneOf, structure, whole } from '../../../input/schemas/shapes.js';
+import { filterShape } from '../../messages/filter.js';
+import { readRecords, waitForRecords } from '../../records/read-records.js';
+import { resetOffsets } from '../../records/reset-offsets.js';
+import { partitionedTopic } from '../../records/topic.js';
+import type { ResourceKey } from '../../resources/types.js';
+import type { ApiClients } from '../requests/clients.js';
+import { WAIT_MS_MAX } from '../requests/limits.js';
+import { readBody } from '../messages/message-json.js';
+import { Resources, type ResourceSource } from '../resources/resources.js';
+import type { Json } from '../responses/json.js';
+
+/** Most records in one response. */
+const RECORDS_PER_ANSWER_MAX = 1000;
+
+export const recordsBody = structure({
+  partition: v.optional(whole(0)),
+  offset: v.optional(whole(0)),
+  time: v.optional(whole(0)),
+  order: v.optional(oneOf(['newest', 'oldest'])),
+  filter: v.optional(filterShape),
+  key: v.optional(v.string()),
+  cursor: v.optional(v.string()),
+  max: v.optional(whole(0, RECORDS_PER_ANSWER_MAX), 50),
+  whole: v.optional(v.boolean(), false),
+  waitMs: v.optional(whole(0, WAIT_MS_MAX), 0),
+});
+
+export const resetBody = structure({
+  to: v.optional(oneOf(['earliest', 'latest'])),
+  offset: v.optional(whole(0)),
+  time: v.optional(whole(0)),
+  shift: v.optional(whole(-Number.MAX_SAFE_INTEGER)),
+  topic: v.optional(v.string()),
+  partition: v.optional(whole(0)),
+  dryRun: v.optional(v.boolean(), false),
+});
+
+export function partitionRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+): void {
+  const open = async (request: FastifyRequest<{ Params: ResourceKey }>) => {
+    const client = clients.clientOf(request);
+    const { manager } = await Resources.open(source, client);
+    return { client, manager, resource: manager.get(client, request.params) };
+  };
+
+  app.post<{ Params: ResourceKey }>(
+    '/api/v1/resources/:kind/:id/records',
+    async (request): Promise<Json<'RecordPage'>> => {
+      const { waitMs, ...query } = readBody(recordsBody, request.body);
+      const { client, manager, resource } = await open(request);
+      const topic = partitionedTopic(manager, client, resource);
+      const page = await readRecords(topic, query);
+      if (waitMs === 0 || page.records.length > 0 || page.more || query.order !== 'oldest') return page;
+      const stop = new AbortController();
+      const wait = async (): Promise<never[]> => {
+        await waitForRecords(topic, page.cursor, { waitMs, signal: stop.signal });
+        return [];
+      };
+      await clients.wait(request, () => stop.abort(), wait);
+      return readRecords(topic, { ...query, offset: undefined, time: undefined, cursor: page.cursor });
+    },
+  );
+
+  app.post<{ Params: ResourceKey }>(
+    '/api/v1/resources/:kind/:id/reset-offsets',
+    async (request): Promise<Json<'OffsetReset'>> => {
+      const reset = readBody(resetBody, request.body);
+      const { client, manager, resource } = await open(request);
+      return resetOffsets(manager, { client, senderId: clients.senderOf(request) }, resource, reset);
+    },
+  );
+}

@@ -1,0 +1,217 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import * as v from 'valibot';
+import type { IdSource } from '../../../base/ids.js';
+import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
+import { MESSAGE_STATES } from '../../../core/browse-types.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import { decodeAll, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.js';
+import { filterShape } from '../../messages/filter.js';
+import { QueueReader, type ReadMessage } from '../../messages/queue-reader.js';
+import { deleteMessages, redriveMessages, type TakeResult } from '../../messages/redrive.js';
+import { cursorShape, refShape, refText } from '../../messages/refs.js';
+import { shownJson } from '../../messages/shown-json.js';
+import type { ApiClients } from '../requests/clients.js';
+import { MESSAGES_BYTES_MAX } from '../requests/limits.js';
+import {
+  bodyEncoding,
+  bodyBytesOf,
+  MESSAGES_PER_REQUEST_MAX,
+  readBody,
+  wholeInQuery,
+} from './message-json.js';
+import { Resources, type ResourceSource } from '../resources/resources.js';
+import type { Json } from '../responses/json.js';
+
+const PAGE_MESSAGES = 50;
+
+const position = { state: v.optional(oneOf(MESSAGE_STATES), 'ready'), cursor: v.optional(cursorShape) };
+export const browseQuery = v.object({
+  ...position,
+  max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), String(PAGE_MESSAGES)),
+});
+export const searchBody = structure({
+  ...position,
+  filter: v.optional(filterShape, {}),
+  max: v.optional(whole(1, MESSAGES_PER_REQUEST_MAX), PAGE_MESSAGES),
+  whole: v.optional(v.boolean(), false),
+});
+const selection = {
+  ...position,
+  refs: v.optional(filledList(refShape, MESSAGES_PER_REQUEST_MAX)),
+  filter: v.optional(filterShape),
+};
+export const deleteBody = structure(selection);
+export const redriveBody = structure({
+  ...selection,
+  to: v.optional(v.string()),
+  edit: v.optional(
+    structure({
+      body: v.optional(v.string()),
+      bodyEncoding,
+      attributes: v.optional(tableOf(v.string())),
+      setAttributes: v.optional(v.array(structure({ name: v.string(), value: v.string() })), []),
+      removeAttributes: v.optional(v.array(v.string()), []),
+    }),
+  ),
+});
+
+interface Context {
+  readonly clients: ApiClients;
+  readonly source: ResourceSource | undefined;
+  readonly ids: IdSource;
+}
+
+interface OfChannel {
+  Params: { channel: string };
+}
+
+export function messageRoutes(app: FastifyInstance, context: Context): void {
+  readRoutes(app, context);
+  takeRoutes(app, context);
+}
+
+function readRoutes(app: FastifyInstance, context: Context): void {
+  app.get<OfChannel>('/api/v1/queues/:channel/browse', async (request): Promise<Json<'BrowsePage'>> => {
+    const reader = await readerOf(context, request);
+    const { messages, total, cursor } = await reader.browse(readBody(browseQuery, request.query));
+    return { messages: await listJson(reader, messages, 'listed'), total, cursor };
+  });
+
+  app.get<OfChannel>('/api/v1/queues/:channel/messages/:ref', async (request): Promise<Json<'Message'>> => {
+    const reader = await readerOf(context, request);
+    const { ref } = readBody(v.object({ ref: refShape }), request.params);
+    for await (const found of reader.byRefs([ref])) {
+      const [message] = await listJson(reader, found, 'whole');
+      if (message !== undefined) return message;
+    }
+    throw new BrokerError(
+      'not-found',
+      `Message ${refText(ref)} is no longer in its place in '${request.params.channel}'. It was consumed, requeued or removed.`,
+    );
+  });
+
+  app.post<OfChannel>('/api/v1/queues/:channel/search', async (request): Promise<Json<'SearchStep'>> => {
+    const reader = await readerOf(context, request);
+    const { filter, whole: isWhole, ...rest } = readBody(searchBody, request.body);
+    const step = await reader.search(filter, rest);
+    return { ...step, messages: await listJson(reader, step.messages, isWhole ? 'saved' : 'listed') };
+  });
+}
+
+/** A `saved` message is whole and has no decoded body. */
+async function listJson(
+  reader: QueueReader,
+  messages: readonly ReadMessage[],
+  form: 'listed' | 'whole' | 'saved',
+): Promise<Json<'Message'>[]> {
+  const blocked = await reader.blockedOf(messages);
+  const contents = form === 'saved' ? [] : messages.map(({ shown }) => shown);
+  const decoded = await decodeAll(
+    contents,
+    reader.decoders,
+    form === 'whole' ? Infinity : LISTED_BODY_BYTES_MAX,
+  );
+  return messages.map((one, index) => ({
+    ...shownJson(reader, one, form !== 'listed'),
+    decoded: decoded[index],
+    blocked: blocked.get(one.browsed.sequence),
+  }));
+}
+
+function takeRoutes(app: FastifyInstance, context: Context): void {
+  const { clients, ids } = context;
+  app.post<OfChannel>('/api/v1/queues/:channel/delete-messages', async (request) => {
+    const reader = await readerOf(context, request);
+    const selected = readBody(deleteBody, request.body);
+    return takeSelected(reader, selected, (messages) =>
+      deleteMessages(reader, messages, clients.senderOf(request)),
+    );
+  });
+
+  app.post<OfChannel>(
+    '/api/v1/queues/:channel/redrive',
+    { bodyLimit: MESSAGES_BYTES_MAX },
+    async (request) => {
+      const reader = await readerOf(context, request);
+      const { to: name, edit, ...selected } = readBody(redriveBody, request.body);
+      if (edit !== undefined && selected.refs?.length !== 1)
+        throw new BrokerError(
+          'invalid-argument',
+          'An edit applies to one message. Give exactly one reference.',
+        );
+      const to = name === undefined ? undefined : await existing(context, request, name, 'write');
+      if (to !== undefined && edit === undefined && reader.queueNamed(to).channel === reader.queue.channel)
+        throw new BrokerError(
+          'invalid-argument',
+          `Cannot redrive messages to '${to}': they are in that queue already.`,
+        );
+      const options = {
+        to,
+        edit: edit && {
+          body: edit.body === undefined ? undefined : bodyBytesOf(edit.body, edit.bodyEncoding),
+          attributes: edit.attributes && new Map(Object.entries(edit.attributes)),
+          changes: new Map([
+            ...edit.removeAttributes.map((one) => [one, undefined] as const),
+            ...edit.setAttributes.map((one) => [one.name, one.value] as const),
+          ]),
+        },
+        newId: () => ids.uuid(),
+        senderId: clients.senderOf(request),
+      };
+      return takeSelected(reader, selected, (messages) => redriveMessages(reader, messages, options));
+    },
+  );
+}
+
+/** Applies `take` to the messages that `refs` names, or to the matches of one search step. */
+async function takeSelected(
+  reader: QueueReader,
+  { refs, filter, ...at }: v.InferOutput<typeof deleteBody>,
+  take: (messages: readonly ReadMessage[]) => Promise<readonly TakeResult[]>,
+): Promise<Json<'SelectionResults'>> {
+  if (filter !== undefined && refs === undefined) {
+    const { messages, ...progress } = await reader.search(filter, { ...at, max: MESSAGES_PER_REQUEST_MAX });
+    return { ...summaryOf(await take(messages)), ...progress };
+  }
+  if (refs === undefined || filter !== undefined)
+    throw new BrokerError(
+      'invalid-argument',
+      "Select the messages with either 'refs' or 'filter'. An empty filter selects all.",
+    );
+  const results = new Map(
+    refs.map(refText).map((ref): [string, TakeResult] => [ref, { ref, status: 'gone' }]),
+  );
+  for await (const messages of reader.byRefs(refs))
+    for (const result of await take(messages)) results.set(result.ref, result);
+  return summaryOf([...results.values()]);
+}
+
+function summaryOf(results: readonly TakeResult[]): Json<'SelectionResults'> {
+  return {
+    done: results.filter(({ status }) => status === 'redriven' || status === 'deleted').length,
+    results,
+  };
+}
+
+async function readerOf(context: Context, request: FastifyRequest<OfChannel>): Promise<QueueReader> {
+  const client = context.clients.clientOf(request);
+  const channel = await existing(context, request, request.params.channel, 'read');
+  const resources = await Resources.open(context.source, client);
+  return new QueueReader(client, { broker: context.source?.broker ?? client.broker, resources }, channel);
+}
+
+/** Throws unless the queue exists and the client has the right to it. Refreshes the queue's counts. */
+async function existing(
+  { clients, source }: Context,
+  request: FastifyRequest,
+  name: string,
+  right: 'read' | 'write',
+): Promise<ChannelName> {
+  const client = clients.clientOf(request);
+  const channel = channelName(name);
+  client.require('queue', right, channel);
+  await client.broker.refresh([channel]);
+  if (client.broker.queueStats(channel) !== undefined) return channel;
+  throw (await Resources.open(source, client)).queueNotFound(channel);
+}

@@ -1,0 +1,60 @@
+import { labelOf } from '../../../connectors/kit/resources/resource-manager.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Resources } from '../resources/resources.js';
+import type { Json } from '../responses/json.js';
+
+/**
+ * Deletes a queue that no connector manages. Throws `invalid-argument` for a queue that cannot be deleted this way, and
+ * `precondition` for one that needs `force` because it may hold messages or has consumers.
+ */
+export async function deleteQueue(
+  client: Client,
+  resources: Resources,
+  { channel, force }: { readonly channel: ChannelName; readonly force: boolean },
+): Promise<Json<'RemovedMessages'>> {
+  const { broker } = client;
+  client.require('queue', 'manage', channel);
+  await broker.refresh([channel]);
+  const stats = broker.queueStats(channel);
+  if (stats === undefined) throw resources.queueNotFound(channel);
+  const obstacle = obstacleOf(client, resources, channel);
+  if (obstacle !== undefined)
+    throw new BrokerError('invalid-argument', `Cannot delete '${channel}': ${obstacle}`);
+  const { ready, delayed, inFlight } = stats;
+  const messages = ready + delayed + inFlight;
+  const consumers = stats.consumers + stats.waiters;
+  if (!force && messages > 0) throw needsForce(channel, `it holds ${countOf(messages, 'message')}`);
+  if (!force && consumers > 0) throw needsForce(channel, `it has ${countOf(consumers, 'consumer')}`);
+  try {
+    await broker.change([{ do: 'delete-queue', channel, ifEmpty: !force }]);
+  } catch (error) {
+    if (force || !(error instanceof BrokerError) || error.kind !== 'precondition') throw error;
+    throw needsForce(
+      channel,
+      'a message has just arrived, or the queue is on another partition, where emptiness cannot be checked atomically',
+    );
+  }
+  return { ready, delayed, inFlight };
+}
+
+function obstacleOf({ broker }: Client, resources: Resources, channel: ChannelName): string | undefined {
+  const real = broker.baseOf(channel);
+  if (broker.resolve(channel) !== channel)
+    return `it is an alias of '${real}'. Delete that queue, or run "polymq alias remove ${channel}".`;
+  if (real !== channel) return `it is a message group of queue '${real}', not a queue of its own.`;
+  const owner = resources.ownerOf(channel);
+  return owner && `the queue belongs to ${labelOf(owner)}. ${owner.queueDeletion ?? ''}`;
+}
+
+function needsForce(channel: ChannelName, reason: string): BrokerError {
+  return new BrokerError(
+    'precondition',
+    `Queue '${channel}' was not deleted: ${reason}. To delete it anyway, add --yes (force=true in the API).`,
+  );
+}
+
+function countOf(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}

@@ -1,0 +1,273 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import * as v from 'valibot';
+import { createStandIn, sendTargetOf, unheardWarning } from '../../messages/implicit-topics.js';
+import type { ResourceService } from '../../resources/resource-service.js';
+import { probeFor, runWhereServed } from '../messages/publish.js';
+import { labelOf } from '../../../connectors/kit/resources/resource-manager.js';
+import { oneOf, structure, whole } from '../../../input/schemas/shapes.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { Delivery, DispatchMode } from '../../../core/queue-types.js';
+import type { ApiClients } from '../requests/clients.js';
+import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.js';
+import { deleteQueue } from './delete-queue.js';
+import { leaseMs, receiptOf, settleRoute } from './leases.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import { mapInSteps, runInSlices } from '../../../base/slices.js';
+import { connectionOf } from '../../../transport/net/consumer-connection.js';
+import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.js';
+import {
+  messageJson,
+  MESSAGES_PER_REQUEST_MAX,
+  newMessages,
+  outgoing,
+  prefixQuery,
+  readBody,
+  wholeInQuery,
+} from '../messages/message-json.js';
+import { moveToQueue, moveToTopic } from './move.js';
+import { Resources, withWarnings, type ResourceSource } from '../resources/resources.js';
+import { rejectTopicOptions, sendToTopic } from '../channels/topics.js';
+import type { Json } from '../responses/json.js';
+import { blockedAmong } from '../../messages/blocked.js';
+
+/** Most queues in one response. */
+export const QUEUES_PER_ANSWER_MAX = 1000;
+
+const count = whole(1, MESSAGES_PER_REQUEST_MAX);
+export const peekQuery = v.object({
+  max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), '10'),
+  ...DECODE_QUERY,
+});
+export const receiveBody = structure({
+  max: v.optional(count, 1),
+  waitMs: v.optional(whole(0, WAIT_MS_MAX), 0),
+  leaseMs,
+});
+export const purgeBody = structure({
+  delayed: v.optional(v.boolean(), true),
+  inFlight: v.optional(v.boolean(), false),
+});
+export const deleteQuery = v.object({ force: v.optional(oneOf(['true', 'false']), 'false') });
+export const moveBody = structure({ to: v.string(), max: v.optional(count, MESSAGES_PER_REQUEST_MAX) });
+
+interface Context {
+  readonly clients: ApiClients;
+  readonly source: ResourceSource | undefined;
+  readonly service: ResourceService | undefined;
+}
+
+interface OfChannel {
+  Params: { channel: string };
+}
+
+export function queueRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+  service: ResourceService | undefined,
+): void {
+  const context = { clients, source, service };
+  inspectionRoutes(app, context);
+  sendRoute(app, context);
+  removalRoutes(app, context);
+  settleRoute(app, clients);
+  moveRoute(app, context);
+}
+
+function inspectionRoutes(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
+  app.get('/api/v1/queues', async (request): Promise<Json<'QueueList'>> => {
+    const broker = clients.brokerOf(request);
+    await broker.refresh([]);
+    const names = broker.queues(readBody(prefixQuery, request.query).prefix);
+    const page = names.slice(0, QUEUES_PER_ANSWER_MAX);
+    await broker.refresh(page);
+    return {
+      queues: page
+        .flatMap((name) => broker.queueStats(name) ?? [])
+        .filter((stats) => context.source?.holdsState?.(stats) !== true),
+      more: names.length > QUEUES_PER_ANSWER_MAX,
+    };
+  });
+
+  app.get<OfChannel>('/api/v1/channels/:channel', async (request): Promise<Json<'ChannelDescription'>> => {
+    const client = clients.clientOf(request);
+    const channel = channelName(request.params.channel);
+    await client.broker.refresh([channel]);
+    const resources = await resourcesOf(context, request);
+    const isQueue = client.sees('queue', channel) && client.broker.queueStats(channel) !== undefined;
+    const isLog = client.sees('log', channel) && client.broker.logStats(channel) !== undefined;
+    const behind = resources
+      .behind(channel)
+      .map(({ kind, id, type, name, role }) => ({ kind, id, type, name, role }));
+    const warnings = isQueue || isLog ? resources.namesakeWarnings(channel) : [];
+    const own = resources.manager.find(channel);
+    const isTopic = own?.partitions !== undefined && client.sees('log', own.channel);
+    const topic = isTopic ? { kind: own.kind, id: own.id, partition: own.partition } : undefined;
+    return withWarnings({ isQueue, isLog, resources: behind, topic }, warnings);
+  });
+
+  app.get<OfChannel>('/api/v1/queues/:channel', async (request): Promise<Json<'QueueStats'>> => {
+    const channel = await existing(context, request, request.params.channel);
+    const stats = clients.brokerOf(request).queueStats(channel);
+    if (stats === undefined) throw (await resourcesOf(context, request)).queueNotFound(channel);
+    return stats;
+  });
+
+  app.get<OfChannel>('/api/v1/queues/:channel/messages', async (request): Promise<Json<'QueuedMessages'>> => {
+    const channel = await existing(context, request, request.params.channel);
+    const { max, decode } = readBody(peekQuery, request.query);
+    const decoders = await requestedDecoders(context.source, context.clients.clientOf(request), decode);
+    const messages = await clients.brokerOf(request).peek(channel, max);
+    // The bodies are read before the next await, after which the journal may reuse their memory.
+    const shown = messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
+      ...messageJson(message),
+      sequence,
+      enqueuedAt,
+      receiveCount,
+    }));
+    const decoded = await decodeStored(messages, decoders);
+    const blocked = await blockedAmong(clients.clientOf(request), channel, messages);
+    return {
+      messages: shown.map((one, index) => ({
+        ...one,
+        decoded: decoded[index],
+        blocked: blocked.get(one.sequence),
+      })),
+    };
+  });
+}
+
+function sendRoute(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
+  const sending = { bodyLimit: MESSAGES_BYTES_MAX };
+  app.post<OfChannel>('/api/v1/queues/:channel/messages', sending, async (request, reply) => {
+    const channel = channelName(request.params.channel);
+    const { messages } = readBody(newMessages, request.body);
+    await clients.admit(request, messages.length);
+    const client = clients.clientOf(request);
+    const senderId = clients.senderOf(request);
+    const resources = await resourcesOf(context, request);
+    const { topic, unheard } = await sendTargetOf(resources, channel, probeFor(context, request));
+    if (topic !== undefined)
+      return reply
+        .status(201)
+        .send(
+          await sendToTopic({ client, senderId, manager: resources.manager }, topic, messages, (call) =>
+            runWhereServed(context, request, call),
+          ),
+        );
+    rejectTopicOptions(channel, messages);
+    if (unheard !== undefined) await createStandIn(client, unheard);
+    const outcomes = await client.broker.send(
+      messages.map((message) => outgoing(channel, senderId, message)),
+      { createMissing: true },
+    );
+    const [first] = outcomes;
+    // The whole request fails if its only message does, or if the client may not write to the queue.
+    if (first?.ok === false && (outcomes.length === 1 || first.error.kind === 'forbidden')) throw first.error;
+    const results = outcomes.map((outcome) =>
+      outcome.ok ? { id: outcome.id, sequence: outcome.sequence } : { error: outcome.error.message },
+    );
+    return reply
+      .status(201)
+      .send(
+        withWarnings<Json<'SendResults'>>(
+          { results },
+          unheard === undefined
+            ? resources.warningsFor(channel, 'queue')
+            : [unheardWarning(unheard, 'queue')],
+        ),
+      );
+  });
+}
+
+function removalRoutes(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
+  app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request): Promise<Json<'QueuedMessages'>> => {
+    const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
+    const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
+    const channel = await existing(context, request, request.params.channel);
+    const gone = new AbortController();
+    const { socket } = request.raw;
+    const wanted = {
+      channel,
+      max,
+      waitMs,
+      maxBytes: ANSWER_BYTES_MAX,
+      signal: gone.signal,
+      consumer: clients.senderOf(request),
+      connection: connectionOf(socket, () => ({ library: request.headers['user-agent'] })),
+    };
+    const deliveries = await clients.wait(
+      request,
+      () => gone.abort(),
+      () => clients.brokerOf(request).receive({ ...wanted, dispatchMode }),
+    );
+    const bytes = deliveries.reduce((sum, { message }) => sum + message.body.length, 0);
+    return {
+      messages: await holderOf(socket).whileLoading(bytes, runInSlices(mapInSteps(deliveries, deliveryJson))),
+    };
+  });
+
+  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'RemovedMessages'>> => {
+    const { delayed, inFlight } = readBody(purgeBody, request.body);
+    const broker = clients.brokerOf(request);
+    return broker.purge(await existing(context, request, request.params.channel), {
+      client: clients.senderOf(request),
+      ready: true,
+      delayed,
+      inFlight,
+    });
+  });
+
+  app.delete<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel', async (request) => {
+    const channel = channelName(request.params.channel);
+    const force = readBody(deleteQuery, request.query).force === 'true';
+    return deleteQueue(clients.clientOf(request), await resourcesOf(context, request), { channel, force });
+  });
+}
+
+function moveRoute(app: FastifyInstance, context: Context): void {
+  const { clients } = context;
+  app.post<OfChannel>('/api/v1/queues/:channel/move', async (request): Promise<Json<'MoveResult'>> => {
+    const { to, max } = readBody(moveBody, request.body);
+    const from = await existing(context, request, request.params.channel);
+    const resources = await resourcesOf(context, request);
+    const sender = { client: clients.clientOf(request), senderId: clients.senderOf(request) };
+    const move = { ...sender, manager: resources.manager, from, max };
+    const topic = resources.topicOf(channelName(to));
+    if (topic === undefined) {
+      const target = await existing(context, request, to);
+      return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
+    }
+    const owner = resources.ownerOf(from);
+    if (owner !== undefined && owner.role !== 'queue') {
+      const text = `Cannot move messages to a topic from '${from}': ${labelOf(owner)} uses that queue internally.`;
+      throw new BrokerError('invalid-argument', text);
+    }
+    const source = [resources.manager.find(from), owner].find((one) => one?.role === 'queue');
+    const { moved, warnings } = await moveToTopic(move, source, topic);
+    return withWarnings({ moved }, warnings);
+  });
+}
+
+function resourcesOf({ clients, source }: Context, request: FastifyRequest): Promise<Resources> {
+  return Resources.open(source, clients.clientOf(request));
+}
+
+/** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
+async function existing(context: Context, request: FastifyRequest, name: string): Promise<ChannelName> {
+  const broker = context.clients.brokerOf(request);
+  const channel = channelName(name);
+  await broker.refresh([channel]);
+  if (broker.queueStats(channel) !== undefined) return channel;
+  throw (await resourcesOf(context, request)).queueNotFound(channel);
+}
+
+function deliveryJson(delivery: Delivery): Json<'QueuedMessages'>['messages'][number] {
+  const { message, sequence, enqueuedAt, receiveCount } = delivery;
+  const receipt = delivery.leaseEndsAt === undefined ? undefined : receiptOf(delivery);
+  return { ...messageJson(message), sequence, enqueuedAt, receiveCount, receipt };
+}

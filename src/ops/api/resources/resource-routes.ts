@@ -1,0 +1,139 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import * as v from 'valibot';
+import { showsChannel } from '../../../connectors/kit/resources/resource-manager.js';
+import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
+import type { ClusterHistory } from '../../history/cluster-history.js';
+import type { ResourceService } from '../../resources/resource-service.js';
+import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../../resources/types.js';
+import type { ApiClients } from '../requests/clients.js';
+import { readBody, wholeInQuery } from '../messages/message-json.js';
+import { Resources, type ResourceSource } from './resources.js';
+import type { Json } from '../responses/json.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+
+/** Most resources in one response. */
+const RESOURCES_PER_ANSWER_MAX = 1000;
+/** Most nodes in a topology, and most edges between its focus and a node. */
+const TOPOLOGY_NODES_MAX = 2000;
+const TOPOLOGY_DEPTH_MAX = 10;
+/** Largest definition. Policies and message transforms can be long. */
+const DEFINITION_BYTES_MAX = 1024 * 1024;
+
+/** Any of these parameters selects the list that is searched, sorted and counted. */
+const SEARCH_PARAMETERS = ['search', 'protocol', 'role', 'sort', 'order', 'offset', 'nested'];
+
+const text = v.string('may be given only once');
+const commaList = v.pipe(
+  text,
+  v.transform((list) => list.split(',')),
+);
+const pageSize = v.optional(wholeInQuery(1, RESOURCES_PER_ANSWER_MAX), '100');
+
+export const cursorQuery = v.object({
+  kind: v.optional(v.string()),
+  after: v.optional(v.string()),
+  max: pageSize,
+});
+export const searchQuery = v.object({
+  search: v.optional(text, ''),
+  kind: v.optional(commaList),
+  protocol: v.optional(commaList),
+  role: v.optional(v.pipe(commaList, v.array(oneOf(['queue', 'topic', 'route', 'reader'])))),
+  nested: v.optional(oneOf(['true', 'false'])),
+  sort: v.optional(oneOf(SORT_KEYS), 'name'),
+  order: v.optional(oneOf(['asc', 'desc']), 'asc'),
+  offset: v.optional(wholeInQuery(0), '0'),
+  max: pageSize,
+  after: v.optional(v.never('cannot be combined with searching or sorting. Use offset')),
+});
+export const topologyQuery = v.object({
+  search: v.optional(text),
+  focus: v.optional(text),
+  paths: v.optional(oneOf(['true', 'false'])),
+  depth: v.optional(wholeInQuery(0, TOPOLOGY_DEPTH_MAX)),
+  max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '500'),
+});
+export const purgeBody = structure({ inFlight: v.optional(v.boolean(), false) });
+
+interface OfResource {
+  Params: ResourceKey;
+}
+
+export interface ResourceAdmin {
+  readonly service: ResourceService;
+  readonly history: ClusterHistory;
+}
+
+export function resourceRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+  admin: ResourceAdmin | undefined,
+): void {
+  const run = async (request: FastifyRequest, what: ResourceRequest): Promise<unknown> =>
+    admin?.service.run(callerOf(clients, request), what);
+
+  app.get<{ Querystring: Record<string, unknown> }>('/api/v1/resources', async (request) => {
+    const { query } = request;
+    if (
+      admin !== undefined &&
+      (SEARCH_PARAMETERS.some((name) => name in query) || query['kind'] === 'alias')
+    ) {
+      const search = readBody(searchQuery, query);
+      const protocol = search.protocol?.flatMap((word) => source?.protocols.select(word)?.protocols ?? word);
+      return run(request, { do: 'list', query: { ...search, protocol } });
+    }
+    const page = readBody(cursorQuery, query);
+    const client = clients.clientOf(request);
+    const { resources, next } = (await Resources.open(source, client)).manager.list(client, page);
+    return {
+      resources: resources.map((resource) => {
+        const { kind, id, type, name, channel } = resource;
+        return { kind, id, type, name, ...(showsChannel(resource) && { channel }), ...resource.describe() };
+      }),
+      next,
+    } satisfies Json<'ResourceCursorPage'>;
+  });
+  if (admin === undefined) return;
+
+  const defining = { bodyLimit: DEFINITION_BYTES_MAX };
+  app.get('/api/v1/resource-kinds', (request) => run(request, { do: 'kinds' }));
+  app.post<{ Params: { kind: string } }>('/api/v1/resources/:kind', defining, async (request, reply) =>
+    reply
+      .status(201)
+      .send(await run(request, { do: 'create', kind: request.params.kind, definition: request.body })),
+  );
+  app.get<OfResource>('/api/v1/resources/:kind/:id', (request) =>
+    run(request, { do: 'get', key: request.params }),
+  );
+  app.patch<OfResource>('/api/v1/resources/:kind/:id', defining, (request) =>
+    run(request, {
+      do: 'update',
+      key: request.params,
+      changes: readBody(tableOf(v.unknown()), request.body),
+    }),
+  );
+  app.delete<OfResource>('/api/v1/resources/:kind/:id', async (request, reply) => {
+    await run(request, { do: 'delete', key: request.params });
+    return reply.status(204).send();
+  });
+  app.post<OfResource>('/api/v1/resources/:kind/:id/purge', (request) =>
+    run(request, { do: 'purge', key: request.params, ...readBody(purgeBody, request.body) }),
+  );
+  app.get<OfResource>('/api/v1/resources/:kind/:id/history', (request) =>
+    run(request, { do: 'history', key: request.params }),
+  );
+  app.get('/api/v1/history', (request) => admin.history.totalPoints(clients.clientOf(request).clientId));
+  app.get('/api/v1/topology', (request) =>
+    run(request, { do: 'topology', query: readBody(topologyQuery, request.query) }),
+  );
+}
+
+function callerOf(clients: ApiClients, request: FastifyRequest): Caller {
+  return {
+    clientId: clients.clientOf(request).clientId,
+    origin: originOfSocket(request.raw.socket, 'api'),
+    senderId: clients.senderOf(request),
+    host: request.hostname || 'localhost',
+  };
+}

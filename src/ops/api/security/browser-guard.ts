@@ -1,0 +1,10 @@
+import type { GetKind } from '../../../transport/browser-guard/guard.js';
+
+/** Tells the browser guard what a GET request on the API port does. */
+export function kindOfGet(url: string): GetKind {
+  const mark = url.indexOf('?');
+  if (mark < 0) return url.startsWith('/api/') ? 'read' : 'page';
+  // Watching live events as a member of a group takes them away from the other members.
+  if (new URLSearchParams(url.slice(mark)).getAll('group').some((group) => group !== '')) return 'action';
+  return kindOfGet(url.slice(0, mark));
+}

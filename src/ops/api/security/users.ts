@@ -1,0 +1,117 @@
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import * as v from 'valibot';
+import type { Clock } from '../../../base/clock.js';
+import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { structure, whole } from '../../../input/schemas/shapes.js';
+import { ACCESSES } from '../../../core/access/resource.js';
+import { BrokerError } from '../../../core/errors.js';
+import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../../config/users.js';
+import { UserStore } from '../../security/users/store.js';
+import type { IssuedSecret } from '../../security/users/verifier.js';
+import { requireAdministrator } from './administrator.js';
+import type { ApiClients } from '../requests/clients.js';
+import { readBody } from '../messages/message-json.js';
+import type { Json } from '../responses/json.js';
+import type { SecuritySource } from './security.js';
+
+const OVERLAP_SECONDS_MAX = 90 * 86_400;
+
+export const newUser = structure({ name: userName, secret: v.optional(v.boolean(), true), ...RIGHTS_FIELDS });
+export const rightsChange = structure({
+  grant: v.optional(userRights, {}),
+  revoke: v.optional(userRights, {}),
+});
+export const rotation = structure({ overlapSeconds: v.optional(whole(0, OVERLAP_SECONDS_MAX), 3600) });
+
+interface Named {
+  Params: { name: string };
+}
+
+export function userRoutes(
+  app: FastifyInstance,
+  clients: ApiClients,
+  source: SecuritySource,
+  clock: Clock,
+): void {
+  const { users, audit } = source.security;
+  const open = async (request: FastifyRequest): Promise<UserStore> => {
+    await source.broker.refresh([]);
+    requireAdministrator(clients.clientOf(request));
+    if (users !== undefined) return new UserStore(source.broker, users, clock);
+    throw new BrokerError(
+      'precondition',
+      'This broker has no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS.',
+    );
+  };
+  const record = (request: FastifyRequest, what: string): void =>
+    audit.record('user', clients.clientOf(request).clientId, originOfSocket(request.raw.socket, 'api'), what);
+  const show = (request: FastifyRequest, issued: IssuedSecret): Json<'UserSecret'> => {
+    const { password, token, signingKey } = issued;
+    const host = URL.canParse(`http://${request.hostname}`) ? request.hostname : 'localhost';
+    return { password, token, signingKey, clients: source.clientSettings(issued, host) };
+  };
+
+  app.get('/api/v1/users', async (request): Promise<Json<'UserList'>> => ({
+    users: (await open(request)).list(),
+  }));
+
+  app.post('/api/v1/users', async (request, reply) => {
+    const store = await open(request);
+    const { name, secret, ...rights } = readBody(newUser, request.body);
+    source.checkRights(rights, name);
+    const issued = await store.add(name, rights, secret);
+    record(request, `add ${name}${describeRights('+', rights)}`);
+    return reply.status(201).send({
+      user: store.describe(name),
+      secret: issued && show(request, issued),
+    } satisfies Json<'UserWithSecret'>);
+  });
+
+  app.patch<Named>('/api/v1/users/:name', async (request): Promise<Json<'User'>> => {
+    const store = await open(request);
+    const { name } = request.params;
+    const { grant, revoke } = readBody(rightsChange, request.body);
+    source.checkRights(grant, name);
+    await store.changeRights(name, (rights) => changedRights(rights, grant, revoke));
+    record(request, `change ${name}${describeRights('+', grant)}${describeRights('-', revoke)}`);
+    return store.describe(name);
+  });
+
+  app.post<Named>('/api/v1/users/:name/rotate', async (request): Promise<Json<'UserWithSecret'>> => {
+    const store = await open(request);
+    const { name } = request.params;
+    const { overlapSeconds } = readBody(rotation, request.body ?? {});
+    const issued = await store.rotate(name, overlapSeconds * 1000);
+    record(request, `rotate ${name} with an overlap of ${overlapSeconds} s`);
+    return { user: store.describe(name), secret: show(request, issued) };
+  });
+
+  app.delete<Named>('/api/v1/users/:name', async (request, reply) => {
+    await (await open(request)).remove(request.params.name);
+    record(request, `remove ${request.params.name}`);
+    return reply.status(204).send();
+  });
+}
+
+/** Revoking a pattern that was never granted is an error, because the caller would believe that the access has ended. */
+function changedRights(rights: Rights, grant: Rights, revoke: Rights): Rights {
+  const changed: Rights = { admin: grant.admin === true || (rights.admin === true && revoke.admin !== true) };
+  for (const access of ACCESSES) {
+    const patterns = new Set(rights[access]);
+    for (const pattern of new Set(revoke[access]))
+      if (!patterns.delete(pattern))
+        throw new BrokerError(
+          'precondition',
+          `Cannot revoke ${access} on '${pattern}': the user has no such pattern. Its patterns are: ${rights[access]?.join(', ') || 'none'}.`,
+        );
+    changed[access] = [...new Set([...patterns, ...(grant[access] ?? [])])];
+  }
+  return readBody(userRights, changed);
+}
+
+function describeRights(sign: string, rights: Rights): string {
+  const patterns = ACCESSES.flatMap((access) =>
+    (rights[access] ?? []).map((pattern) => ` ${sign}${access}:${pattern}`),
+  );
+  return (rights.admin === true ? ` ${sign}admin` : '') + patterns.join('');
+}
