@@ -1,0 +1,244 @@
+import { createHistogram } from 'node:perf_hooks';
+import { Pause } from './pause.js';
+import type { Arrival, Fate, Group, HistoryOptions, Order, Transaction } from './types.js';
+import { Violation, type Verdict } from './violation.js';
+
+const VIOLATIONS_KEPT = 20;
+
+/**
+ * Numbers the messages of one queue, records what its clients see, and collects the violations. It keeps only the
+ * messages that may still be delivered, so its memory does not grow with the length of a run.
+ */
+export class History {
+  readonly name: string;
+  /** `received` counts first deliveries, and `redelivered` the further ones that were allowed. */
+  readonly counts = { sent: 0, confirmed: 0, received: 0, redelivered: 0 };
+  /** The number of messages with each verdict. */
+  readonly verdicts = { lost: 0, repeated: 0, reordered: 0, altered: 0, unexpected: 0 };
+  /** The first violations. */
+  readonly violations: Violation[] = [];
+  readonly pauses: { readonly sends: Pause; readonly receives: Pause };
+  /** When the latest confirmed send began. Whatever its journal had accepted before that is durable too. */
+  durableUntil = -Infinity;
+  readonly #order: Order;
+  readonly #prefix: string;
+  readonly #bodyBytes: number;
+  readonly #now: () => number;
+  readonly #fates = new Map<number, Fate>();
+  readonly #groups = new Map<string, Group>();
+  readonly #latencyMicros = createHistogram();
+
+  constructor(name: string, options: HistoryOptions = {}) {
+    this.name = name;
+    this.#order = options.order ?? 'none';
+    this.#prefix = `${options.source ?? name}#`;
+    this.#bodyBytes = options.bodyBytes ?? 0;
+    this.#now = options.now ?? (() => performance.now());
+    this.pauses = { sends: new Pause(this.#now), receives: new Pause(this.#now) };
+  }
+
+  /** Starts a send and returns the message's number. The messages of one key must be sent in this order. */
+  send(key = '', transaction?: Transaction): number {
+    const number = this.counts.sent++;
+    const group = this.#groups.get(key) ?? { waiting: new Map<number, Fate>(), lastDelivered: -1 };
+    const fate: Fate = { sentAt: this.#now(), group, transaction, outcome: 'unknown' };
+    this.#groups.set(key, group);
+    this.#fates.set(number, fate);
+    if (this.#order === 'strict') group.waiting.set(number, fate);
+    return number;
+  }
+
+  /** The filling repeats the number, so a body that is mixed with another one's shows. */
+  bodyOf(number: number): string {
+    const head = `${this.#prefix}${number}.`;
+    return head.padEnd(this.#bodyBytes, head);
+  }
+
+  /** Returns NaN for a body from another source. */
+  numberOf(body: Arrival['body']): number {
+    const text = decode(body);
+    return text.startsWith(this.#prefix) ? parseInt(text.slice(this.#prefix.length), 10) : NaN;
+  }
+
+  /** The broker has confirmed the send, or the commit of its transaction. The message must arrive. */
+  confirm(number: number, id?: Arrival['id']): void {
+    if (!this.#wasSent(number)) throw new RangeError(`${this.name}: ${number} was never sent`);
+    this.counts.confirmed++;
+    this.pauses.sends.end();
+    const fate = this.#fates.get(number);
+    if (fate === undefined) return;
+    fate.outcome = 'confirmed';
+    this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
+    this.identify(number, id);
+  }
+
+  /** The broker has given the message an id or offset, which must never change. */
+  identify(number: number, id: Arrival['id']): void {
+    const fate = this.#fates.get(number);
+    if (fate === undefined || id === undefined) return;
+    fate.id ??= id;
+    if (fate.id === id) return;
+    this.#report(fate.wasDelivered ? 'repeated' : 'altered', `${number} has the ids ${fate.id} and ${id}`);
+  }
+
+  /** The sender has given up while its request may still be on its way. The message may arrive at any time, or never. */
+  abandon(number: number): void {
+    const fate = this.#fates.get(number);
+    if (fate !== undefined) fate.outcome = 'abandoned';
+    fate?.group.waiting.delete(number);
+  }
+
+  /** The send was refused for certain, or its transaction was aborted. The message must never arrive. */
+  abort(number: number): void {
+    const fate = this.#fates.get(number);
+    if (fate === undefined || fate.wasDelivered)
+      this.#report('unexpected', `${number} came, and was aborted`);
+    else fate.outcome = 'aborted';
+    fate?.group.waiting.delete(number);
+  }
+
+  /** Records a delivery that may be repeated until it is acknowledged. Returns the message's number. */
+  deliver(arrival: Arrival): number {
+    const body = decode(arrival.body);
+    const number = this.numberOf(body);
+    const fate = this.#fates.get(number);
+    this.pauses.receives.end();
+    if (!this.#wasSent(number)) this.#report('unexpected', `nobody sent "${body.slice(0, 100)}"`);
+    else if (fate === undefined) this.#report('repeated', `${number} was gone for good, and came back`);
+    else if (fate.outcome === 'aborted') this.#report('unexpected', `${number} was aborted, and came`);
+    else {
+      if (body !== this.bodyOf(number)) this.#report('altered', `${number} came as "${body}"`);
+      this.identify(number, arrival.id);
+      this.#checkLease(number, fate);
+      this.#checkOrder(number, fate, arrival);
+      this.#recordDelivery(fate, arrival);
+    }
+    return number;
+  }
+
+  /** Records a delivery that must be the message's last. Returns the message's number. */
+  consume(arrival: Arrival): number {
+    const number = this.deliver(arrival);
+    this.removed(number);
+    return number;
+  }
+
+  /** An acknowledgement or a purge is about to be sent. From now on the message may be gone. */
+  acking(number: number): void {
+    const fate = this.#fates.get(number);
+    if (fate !== undefined) fate.isAcking = true;
+    fate?.group.waiting.delete(number);
+  }
+
+  /** The broker has read the acknowledgement. If that was within the lease, only a restart may bring the message back. */
+  acked(number: number): void {
+    this.acking(number);
+    const lease = this.#fates.get(number)?.lease;
+    if (lease !== undefined && this.#now() < lease.until) lease.ackedAt = this.#now();
+  }
+
+  /** The message's removal is durable, so it must never come again. */
+  removed(number: number): void {
+    this.acking(number);
+    this.#fates.delete(number);
+  }
+
+  /** The consumer has a new connection. */
+  reconnected(): void {
+    if (this.#order === 'connection') for (const group of this.#groups.values()) group.lastDelivered = -1;
+  }
+
+  /** The broker has restarted. It may have forgotten its leases, and the acknowledgements since `durableUntil`. */
+  restarted(durableUntil = this.durableUntil): void {
+    for (const group of this.#groups.values()) group.lastDelivered = -1;
+    for (const [number, fate] of this.#fates) {
+      if ((fate.lease?.ackedAt ?? Infinity) < durableUntil) this.removed(number);
+      fate.lease = undefined;
+    }
+  }
+
+  /** Nothing more will arrive. The missing messages are lost, and others that have not come must not come later. */
+  emptied(): void {
+    const { missing } = this;
+    if (missing.length > 0)
+      this.#report(
+        'lost',
+        `${missing.length} never came: ${missing.slice(0, 10).join(', ')}`,
+        missing.length,
+      );
+    for (const [number, fate] of this.#fates)
+      if (fate.lease === undefined && (fate.outcome !== 'abandoned' || isOwed(fate))) this.removed(number);
+  }
+
+  /** The messages that must still arrive. */
+  get missing(): number[] {
+    return [...this.#fates].flatMap(([number, fate]) => (isOwed(fate) && !fate.lease ? [number] : []));
+  }
+
+  /** The number of messages that may still be delivered. */
+  get size(): number {
+    return this.#fates.size;
+  }
+
+  /** Throws the first violation. */
+  check(): void {
+    if (this.violations[0] !== undefined) throw this.violations[0];
+  }
+
+  /** The p99 from send to first delivery since the last call, or NaN if nothing arrived. */
+  takeP99Ms(): number {
+    const p99 = this.#latencyMicros.count === 0 ? NaN : this.#latencyMicros.percentile(99) / 1000;
+    this.#latencyMicros.reset();
+    return p99;
+  }
+
+  #wasSent(number: number): boolean {
+    return number >= 0 && number < this.counts.sent;
+  }
+
+  #checkLease(number: number, { lease }: Fate): void {
+    if (lease === undefined) return;
+    if (lease.ackedAt !== undefined) this.#report('repeated', `${number} came after its acknowledgement`);
+    else if (this.#now() < lease.until) this.#report('repeated', `${number} came again within its lease`);
+  }
+
+  #checkOrder(number: number, { group, outcome, lease }: Fate, { redelivered }: Arrival): void {
+    if (this.#order === 'none' || outcome === 'abandoned') return;
+    if (this.#order === 'connection' && redelivered === true) return;
+    const mayGoBack = this.#order === 'strict' && lease !== undefined;
+    if (number <= group.lastDelivered && !mayGoBack)
+      this.#report('reordered', `${number} came after ${group.lastDelivered}`);
+    for (const [earlier, fate] of group.waiting) {
+      if (earlier >= number) break;
+      if (earlier > group.lastDelivered && isOwed(fate))
+        this.#report('reordered', `${number} came before ${earlier}`);
+    }
+    group.lastDelivered = number;
+  }
+
+  #recordDelivery(fate: Fate, { heldUntil = -Infinity }: Arrival): void {
+    if (fate.wasDelivered) this.counts.redelivered++;
+    else {
+      this.counts.received++;
+      this.#latencyMicros.record(Math.max(1, Math.round((this.#now() - fate.sentAt) * 1000)));
+    }
+    fate.wasDelivered = true;
+    fate.lease = { until: heldUntil };
+    if (fate.transaction !== undefined) fate.transaction.isVisible = true;
+  }
+
+  #report(verdict: Verdict, what: string, count = 1): void {
+    this.verdicts[verdict] += count;
+    if (this.violations.length < VIOLATIONS_KEPT)
+      this.violations.push(new Violation(verdict, `${this.name}: ${verdict}: ${what}`));
+  }
+}
+
+/** Whether the broker must still have the message. */
+function isOwed({ outcome, transaction, isAcking }: Fate): boolean {
+  return !isAcking && (outcome === 'confirmed' || transaction?.isVisible === true);
+}
+
+function decode(body: Arrival['body']): string {
+  return typeof body === 'string' ? body : Buffer.from(body).toString();
+}
