@@ -11,7 +11,7 @@ const LISTING_MS_MAX = 120_000;
 const FOREIGN_HELPERS = [
   'test/support/harness/foreign.ts',
   'test/interop/amqp/rabbitmq.ts',
-  'test/fault/cluster/network.ts',
+  'test/rig/deployments/network.ts',
   'test/image/workspace.ts',
 ].map((path) => join(root, path));
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { natsMissing } from '../../support/cluster/nats-server.js';
 import { scaled, seedOr } from '../../support/harness/switches.js';
 import { runClusterFaults } from './exercise.js';
-import { networkMissing } from './network.js';
+import { networkMissing } from '../../rig/deployments/network.js';
 
 const missing = networkMissing ?? natsMissing;
 /** One fault of each kind. `npm run fault -- cluster` runs all of them, and pairs. */

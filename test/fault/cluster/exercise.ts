@@ -7,7 +7,7 @@ import { holdMs, schedule, type Fault } from './faults.js';
 import { Lane } from './lane.js';
 import { Machines, type Hosts } from './machines.js';
 import { nativeWire } from './native-wire.js';
-import { Network } from './network.js';
+import { Network } from '../../rig/deployments/network.js';
 import { pubsubWire } from './pubsub-wire.js';
 import { setUpSeals } from './seals.js';
 import { snsWire, sqsWire } from './sqs-wire.js';

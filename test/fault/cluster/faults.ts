@@ -2,7 +2,7 @@ import type { SeededIds } from '../../../src/base/ids.js';
 import { sleep } from '../exercise.js';
 import type { Machine } from './machine.js';
 import type { Machines } from './machines.js';
-import type { Network, Side } from './network.js';
+import type { Network, Side } from '../../rig/deployments/network.js';
 import { starve } from './starve.js';
 
 type Undo = () => Promise<void>;

@@ -7,8 +7,8 @@ import { natsServer } from '../../support/harness/foreign.js';
 import { programArguments } from '../../support/broker/process.js';
 import { Patience, sleep } from '../exercise.js';
 import { Machine } from './machine.js';
-import type { Network } from './network.js';
-import { divergences, replicasReport } from './replicas.js';
+import type { Network } from '../../rig/deployments/network.js';
+import { divergences, replicasReport } from '../../rig/deployments/replicas.js';
 
 export const PORTS = {
   api: 8080,

@@ -3,7 +3,7 @@
 import { parseArgs } from 'node:util';
 import { natsMissing } from '../../support/cluster/nats-server.js';
 import { runClusterFaults } from './exercise.js';
-import { networkMissing } from './network.js';
+import { networkMissing } from '../../rig/deployments/network.js';
 
 const { values } = parseArgs({
   options: {

@@ -5,7 +5,7 @@ import { natsMissing } from '../../support/cluster/nats-server.js';
 import { scaled, scaledTimeout } from '../../support/harness/switches.js';
 import { sleep } from '../exercise.js';
 import { Machines, PORTS } from './machines.js';
-import { Network, networkMissing } from './network.js';
+import { Network, networkMissing } from '../../rig/deployments/network.js';
 import { starve } from './starve.js';
 
 const ROUNDS = scaled(4);

@@ -1,0 +1,75 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { EventEmitter } from 'node:events';
+import { createInterface } from 'node:readline';
+
+const OUTPUT_LINES_MAX = 60;
+
+export type Environment = Readonly<Record<string, string>>;
+
+const living = new Set<ChildProcess>();
+process.on('exit', () => {
+  for (const child of living) child.kill('SIGKILL');
+});
+
+/** A program that can be killed, frozen and restarted. It emits each line of its output. */
+export class Program extends EventEmitter<{ line: [string] }> {
+  readonly name: string;
+  /** What the next `start` runs. */
+  command: readonly string[];
+  /** Its most recent lines, across restarts. */
+  readonly output: string[] = [];
+  /** Set if the program exited unexpectedly. */
+  crashed: string | undefined;
+  readonly #environment: Environment;
+  #child: ChildProcess | undefined;
+  #exited = Promise.resolve();
+
+  constructor(name: string, command: readonly string[], environment: Environment = {}) {
+    super();
+    this.name = name;
+    this.command = command;
+    this.#environment = environment;
+  }
+
+  /** Undefined from the moment at which the program is told to end. */
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
+  start(): void {
+    if (this.#child !== undefined) return;
+    const [program = '', ...args] = this.command;
+    const env = { ...process.env, ...this.#environment };
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
+    this.#child = child;
+    living.add(child);
+    for (const input of [child.stdout, child.stderr]) {
+      createInterface({ input }).on('line', (line) => {
+        if (this.output.push(line) > OUTPUT_LINES_MAX) this.output.shift();
+        this.emit('line', line);
+      });
+    }
+    this.#exited = new Promise((resolve) =>
+      child.once('close', (code, signal) => {
+        living.delete(child);
+        // `end` clears `#child` first, so this exit was not requested.
+        if (this.#child === child) {
+          this.#child = undefined;
+          this.crashed = `${this.name} ended by itself: ${code ?? signal ?? ''}`;
+        }
+        resolve();
+      }),
+    );
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child?.kill(signal);
+  }
+
+  async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    const child = this.#child;
+    this.#child = undefined;
+    child?.kill(signal);
+    await this.#exited;
+  }
+}
