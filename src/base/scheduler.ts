@@ -104,15 +104,12 @@ export class Timeouts implements DeadlineSource {
   }
 
   run(now: number): void {
-    while (this.deadlines.size > 0 && this.deadlines.next <= now) this.runFirst();
-  }
-
-  /** Runs the callback with the earliest deadline, due or not. There must be one. */
-  runFirst(): void {
-    const handle = this.deadlines.pop(Infinity);
-    const callback = this.#callbacks[handle];
-    this.#callbacks[handle] = undefined;
-    this.#free.push(handle);
-    callback?.();
+    while (this.deadlines.size > 0 && this.deadlines.next <= now) {
+      const handle = this.deadlines.pop(Infinity);
+      const callback = this.#callbacks[handle];
+      this.#callbacks[handle] = undefined;
+      this.#free.push(handle);
+      callback?.();
+    }
   }
 }

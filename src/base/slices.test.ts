@@ -1,13 +1,12 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { isAfterLongStep, runInSlices, Slice, type Steps } from './slices.js';
+import { runInSlices, Slice, type Steps } from './slices.js';
 import { nextTurn } from './turn.js';
 
 let now = 0;
 beforeEach(async () => {
   await new Slice().next();
   await nextTurn();
-  // No light slice of an earlier test counts as recent.
-  now = Math.max(now, Math.ceil(performance.now())) + 60_000;
+  now = Math.ceil(performance.now());
   vi.spyOn(performance, 'now').mockImplementation(() => now);
   return nextTurn;
 });
@@ -18,16 +17,6 @@ function* work(count: number, stepMs: number): Steps<string> {
     yield;
   }
   return 'done';
-}
-
-async function lightSlice(): Promise<Slice> {
-  const slice = new Slice();
-  for (let i = 0; i < 2; i++) {
-    slice.isSpent();
-    now += 0.1;
-    await nextTurn();
-  }
-  return slice;
 }
 
 describe('slices', () => {
@@ -50,11 +39,12 @@ describe('slices', () => {
   });
 
   it('let a light user overtake those that have used much', async () => {
+    const light = new Slice();
     const heavy = Array.from({ length: 10 }, () => runInSlices(work(10, 20)));
     const allHaveRunAt = now + 300;
     while (now < allHaveRunAt) await nextTurn();
     const askedAt = now;
-    await new Slice().next();
+    await light.next();
     expect(now - askedAt).toBeLessThanOrEqual(20);
     await Promise.all(heavy);
   });
@@ -77,40 +67,8 @@ describe('slices', () => {
     await Promise.all(others);
   });
 
-  it('let a user who has needed little run in a turn that new jobs have filled', async () => {
-    const light = new Slice();
-    light.isSpent();
-    now += 0.1;
-    await nextTurn();
-    const jobs = Array.from({ length: 20 }, () => runInSlices(work(2, 20)));
-    expect([new Slice().isSpent(), light.isSpent()]).toEqual([true, false]);
-    await Promise.all(jobs);
-  });
-
-  it('let only light users run after a long step', async () => {
-    const light = await lightSlice();
-    const heavy = new Slice();
-    heavy.isSpent();
-    now += 20;
-    expect(heavy.isSpent()).toBe(true);
-    expect(isAfterLongStep()).toBe(true);
-    let hasResumed = false;
-    const resumed = heavy.next().then(() => (hasResumed = true));
-    while (isAfterLongStep()) {
-      expect([light.isSpent(), hasResumed]).toEqual([false, false]);
-      await nextTurn();
-    }
-    await resumed;
-  });
-
-  it('do not pause after a long step while there is no light user', async () => {
-    const job = runInSlices(work(2, 20));
-    expect(isAfterLongStep()).toBe(false);
-    await job;
-  });
-
   it('do not charge a user for what the event loop does after its step', async () => {
-    const light = await lightSlice();
+    const light = new Slice();
     await new Promise((resolve) => {
       setImmediate(() => light.isSpent());
       setImmediate(() => (now += 10));

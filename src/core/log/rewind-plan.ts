@@ -1,10 +1,10 @@
+import { runInTurns, type Steps } from '../../base/slices.js';
 import { sorted } from '../../base/sort-in-steps.js';
 import type { CoreContext } from '../core-context.js';
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
 import { listedSlots } from './held-copies.js';
-import { inSlices, type Sliced } from './slices.js';
 import type { RewindRequest } from '../log-types.js';
 import { EventIndex } from './event-index.js';
 import type { IndexPages, IndexPart } from './pages/index-pages.js';
@@ -42,7 +42,7 @@ export function isOld({ queues }: Core, { groupedQueue, first }: RewindScope, sl
 }
 
 /** Visits the old messages that the queue still holds. `visit` may remove them. */
-export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) => void): Sliced<void> {
+export function* eachOld(core: Core, scope: RewindScope, visit: (slot: number) => void): Steps {
   const { table } = core.queues;
   const { groupedQueue } = scope;
   const slice = core.limits.rewindSliceMax;
@@ -63,7 +63,7 @@ export async function planOf(core: Core, pages: IndexPages, scope: RewindScope):
   const { log, request, upTo } = scope;
   // A copy has the same journal position as its event.
   const held = new Map<number, number>();
-  await inSlices(eachOld(core, scope, (slot) => held.set(table.position(slot), slot)));
+  await runInTurns(eachOld(core, scope, (slot) => held.set(table.position(slot), slot)));
   const events = new EventIndex(true);
   const slots: number[] = [];
   let missing = 0;
@@ -82,11 +82,11 @@ export async function planOf(core: Core, pages: IndexPages, scope: RewindScope):
     return true;
   };
   if (log !== undefined) await pages.scan(log, 0, { skips: () => false, visit }, core.limits.rewindSliceMax);
-  const others = await inSlices(keptOf(core, request, held.values()));
+  const others = await runInTurns(keptOf(core, request, held.values()));
   return { events, slots, others, skipped: Math.max(missing - request.restoreMax, 0) };
 }
 
-function* keptOf(core: Core, request: RewindRequest, slots: Iterable<number>): Sliced<readonly number[]> {
+function* keptOf(core: Core, request: RewindRequest, slots: Iterable<number>): Steps<readonly number[]> {
   const { table } = core.queues;
   const slice = core.limits.rewindSliceMax;
   const others: number[] = [];

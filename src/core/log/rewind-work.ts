@@ -1,3 +1,4 @@
+import { runInTurns, type Steps } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
@@ -16,7 +17,6 @@ import type { QueueService } from '../queue/queue-service.js';
 import type { EventLog } from './event-log.js';
 import { eachOld, isOld, planOf, type Plan, type RewindScope } from './rewind-plan.js';
 import { RewindReport } from './rewind-report.js';
-import { inSlices, type Sliced } from './slices.js';
 import { StagedCopies } from './staged-copies.js';
 import type { LogEvent, RewindResult } from '../log-types.js';
 import { EventIndex } from './event-index.js';
@@ -146,7 +146,7 @@ export class RewindWork {
     this.#checkAlive();
     const durable = this.#commit(rest);
     // The first slice runs in this tick, which completes a small rewind.
-    await inSlices(this.#apply());
+    await runInTurns(this.#apply());
     await durable;
     this.#checkAlive();
     const removed = Math.max(this.#removed - this.#kept, 0);
@@ -155,7 +155,7 @@ export class RewindWork {
 
   /** Discards what was staged, after a failure before the commit record. */
   async abandon(): Promise<void> {
-    await inSlices(this.#staged.drop());
+    await runInTurns(this.#staged.drop());
   }
 
   #checkAlive(): void {
@@ -342,7 +342,7 @@ export class RewindWork {
   }
 
   /** Removes the old messages, then enqueues the staged ones. */
-  *#apply(): Sliced<void> {
+  *#apply(): Steps {
     const { queues } = this.#core;
     const { groupedQueue } = this.#scope;
     yield* eachOld(this.#core, this.#scope, (slot) => {

@@ -1,7 +1,7 @@
+import type { Steps } from '../../base/slices.js';
 import type { CoreContext } from '../core-context.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { RewindReport } from './rewind-report.js';
-import type { Sliced } from './slices.js';
 
 interface StagedCopy {
   readonly slot: number;
@@ -54,7 +54,7 @@ export class StagedCopies {
   }
 
   /** Enqueues all copies in reverse order, so that each insertion is at the head. */
-  *letIn(report: RewindReport): Sliced<void> {
+  *letIn(report: RewindReport): Steps {
     yield* this.#each((queue, slot) => {
       report.arriving(queue, slot);
       if (queue.deleted) this.#core.queues.abandon(queue, slot);
@@ -63,14 +63,14 @@ export class StagedCopies {
   }
 
   /** Discards all copies. */
-  *drop(): Sliced<void> {
+  *drop(): Steps {
     yield* this.#each((queue, slot) => {
       this.#core.queues.abandon(queue, slot);
       this.#core.queues.dropIfEmpty(queue);
     });
   }
 
-  *#each(end: (queue: Queue, slot: number) => void): Sliced<void> {
+  *#each(end: (queue: Queue, slot: number) => void): Steps {
     for (let left = this.#slots.length; left > 0; left--) {
       end(this.#queues.pop() as Queue, this.#slots.pop() as number);
       if (left % this.#slice === 0) yield;

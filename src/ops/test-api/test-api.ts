@@ -22,7 +22,7 @@ import { Waits } from './waits.js';
 import { FaultApi } from './fault-api.js';
 import type { RouteHost } from '../routes/host.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
-import { hasWaitingSlices, isAfterLongStep, Slice } from '../../base/slices.js';
+import { hasWaitingSlices } from '../../base/slices.js';
 
 /** A reset empties the broker again while messages that were on their way between queues arrive, but at most this often. */
 const EMPTYINGS_MAX = 5;
@@ -213,6 +213,5 @@ export class TestApi {
 /** Waits for one turn, and then for the work that the broker has put off until later turns. */
 async function finishPausedWork(): Promise<void> {
   await nextTurn();
-  for (let turns = 0; turns < PAUSED_TURNS_MAX && hasWaitingSlices(); turns++)
-    await (isAfterLongStep() ? new Slice().next() : nextTurn());
+  for (let turns = 0; turns < PAUSED_TURNS_MAX && hasWaitingSlices(); turns++) await nextTurn();
 }

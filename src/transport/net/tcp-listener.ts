@@ -13,7 +13,6 @@ import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from '
 import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.js';
 import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
-import { noteNewConnection } from '../../base/slices.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
 export const LEAVING = Symbol('leaving');
@@ -117,10 +116,7 @@ export class TcpListener {
     if (this.#servers.length === 0) {
       const { host, port, extraPorts = [], keepAlive = false, log } = this.#options;
       const create = (): Server =>
-        createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket)).on(
-          'connection',
-          noteNewConnection,
-        );
+        createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket));
       for (const one of new Set([port, ...extraPorts]))
         this.#servers = [...this.#servers, ...(await bind(create, host, one))];
       // Without a listener, a failing accept (out of file descriptors) would end the process.
