@@ -1,5 +1,5 @@
 /*
- * The interface of every protocol's client. No client retries or reconnects behind its caller's back: a call resolves
+ * The interface of every protocol's client. No client repeats a request behind its caller's back: a call resolves
  * once the broker has confirmed it, and rejects if the broker refuses or the connection breaks. After a failure, cut
  * the client and connect a new one. Calls need not time out, so a caller on a silent network sets its own deadline.
  */
@@ -97,16 +97,20 @@ export interface Message {
   readonly correlationId?: string | undefined;
   readonly delayMs?: number | undefined;
   readonly ttlMs?: number | undefined;
+  /** In the native API this is a property of each message, instead of the queue. */
+  readonly deadLetter?: QueueOptions['deadLetter'];
 }
 
 /** Its `id` is the broker's where the broker assigns one, and is the same in every delivery of a message. */
-export interface Delivery extends Omit<Message, 'delayMs' | 'ttlMs'> {
+export interface Delivery extends Omit<Message, 'delayMs' | 'ttlMs' | 'deadLetter'> {
   readonly body: Buffer;
   readonly attributes: Readonly<Record<string, unknown>>;
   /** Undefined if the protocol does not say. */
   readonly isRedelivered?: boolean | undefined;
   /** The offset or sequence number in a log. */
   readonly position?: number | undefined;
+  /** Only the native API has it. */
+  readonly metadata?: string;
 }
 
 export interface ConsumeOptions {
@@ -117,6 +121,8 @@ export interface ConsumeOptions {
   readonly prefetch?: number;
   /** The position at which to start in a log. */
   readonly from?: number;
+  /** Replaces the queue's lease, where a consumer can choose its own. */
+  readonly leaseMs?: number;
 }
 
 export const PREFETCH = 20;

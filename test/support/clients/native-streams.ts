@@ -18,7 +18,8 @@ export class Stream<Request extends object, Response extends object> {
   readonly unsolicited: Response[] = [];
   readonly ended: Promise<StreamEnd>;
   readonly #call: ClientDuplexStream<Request, Response>;
-  readonly #waiting = new Map<string, (response: Response) => void>();
+  readonly #waiting = new Map<string, { resolve(response: Response): void; reject(error: Error): void }>();
+  #failure: Error | undefined;
   #arrived: (() => void) | undefined;
 
   constructor(call: ClientDuplexStream<Request, Response>, refField: keyof Response & string) {
@@ -26,12 +27,16 @@ export class Stream<Request extends object, Response extends object> {
     this.ended = new Promise((resolve) => {
       call.on('status', (status) => resolve({ code: status.code, details: status.details }));
     });
+    void this.ended.then(({ code, details }) => {
+      this.#failure = Object.assign(new Error(`stream ended: ${code} ${details}`), { code });
+      for (const waiting of this.#waiting.values()) waiting.reject(this.#failure);
+    });
     call.on('error', () => undefined);
     call.on('data', (response: Response) => {
       const id = String(response[refField]);
       const waiting = this.#waiting.get(id);
       this.#waiting.delete(id);
-      if (waiting !== undefined) waiting(response);
+      if (waiting !== undefined) waiting.resolve(response);
       else {
         this.unsolicited.push(response);
         this.#arrived?.();
@@ -45,10 +50,10 @@ export class Stream<Request extends object, Response extends object> {
 
   /** Writes a request under a fresh id and resolves with its answer; rejects when the stream ends without one. */
   request(request: Request, idField = 'RequestID'): Promise<Response> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const id = randomUUID();
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, resolve);
-      void this.ended.then((end) => reject(new Error(`stream ended: ${String(end.code)} ${end.details}`)));
+      this.#waiting.set(id, { resolve, reject });
       this.#call.write({ ...request, [idField]: id });
     });
   }
