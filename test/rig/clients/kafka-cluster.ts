@@ -1,0 +1,166 @@
+/* The connections of a Kafka client. kafkajs reads only in a group and cannot say that it is at the end, so this uses its parts. */
+import { isUtf8 } from 'node:buffer';
+import { createRequire } from 'node:module';
+import type { Socket } from 'node:net';
+import kafkajs, { type Cluster, type Kafka, type KafkaMessage } from 'kafkajs';
+import type { Delivery, Endpoint } from './client.js';
+import { addressOf, Lifetime, mapValues, openSocket } from './parts.js';
+
+export const LISTENERS = { listener: 'kafka', tlsListener: 'kafka-tls' };
+export const NO_RETRY = { retries: 0, restartOnFailure: async () => false };
+
+const READ_COMMITTED = 1;
+const FETCH_BYTES_MAX = 2 ** 16;
+const ABORT_MARKER = Buffer.alloc(4);
+
+interface RequestQueue {
+  readonly pending: readonly unknown[];
+  scheduleCheckPendingRequests: (this: RequestQueue) => void;
+}
+
+// kafkajs polls each connection's empty queue every millisecond, and may go on after the connection has closed.
+const queues: RequestQueue = createRequire(import.meta.url)('kafkajs/src/network/requestQueue').prototype;
+const { scheduleCheckPendingRequests } = queues;
+queues.scheduleCheckPendingRequests = function () {
+  if (this.pending.length > 0) scheduleCheckPendingRequests.call(this);
+};
+
+export interface KafkaEndpoint extends Endpoint {
+  /** Every connection goes to this node, whatever Metadata says, as a load balancer may make it. */
+  readonly isPinned?: boolean;
+}
+
+export interface KafkaDelivery extends Delivery {
+  readonly partition: number;
+  readonly position: number;
+  /** It has the timestamp, a binary key, and the null value of a tombstone. */
+  readonly record: KafkaMessage;
+}
+
+export interface Fetched {
+  /** The committed records below the offset `next`. */
+  readonly deliveries: KafkaDelivery[];
+  readonly next: number;
+  readonly highWatermark: number;
+}
+
+interface FetchedPartition {
+  readonly highWatermark: string;
+  readonly abortedTransactions: { producerId: string; firstOffset: string }[];
+  readonly messages: (KafkaMessage & {
+    isControlRecord: boolean;
+    batchContext: { producerId: string; inTransaction: boolean };
+  })[];
+}
+
+export class KafkaCluster {
+  /** Whatever is made from it loses its connections when the client ends. */
+  readonly kafka: Kafka;
+  readonly brokers: Cluster;
+  readonly lifetime: Lifetime;
+  readonly #endpoint: KafkaEndpoint;
+  readonly #connections = new Set<Lifetime>();
+  #hasEnded = false;
+
+  constructor(endpoint: KafkaEndpoint, lifetime: Lifetime) {
+    const { host, port } = addressOf(endpoint, LISTENERS);
+    const { login, authority } = endpoint;
+    this.#endpoint = endpoint;
+    this.lifetime = lifetime;
+    this.kafka = new kafkajs.Kafka({
+      brokers: [`${host}:${port}`],
+      logLevel: kafkajs.logLevel.NOTHING,
+      retry: NO_RETRY,
+      connectionTimeout: 60_000,
+      authenticationTimeout: 60_000,
+      enforceRequestTimeout: false,
+      socketFactory: (request) =>
+        this.openSocket(request).once(
+          authority === undefined ? 'connect' : 'secureConnect',
+          request.onConnect,
+        ),
+      ...(login && { sasl: { mechanism: 'plain', username: login.user, password: login.token } }),
+    });
+    const parts = this.kafka as unknown as Record<symbol, (options: object) => Cluster>;
+    const factory = Object.getOwnPropertySymbols(parts).find(({ description }) =>
+      description?.endsWith('createCluster'),
+    )!;
+    this.brokers = parts[factory]!({ allowAutoTopicCreation: false, metadataMaxAge: 300_000 });
+    lifetime.onEnd(() => {
+      for (const connection of this.#connections) connection.cut();
+      this.#hasEnded = true;
+    });
+  }
+
+  /** One of these may close while the client goes on, because Kafka closes a connection after some refusals. */
+  openSocket({ host, port }: { host: string; port: number }): Socket {
+    if (this.#hasEnded) throw new Error('The client closed the connection');
+    const connection = new Lifetime();
+    this.#connections.add(connection);
+    connection.onEnd(() => this.#connections.delete(connection));
+    const { isPinned, authority } = this.#endpoint;
+    return openSocket(
+      isPinned ? this.#endpoint : { host, port: () => port, authority },
+      LISTENERS,
+      connection,
+    );
+  }
+
+  /** The first offset of each partition. */
+  firstOffsets(topic: string): Promise<number[]> {
+    return this.lifetime.run(async () => {
+      await this.brokers.addTargetTopic(topic);
+      const partitions = this.brokers
+        .findTopicPartitionMetadata(topic)
+        .map((_, partition) => ({ partition }));
+      const [first] = await this.brokers.fetchTopicsOffset([{ topic, partitions, fromBeginning: true }]);
+      return first!.partitions.sort((a, b) => a.partition - b.partition).map(({ offset }) => Number(offset));
+    });
+  }
+
+  /** One `read_committed` Fetch. */
+  fetch(topic: string, partition: number, from: number, waitMs = 0): Promise<Fetched> {
+    return this.lifetime.run(async () => {
+      await this.brokers.addTargetTopic(topic);
+      const [nodeId = ''] = Object.keys(this.brokers.findLeaderForPartitions(topic, [partition]));
+      const leader = await this.brokers.findBroker({ nodeId });
+      const { responses } = await leader.fetch({
+        isolationLevel: READ_COMMITTED,
+        maxWaitTime: waitMs,
+        topics: [
+          { topic, partitions: [{ partition, fetchOffset: String(from), maxBytes: FETCH_BYTES_MAX }] },
+        ],
+      });
+      const fetched: FetchedPartition = responses[0].partitions[0];
+      const deliveries = committedRecords(fetched).map((record) => toDelivery(partition, record));
+      return {
+        deliveries: deliveries.filter(({ position }) => position >= from),
+        next: Math.max(from, Number(fetched.messages.at(-1)?.offset ?? -1) + 1),
+        highWatermark: Number(fetched.highWatermark),
+      };
+    });
+  }
+}
+
+/** As in Kafka's own consumer. kafkajs lets records through if a fetch begins within two aborted transactions. */
+function committedRecords({ messages, abortedTransactions: upcoming }: FetchedPartition): KafkaMessage[] {
+  const aborting = new Set<string>();
+  return messages.filter(({ offset, key, isControlRecord, batchContext: { producerId, inTransaction } }) => {
+    while (Number(upcoming[0]?.firstOffset) <= Number(offset)) aborting.add(upcoming.shift()!.producerId);
+    if (isControlRecord && key?.equals(ABORT_MARKER)) aborting.delete(producerId);
+    return !isControlRecord && !(inTransaction && aborting.has(producerId));
+  });
+}
+
+export function toDelivery(partition: number, record: KafkaMessage): KafkaDelivery {
+  return {
+    body: record.value ?? Buffer.alloc(0),
+    key: record.key?.toString(),
+    attributes: mapValues(record.headers, (value) =>
+      Buffer.isBuffer(value) && isUtf8(value) ? String(value) : value,
+    ),
+    partition,
+    position: Number(record.offset),
+    record,
+  };
+}
