@@ -7,13 +7,18 @@ import type { Carried } from '../support/stored-samples/contents.js';
 import { GcpCarried } from '../support/stored-samples/gcp.js';
 import { NativeCarried } from '../support/stored-samples/native.js';
 import { readGolden } from './archive.js';
+import { ADMIN } from './http.js';
 import { AmqpPluginsSample } from './samples/amqp-plugins.js';
 import { EventBridgeSample } from './samples/eventbridge.js';
+import { IndexPagesSample } from './samples/index-pages.js';
 import { KafkaSample } from './samples/kafka.js';
 import { MqttSample } from './samples/mqtt.js';
 import { OtherResources } from './samples/other-resources.js';
+import { RouteOptionsSample } from './samples/route-options.js';
 import { RoutesSample } from './samples/routes.js';
+import { SchemasSample } from './samples/schemas.js';
 import { ServiceBusSample } from './samples/service-bus.js';
+import { UsersSample } from './samples/users.js';
 
 /** What the clients remembered when the release had written its store. */
 export interface Recording {
@@ -24,6 +29,8 @@ export interface Recording {
 export const NATS_LAYOUT = { replicas: 1, partitions: 3 };
 
 const firstProtocols = (): Carried[] => [
+  // It comes first, because it describes the resources of the others too.
+  new OtherResources(),
   new AwsCarried(),
   new GcpCarried(),
   new AmqpCarried(),
@@ -40,34 +47,53 @@ const everyProtocol = (): Carried[] => [
   new RoutesSample(),
 ];
 
-/** What the store of each release holds, by the release's commit, which also names its folder of fixtures. */
-const SAMPLES: Readonly<Record<string, () => Carried[]>> = {
-  '939d9ab': firstProtocols,
-  '95c202c': firstProtocols,
-  '950a20b2': everyProtocol,
-};
+const newestFormats = (): Carried[] => [
+  new UsersSample(),
+  new RouteOptionsSample(),
+  new SchemasSample(),
+  new IndexPagesSample(),
+];
 
-export const RELEASES = Object.keys(SAMPLES);
+/** A store that a release has written. */
+export interface ReleasedStore {
+  /** Its folder of fixtures, which begins with the release's commit. */
+  readonly name: string;
+  /** They are filled from the last to the first, and read from the first to the last. */
+  readonly samples: () => Carried[];
+  readonly hasBackup?: true;
+  /** Users close every port to clients without a login, so they are in a release's second store. */
+  readonly hasUsers?: true;
+}
 
-/** The first is filled last and read first, because it describes the resources of the others too. */
-export const newContents = (release: string): Carried[] => [new OtherResources(), ...SAMPLES[release]!()];
+export const STORES: readonly ReleasedStore[] = [
+  { name: '939d9ab', samples: firstProtocols },
+  { name: '95c202c', samples: firstProtocols },
+  { name: '950a20b2', samples: everyProtocol },
+  { name: '28700c20', samples: everyProtocol, hasBackup: true },
+  { name: '28700c20/secured', samples: newestFormats, hasBackup: true, hasUsers: true },
+];
+
+export const RELEASES = STORES.filter(({ hasUsers }) => !hasUsers).map(({ name }) => name);
+
+export const AUTHENTICATION = { enable: true, users: [ADMIN] };
 
 /** A running clock that starts at the time of the recording, so that the stored messages have not expired. */
-export function clockOfRecording(release: string): Clock {
+export function clockOfRecording(store: ReleasedStore): Clock {
   const real = new SystemClock();
-  const behindMs = real.now() - (readGolden(`${release}/clients`) as Recording).writtenAt - 10_000;
+  const behindMs = real.now() - (readGolden(`${store.name}/clients`) as Recording).writtenAt - 10_000;
   return { now: () => real.now() - behindMs, after: (ms, run) => real.after(ms, run) };
 }
 
 /** Every listener on a free port. The stored endpoints are not ours any more, so the broker may call none of them. */
-export function releasedStoreOptions(release: string): StartOptions {
+export function releasedStoreOptions(store: ReleasedStore): StartOptions {
   const nowhere = 'nothing.invalid';
   const on = { enable: true, port: 0 };
   return {
-    clock: clockOfRecording(release),
+    clock: clockOfRecording(store),
     clusterClock: new SystemClock(),
     config: {
       host: '127.0.0.1',
+      ...(store.hasUsers && { authentication: AUTHENTICATION }),
       api: { port: 0 },
       grpc: on,
       rest: on,
@@ -77,7 +103,7 @@ export function releasedStoreOptions(release: string): StartOptions {
         pubSub: { port: 0, pushAllow: nowhere },
         amqp: { ...on, managementEnable: true, managementPort: 0 },
         stomp: { ...on, tlsPort: 0, webSocketPort: 0 },
-        kafka: { ...on, tlsPort: 0, groupInitialRebalanceDelayMs: 0 },
+        kafka: { ...on, tlsPort: 0, schemaRegistryPort: 0, groupInitialRebalanceDelayMs: 0 },
         serviceBus: on,
         mqtt: { ...on, tlsPort: 0, wsPort: 0 },
       },
@@ -87,12 +113,12 @@ export function releasedStoreOptions(release: string): StartOptions {
 
 /** Tests that real clients find everything that they left in the recorded store, with a restart of this version halfway. */
 export function testReleasedContents(
-  release: string,
+  store: ReleasedStore,
   broker: () => RunningBroker,
   restart: () => Promise<void>,
 ): void {
-  const { clients } = readGolden(`${release}/clients`) as Recording;
-  const contents = newContents(release).map((one, i) => Object.assign(one, clients[i]));
+  const { clients } = readGolden(`${store.name}/clients`) as Recording;
+  const contents = store.samples().map((one, i) => Object.assign(one, clients[i]));
   const portOf = (listener: string): number => broker().address(listener).port;
   it.each(contents)('has what $name stored', (one) => one.takeSome(portOf));
   describe('after a restart', () => {

@@ -3,15 +3,20 @@ import type { PortOf } from '../support/stored-samples/contents.js';
 /** A listener, a method and a path, then the JSON body if there is one. */
 export type Call = readonly [listener: string, request: string, body?: object | undefined];
 
+/** The administrator that a broker with users declares. A broker without users ignores its token. */
+export const ADMIN = { name: 'admin', admin: true, password: 'a-password-for-tests' };
+
 export async function call(
   portOf: PortOf,
   [listener, request, body]: Call,
+  token = `${ADMIN.name}~${ADMIN.password}`,
 ): Promise<{ status: number; body: unknown }> {
   const [method = '', path = ''] = request.split(' ');
   const answer = await fetch(`http://127.0.0.1:${portOf(listener)}${path}`, {
     method,
     headers: {
       ...(body && { 'content-type': 'application/json' }),
+      ...(['api', 'schema-registry'].includes(listener) && { authorization: `Bearer ${token}` }),
       ...(listener === 'amqp-management' && { authorization: `Basic ${btoa('guest:guest')}` }),
     },
     ...(body && { body: JSON.stringify(body) }),

@@ -1,6 +1,6 @@
 // `npm run record -- release COMMIT FOLDER`: writes test/upgrade/fixtures/COMMIT with that release's build, which must be in FOLDER/dist.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -8,7 +8,16 @@ import { temporaryFolder } from '../support/harness/folder.js';
 import { startNats } from '../support/cluster/nats-server.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { packFolder, writeGolden } from './archive.js';
-import { NATS_LAYOUT, newContents, RELEASES, type Recording } from './contents.js';
+import {
+  AUTHENTICATION,
+  NATS_LAYOUT,
+  RELEASES,
+  STORES,
+  type Recording,
+  type ReleasedStore,
+} from './contents.js';
+import { ADMIN } from './http.js';
+import { PAGING_MEMORY_BYTES } from './samples/index-pages.js';
 import { clusterSurface, surface } from './surface.js';
 
 /** Acknowledgements are written without waiting, and a cluster's node takes its partitions one by one. */
@@ -18,14 +27,24 @@ process.env['METADATA_SERVER_DETECTION'] = 'none';
 const [release = '', built = ''] = process.argv.slice(2);
 if (!RELEASES.includes(release))
   throw new Error(`Add the release '${release}' to test/upgrade/contents.ts first`);
-mkdirSync(join(import.meta.dirname, 'fixtures', release), { recursive: true });
+const stores = STORES.filter(({ name }) => name.startsWith(release));
+for (const { name } of stores) mkdirSync(join(import.meta.dirname, 'fixtures', name), { recursive: true });
 const dist = resolve(built, 'dist');
 const main = join(dist, 'app/main.js');
 const folder = temporaryFolder();
 const at = (name: string): string => join(folder.path, name);
 
-const start = (store: string, more = {}): Promise<BrokerProcess> =>
-  spawnBroker({ main, folder: at(store), environment: { ...EVERY_LISTENER, ...more } });
+writeFileSync(at('users.json'), JSON.stringify({ authentication: AUTHENTICATION }));
+
+function start({ name, hasUsers }: Omit<ReleasedStore, 'samples'>, more = {}): Promise<BrokerProcess> {
+  const args = hasUsers ? ['--all', '--config', at('users.json')] : ['--all'];
+  return spawnBroker({
+    main,
+    args,
+    folder: at(`${name}/store`),
+    environment: { ...EVERY_LISTENER, ...more },
+  });
+}
 
 function polymq(args: readonly string[], environment: object): void {
   execFileSync(process.execPath, [main, ...args], {
@@ -34,40 +53,63 @@ function polymq(args: readonly string[], environment: object): void {
   });
 }
 
-const empty = await start('empty');
+/** Records the file that a command writes, and returns its path. */
+function recordFile(fixture: string, args: readonly string[], environment: object): string {
+  const file = at(`${fixture}/store.export`);
+  mkdirSync(at(fixture));
+  polymq([...args, file], environment);
+  packFolder(at(fixture), fixture);
+  return file;
+}
+
+const empty = await start({ name: 'empty' });
 const load = (path: string) => import(pathToFileURL(join(dist, `${path}.js`)).href);
 writeGolden(`${release}/surface`, await surface(load, (listener) => empty.port(listener)));
 await empty.kill();
 
-const broker = await start('store');
-const contents = newContents(release);
-for (const one of contents.toReversed()) await one.fill((listener) => broker.port(listener));
-await pause(SETTLE_MS);
-await broker.kill('SIGKILL');
-writeGolden(`${release}/clients`, { writtenAt: Date.now(), clients: contents } satisfies Recording);
-packFolder(at('store'), `${release}/killed-store`);
+/** Fills a store, and records it as a backup, killed, stopped and as an export. Returns the export's path. */
+async function recordSingleNode(store: ReleasedStore): Promise<string> {
+  const { name } = store;
+  const broker = await start(
+    store,
+    store.hasUsers && { STORE_MEMORY_MAX_BYTES: String(PAGING_MEMORY_BYTES) },
+  );
+  const contents = store.samples();
+  for (const one of contents.toReversed()) await one.fill((listener) => broker.port(listener));
+  await pause(SETTLE_MS);
+  if (store.hasBackup) {
+    const api = `http://127.0.0.1:${broker.port('api')}`;
+    recordFile(`${name}/backup`, ['backup', '--api', api, '--token', `${ADMIN.name}~${ADMIN.password}`], {});
+  }
+  await broker.kill('SIGKILL');
+  writeGolden(`${name}/clients`, { writtenAt: Date.now(), clients: contents } satisfies Recording);
+  packFolder(at(`${name}/store`), `${name}/killed-store`);
 
-await (await start('store')).kill('SIGTERM');
-packFolder(at('store'), `${release}/stopped-store`);
+  await (await start(store)).kill('SIGTERM');
+  packFolder(at(`${name}/store`), `${name}/stopped-store`);
+  return recordFile(`${name}/export`, ['store', 'export'], { STORE_PATH: at(`${name}/store`) });
+}
 
-mkdirSync(at('export'));
-polymq(['store', 'export', at('export/store.export')], { STORE_PATH: at('store') });
-packFolder(at('export'), `${release}/export`);
+async function recordCluster(store: ReleasedStore, exported: string): Promise<void> {
+  const streams = at(`${store.name}/nats`);
+  const nats = await startNats({ config: `jetstream { store_dir: "${streams}" }` });
+  const cluster = {
+    STORE_ENGINE: 'nats',
+    NATS_URL: nats.url,
+    NATS_REPLICAS: String(NATS_LAYOUT.replicas),
+    NATS_PARTITIONS: String(NATS_LAYOUT.partitions),
+    ...(store.hasUsers && { STORE_MEMORY_MAX_BYTES: String(PAGING_MEMORY_BYTES) }),
+  };
+  polymq(['store', 'import', exported], cluster);
+  const node = await start(store, cluster);
+  await pause(SETTLE_MS);
+  writeGolden(`${store.name}/cluster-surface`, await clusterSurface((listener) => node.port(listener)));
+  await node.kill('SIGTERM');
+  nats.signal(0, 'SIGINT');
+  await pause(SETTLE_MS);
+  packFolder(streams, `${store.name}/jetstream`);
+}
 
-const nats = await startNats({ config: `jetstream { store_dir: "${at('nats')}" }` });
-const cluster = {
-  STORE_ENGINE: 'nats',
-  NATS_URL: nats.url,
-  NATS_REPLICAS: String(NATS_LAYOUT.replicas),
-  NATS_PARTITIONS: String(NATS_LAYOUT.partitions),
-};
-polymq(['store', 'import', at('export/store.export')], cluster);
-const node = await start('unused', cluster);
-await pause(SETTLE_MS);
-writeGolden(`${release}/cluster-surface`, await clusterSurface((listener) => node.port(listener)));
-await node.kill('SIGTERM');
-nats.signal(0, 'SIGINT');
-await pause(SETTLE_MS);
-packFolder(at('nats'), `${release}/jetstream`);
+for (const store of stores) await recordCluster(store, await recordSingleNode(store));
 folder.remove();
 process.exit(0);

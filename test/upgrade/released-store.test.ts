@@ -8,21 +8,24 @@ import { silentLog } from '../../src/base/log.js';
 import { verifyStore } from '../../src/journal/disk/index.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { unpackFolder } from './archive.js';
-import { clockOfRecording, releasedStoreOptions, RELEASES, testReleasedContents } from './contents.js';
+import { clockOfRecording, releasedStoreOptions, STORES, testReleasedContents } from './contents.js';
 
-const FIXTURES = RELEASES.flatMap((release) =>
-  ['killed-store', 'stopped-store', 'export'].map((fixture) => ({ release, fixture })),
+const FIXTURES = STORES.flatMap((release) =>
+  ['killed-store', 'stopped-store', 'export', ...(release.hasBackup ? ['backup'] : [])].map((fixture) => ({
+    release,
+    fixture,
+  })),
 );
 
-describe.each(FIXTURES)('the $fixture of release $release', ({ release, fixture }) => {
+describe.each(FIXTURES)('the $fixture of release $release.name', ({ release, fixture }) => {
   const folder = temporaryFolder();
   const store = { path: join(folder.path, 'store') };
   let start: () => Promise<RunningBroker>;
   let broker: RunningBroker;
 
   beforeAll(async () => {
-    if (fixture === 'export') {
-      unpackFolder(`${release}/${fixture}`, folder.path);
+    if (fixture === 'export' || fixture === 'backup') {
+      unpackFolder(`${release.name}/${fixture}`, folder.path);
       const parts = {
         config: configFrom({ store }),
         clock: clockOfRecording(release),
@@ -30,7 +33,7 @@ describe.each(FIXTURES)('the $fixture of release $release', ({ release, fixture 
         log: silentLog,
       };
       await importStore(parts, join(folder.path, 'store.export'));
-    } else unpackFolder(`${release}/${fixture}`, store.path);
+    } else unpackFolder(`${release.name}/${fixture}`, store.path);
     expect((await verifyStore(store.path)).damages).toEqual([]);
     const options = releasedStoreOptions(release);
     start = () => startPolymq({ ...options, config: { ...options.config, store } });

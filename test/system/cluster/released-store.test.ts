@@ -3,11 +3,11 @@ import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { readGolden, unpackFolder } from '../../upgrade/archive.js';
-import { NATS_LAYOUT, releasedStoreOptions, RELEASES, testReleasedContents } from '../../upgrade/contents.js';
+import { NATS_LAYOUT, releasedStoreOptions, STORES, testReleasedContents } from '../../upgrade/contents.js';
 import { clusterSurface, missingFrom } from '../../upgrade/surface.js';
 
-describe.skipIf(natsMissing !== undefined).each(RELEASES)(
-  'the JetStream streams of release %s',
+describe.skipIf(natsMissing !== undefined).each(STORES)(
+  'the JetStream streams of release $name',
   (release) => {
     const folder = temporaryFolder();
     let nats: NatsServers;
@@ -15,7 +15,7 @@ describe.skipIf(natsMissing !== undefined).each(RELEASES)(
     let node: RunningBroker;
 
     beforeAll(async () => {
-      unpackFolder(`${release}/jetstream`, folder.path);
+      unpackFolder(`${release.name}/jetstream`, folder.path);
       nats = await startNats({ config: `jetstream { store_dir: "${folder.path}" }` });
       const options = releasedStoreOptions(release);
       start = async () => {
@@ -38,7 +38,7 @@ describe.skipIf(natsMissing !== undefined).each(RELEASES)(
 
     it("keep the released fields and metrics of a cluster's node", async () => {
       const now = await clusterSurface((listener) => node.address(listener).port);
-      expect(missingFrom(now, readGolden(`${release}/cluster-surface`))).toEqual([]);
+      expect(missingFrom(now, readGolden(`${release.name}/cluster-surface`))).toEqual([]);
     });
 
     testReleasedContents(
