@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs
 import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
-export const RELEASE = '950a20b253ce511ab8d9a2771c20ee7f018297ae';
+export const RELEASE = '28700c20a351a65fc195a4366fab18abdc702f3e';
 /** Tests use this release to show what happens when a node lacks a feature. */
 export const RELEASE_BEFORE_KAFKA = '95c202c632fb83eceec8244493fc5222cb5f69ab';
 
