@@ -1,5 +1,5 @@
 import type { HostedProtocol, OpenSession, PortContext } from '../kit/hosting/protocol.js';
-import { flowingSession } from '../kit/hosting/sessions.js';
+import { peerSession } from '../kit/hosting/sessions.js';
 import { AMQP10_LISTENER } from './amqp10/descriptor.js';
 import { withInitialUser, type AmqpConfig } from './config.js';
 import { AmqpConnection } from './connection/connection.js';
@@ -20,13 +20,13 @@ export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProt
       if (listener === 'amqp-websocket') return webSockets(amqp, port);
       if (listener === 'amqp-management') {
         const api = await shared.loadManagement();
-        return (context) => flowingSession(context, () => api.serve(context.socket));
+        return (context) => peerSession(context, api.serve(context.socket));
       }
       if (listener === AMQP10_LISTENER) {
         const { serveRabbitMq } = await import('./amqp10/dialect.js');
         return (context) => serveRabbitMq(amqp, context);
       }
-      return (context) => flowingSession(context, () => new AmqpConnection(amqp, context.socket, context));
+      return (context) => peerSession(context, new AmqpConnection(amqp, context.socket, context));
     },
   };
 }
@@ -40,7 +40,7 @@ async function webSockets(amqp: ConnectionContext, port: PortContext): Promise<O
     open(context, stream) {
       const connection = new AmqpConnection(amqp, stream, context);
       return {
-        session: flowingSession(context, () => connection),
+        session: peerSession(context, connection),
         hasLoggedIn: () => connection.hasLoggedIn,
       };
     },

@@ -1,6 +1,6 @@
 import type { Http1Server } from '../../transport/http1/server.js';
 import type { HostedProtocol } from '../kit/hosting/protocol.js';
-import { flowingSession } from '../kit/hosting/sessions.js';
+import { peerSession } from '../kit/hosting/sessions.js';
 import type { AwsSettings } from './descriptor.js';
 import { withNamespaces } from './namespaces/namespaces.js';
 import { AwsServer } from './server.js';
@@ -17,6 +17,6 @@ export async function loadProtocol({
       const running = loaded && new loaded.Triggers(context, { functions, triggers }, aws.webhookAllow);
       return new AwsServer(context, namespaces.enable ? withNamespaces(aws) : aws, running);
     },
-    sessionsOf: (_listener, http) => (context) => flowingSession(context, () => http.serve(context.socket)),
+    sessionsOf: (_listener, http) => (context) => peerSession(context, http.serve(context.socket)),
   };
 }

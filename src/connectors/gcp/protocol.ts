@@ -53,7 +53,7 @@ import { gcpHooks } from './hooks.js';
 import { declaresNameTwice } from './names/shared-names.js';
 import { Projects } from './names/projects.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { flowingSession } from '../kit/hosting/sessions.js';
+import { peerSession } from '../kit/hosting/sessions.js';
 import { ACTIVITY_KIND } from './registry/records.js';
 import { refusingUndecodable } from './requests/undecodable.js';
 import { checkProjectStrictly } from './strict/resource-rules.js';
@@ -65,7 +65,7 @@ export function loadProtocol(
 ): HostedProtocol<GrpcConnections> {
   return {
     createServer: (context) => createServer(context, config, withReflection, hasNamespaces),
-    sessionsOf: (_listener, grpc) => (context) => flowingSession(context, () => grpc.serve(context.socket)),
+    sessionsOf: (_listener, grpc) => (context) => peerSession(context, grpc.serve(context.socket)),
   };
 }
 

@@ -24,7 +24,7 @@ import { Sessions } from './sessions.js';
 import { reportUnread } from '../kit/refusals/unread-sends.js';
 import { cutSend } from './refused-sends.js';
 import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { flowingSession } from '../kit/hosting/sessions.js';
+import { peerSession } from '../kit/hosting/sessions.js';
 import { isInternal } from '../../core/channel-name.js';
 
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
@@ -149,7 +149,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
     });
     addNativeApi(grpc.server, api, this.#sessions);
     this.#grpc = grpc;
-    return (context) => flowingSession(context, () => grpc.serve(context.socket));
+    return (context) => peerSession(context, grpc.serve(context.socket));
   }
 
   #serveRest(api: NativeApi, config: RestPort): OpenSession {
@@ -174,7 +174,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       version,
     });
     this.#rest = rest;
-    return (context) => flowingSession(context, () => rest.serve(context.socket));
+    return (context) => peerSession(context, rest.serve(context.socket));
   }
 
   async drain(_graceMs: number, closed: Promise<unknown>): Promise<void> {

@@ -20,6 +20,7 @@ import { readDescriptor } from './message/sections.js';
 import { CODES } from './types/composite.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
 import { TransactionParts } from './transaction-parts.js';
+import { inputOf, type ConnectionInput } from '../net/connection-input.js';
 
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
@@ -44,7 +45,7 @@ export function isJoinExpected(stream: Duplex): boolean {
   return expectedJoins.has(stream);
 }
 
-/** Serves AMQP 1.0 on a stream, which may be paused and must begin with the client's protocol header. */
+/** Serves AMQP 1.0 on a stream, which must begin with the client's protocol header. */
 export function serveConnection(
   stream: Duplex,
   context: TransportContext,
@@ -67,6 +68,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   isClosed = false;
   #drainError: ErrorInfo | undefined;
   readonly #stream: Duplex;
+  readonly #input: ConnectionInput;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #reader = new FrameReader();
@@ -96,7 +98,8 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#clock = realTime(clock);
     this.#log = log;
     this.output = new Output(stream, (error) => this.close(error));
-    this.intake = new Intake(stream, bodies, this);
+    this.#input = inputOf(stream);
+    this.intake = new Intake(this.#input, bodies, this);
     const memory = holderOf(stream);
     memory.addBuffer(() => this.waitingBytes);
     memory.sayWhy = (reason) => this.#force(reason);
@@ -107,14 +110,13 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#timers.push(this.#clock.after(handshakeMs, () => this.#force(description)));
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('drain', () => {
-      this.intake.set('backlog', false);
+      this.#input.set('unread-output', false);
       this.output.onDrain();
     });
     stream.on('end', () => this.#afterInput(() => this.#finish(undefined)));
     stream.on('error', () => this.destroy());
     stream.on('close', () => this.destroy());
     if (stream.destroyed) queueMicrotask(() => this.destroy());
-    stream.resume();
   }
 
   setLimits(limits: Partial<Limits>): void {
@@ -178,7 +180,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     if (this.isClosed) return;
     this.#hasHeard = true;
     this.#reader.push(chunk);
-    if (this.#nextSlice !== undefined) this.intake.set('slice', true);
+    if (this.#nextSlice !== undefined) this.#input.set('time-slice', true);
     this.#read();
   }
 
@@ -196,9 +198,9 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
       this.#closeFor(error);
     }
     if (this.#nextSlice !== undefined) return;
-    this.intake.set('slice', false);
+    this.#input.set('time-slice', false);
     this.intake.hold(this.#reader.partialBytes);
-    this.intake.set('backlog', this.output.hasBacklog);
+    this.#input.set('unread-output', this.output.hasBacklog);
   }
 
   #hasTime(): boolean {
@@ -212,11 +214,11 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
 
   #waitFor(decision: Promise<void>): void {
     this.#isWaiting = true;
-    this.intake.set('dialect', true);
+    this.#input.set('pending-requests', true);
     decision.then(
       () => {
         this.#isWaiting = false;
-        this.intake.set('dialect', false);
+        this.#input.set('pending-requests', false);
         this.#read();
       },
       (error: unknown) => this.#closeFor(error),

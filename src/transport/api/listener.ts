@@ -11,6 +11,8 @@ import { loadFastifyInSteps } from './fastify.js';
 import type { ListenerName } from '../net/consumer-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
+import { inputOf } from '../net/connection-input.js';
+import { ChargedResponse } from './charged-response.js';
 
 const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
 
@@ -28,7 +30,7 @@ export class ApiConnections {
 
   constructor(options: ApiOptions, serve: RequestListener) {
     const guard = browserGuard(options, options);
-    this.#http = createServer(HTTP_LIMITS, (request, response) => {
+    this.#http = createServer({ ...HTTP_LIMITS, ServerResponse: ChargedResponse }, (request, response) => {
       if (options.finishesRequests === true) this.#responses.set(request.socket, response);
       guard(headRequestOf(request, response));
       if (!response.headersSent) serve(request, response);
@@ -39,6 +41,7 @@ export class ApiConnections {
     // Node enforces the request timeout only after this event.
     if (!this.#hasServed) this.#http.emit('listening');
     this.#hasServed = true;
+    inputOf(socket).stopPausing();
     this.#http.emit('connection', socket);
     return { drain: () => this.#drain(socket), destroy: () => socket.destroy() };
   }

@@ -12,6 +12,7 @@ import type { CredentialCheck } from '../net/credentials.js';
 import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
 import type { OversizeCall } from './context.js';
+import { inputOf } from '../net/connection-input.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 const GRPC_LIMITS = {
@@ -141,13 +142,10 @@ export class GrpcConnections {
     }
     if (http1 !== undefined) {
       this.#sockets.set(socket, 'http1');
-      socket.pause();
-      socket.unshift(bytes);
+      inputOf(socket).putBack(bytes);
       http1(socket);
-      socket.resume();
       return;
     }
-    socket.resume();
     socket.end(REFUSE_HTTP1);
     this.#options.clock.after(HTTP2_LIMITS.lingerMs, () => socket.destroy());
   }

@@ -12,6 +12,7 @@ import { RequestParser } from './request-parser.js';
 import type { ParsedRequest } from './request-parser.js';
 import { CONTINUE } from './response.js';
 import type { ResponseHeads } from './response.js';
+import { inputOf, type ConnectionInput, type PauseReason } from '../net/connection-input.js';
 
 /** What the connections of one server share. */
 export interface ConnectionHost {
@@ -37,6 +38,7 @@ export interface ConnectionHost {
 export class Http1Connection implements ExchangeConnection, BodySender {
   readonly slice = new Slice();
   readonly #socket: Socket;
+  readonly #input: ConnectionInput;
   readonly #host: ConnectionHost;
   readonly #parser: RequestParser;
   readonly #output: ResponseBuffer;
@@ -76,6 +78,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
 
   constructor(socket: Socket, host: ConnectionHost) {
     this.#socket = socket;
+    this.#input = inputOf(socket);
     this.#host = host;
     this.#parser = new RequestParser(host.limits);
     this.#output = new ResponseBuffer(socket);
@@ -97,6 +100,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     if (!isAlone || this.peerGone || this.#ended || this.#detached) return undefined;
     this.#output.flush();
     this.#detached = true;
+    this.#input.waitFor(undefined);
     this.#closing = true;
     for (const [event, listener] of Object.entries(this.#listeners)) this.#socket.off(event, listener);
     this.#host.onClose(this);
@@ -112,7 +116,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   }
 
   get isPaused(): boolean {
-    return this.#socket.isPaused();
+    return this.#input.isPaused;
   }
 
   evict(): void {
@@ -127,7 +131,6 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   /** Takes bytes that were read before the socket was handed over. */
   start(head: Buffer): void {
     if (head.length > 0) this.#onData(head);
-    else this.#setReading(true);
   }
 
   /** Closes the connection once all requests in progress are answered, or immediately if it is idle. */
@@ -379,13 +382,13 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#blocked = true;
       this.#since = clock.now();
     }
-    this.#setReading(!((this.#isInputWaiting || this.#isFull()) && this.#parser.heldBytes > 0));
+    this.#input.waitFor(this.#parser.heldBytes > 0 ? this.#pauseReason() : undefined);
   }
 
-  #setReading(on: boolean): void {
-    if (on === !this.#socket.isPaused()) return;
-    if (on) this.#socket.resume();
-    else this.#socket.pause();
+  #pauseReason(): PauseReason | undefined {
+    if (this.#blocked) return 'unread-output';
+    if (this.#isChecking || this.#isFull()) return 'pending-requests';
+    return this.#isAwaitingSlice ? 'time-slice' : undefined;
   }
 
   #end(): void {
@@ -395,7 +398,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#dropBody();
     this.#since = this.#host.clock.now();
     if (this.#lingers && !this.#peerEnded) {
-      this.#socket.resume();
+      this.#input.stopPausing();
       this.#socket.end();
     } else {
       this.#socket.destroySoon();

@@ -4,6 +4,7 @@ import type { Slice } from '../../base/slices.js';
 import type { WholeRequest } from '../http/whole-request.js';
 import { Pieces } from './pieces.js';
 import type { RequestHead } from './request-head.js';
+import { inputOf } from '../net/connection-input.js';
 
 /** What an exchange needs from its connection. */
 export interface ExchangeConnection {
@@ -134,7 +135,7 @@ export class HttpExchange implements WholeRequest {
   }
 
   /**
-   * For the head step: gives up the connection, so that another HTTP server can read this request from its start. The socket is paused,
+   * For the head step: gives up the connection, so that another HTTP server can read this request from its start. It must do so in this tick,
    * and the exchange counts as answered. Undefined if the connection has other requests in progress or the peer has disconnected.
    */
   handOver(): Socket | undefined {
@@ -142,7 +143,8 @@ export class HttpExchange implements WholeRequest {
     if (detached === undefined) return undefined;
     const { socket, rest } = detached;
     this.text = '';
-    socket.pause().unshift(Buffer.concat([Buffer.from(this.#head.text, 'latin1'), rest]));
+    inputOf(socket).stopPausing();
+    inputOf(socket).putBack(Buffer.concat([Buffer.from(this.#head.text, 'latin1'), rest]));
     return socket;
   }
 

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { writeOutput } from '../net/socket-memory.js';
 
 /** Collects the responses of one event-loop tick and writes them together. */
 export class ResponseBuffer {
@@ -27,7 +28,7 @@ export class ResponseBuffer {
     if (!this.#corked) this.#socket.cork();
     this.#corked = true;
     this.#writeText();
-    this.#socket.write(bytes);
+    writeOutput(this.#socket, bytes);
   }
 
   /** Writes the pending output. Returns false if there was none. */
@@ -42,7 +43,7 @@ export class ResponseBuffer {
 
   #writeText(): void {
     if (this.#text === '') return;
-    this.#socket.write(this.#text, this.#isAscii ? 'latin1' : 'utf8');
+    writeOutput(this.#socket, this.#text, undefined, this.#isAscii ? 'latin1' : 'utf8');
     this.#text = '';
     this.#isAscii = true;
   }

@@ -35,6 +35,8 @@ import {
 import { areRegular, requestHead, type RequestHead } from './request-head.js';
 import { RecentIds } from './recent-ids.js';
 import { Http2Stream, type StreamPort, type StreamServer } from './stream.js';
+import { inputOf, type ConnectionInput } from '../net/connection-input.js';
+import type { Slice } from '../../base/slices.js';
 
 export interface Http2ConnectionOptions {
   readonly socket: Socket;
@@ -71,11 +73,9 @@ export class Http2Connection implements FrameSink, StreamPort {
   readonly #controls: FloodGuard;
   readonly #resets: FloodGuard;
   readonly #keepAlive: KeepAlive;
-  readonly #input = new SlicedInput({
-    parse: (chunk) => this.#parse(chunk),
-    onFullChanged: () => this.#updateReading(),
-  });
-  readonly slice = this.#input.slice;
+  readonly #input: ConnectionInput;
+  readonly #frames: SlicedInput;
+  readonly slice: Slice;
   #lastList: HeaderList | undefined;
   #lastHead: RequestHead | undefined;
   #lastStreamId = 0;
@@ -91,6 +91,9 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#options = options;
     this.limits = limits;
     this.#socket = socket;
+    this.#input = inputOf(socket);
+    this.#frames = new SlicedInput(this.#input, (chunk) => this.#parse(chunk));
+    this.slice = this.#frames.slice;
     this.output = new FrameBuffer(socket, () => this.#onWritten());
     const memory = holderOf(socket);
     // The frames that are being written are in the socket's buffer, which is charged already.
@@ -123,7 +126,7 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   /** Processes bytes read from the socket. Never throws. */
   read(chunk: Buffer): void {
-    this.#input.push(chunk);
+    this.#frames.push(chunk);
   }
 
   #parse(chunk: Buffer): number {
@@ -144,11 +147,10 @@ export class Http2Connection implements FrameSink, StreamPort {
   }
 
   #updateReading(): void {
-    if (this.#isClosing) return;
     const { pendingBytes } = this.output;
     const { socketPendingBytesMax } = this.limits;
-    if (this.#input.isFull || pendingBytes > socketPendingBytesMax) this.#socket.pause();
-    else if (this.#socket.isPaused() && pendingBytes * 2 <= socketPendingBytesMax) this.#socket.resume();
+    if (pendingBytes > socketPendingBytesMax) this.#input.set('unread-output', true);
+    else if (pendingBytes * 2 <= socketPendingBytesMax) this.#input.set('unread-output', false);
   }
 
   /** Checks the keep-alive and handshake timeouts. Call it about once a second. */
@@ -183,7 +185,7 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   /** Aborts every stream, after the frames that have been read. Call it when the socket has closed. */
   gone(): void {
-    this.#input.end(() => this.#abortStreams());
+    this.#frames.end(() => this.#abortStreams());
   }
 
   #abortStreams(): void {
@@ -474,7 +476,7 @@ export class Http2Connection implements FrameSink, StreamPort {
     this.#isClosing = true;
     this.#drainTimer?.cancel();
     this.output.close();
-    this.#socket.resume();
+    this.#input.stopPausing();
     this.#options.clock.after(this.limits.lingerMs, () => this.#socket.destroy());
   }
 }

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { writeOutput } from '../net/socket-memory.js';
 
 const BLOCK_BYTES = 64 * 1024;
 /** Free blocks kept for all connections together. */
@@ -105,7 +106,7 @@ export class FrameBuffer {
   }
 
   #write(block: Buffer, length: number, isLast: boolean): void {
-    this.#socket.write(length === BLOCK_BYTES ? block : block.subarray(0, length), () => {
+    writeOutput(this.#socket, length === BLOCK_BYTES ? block : block.subarray(0, length), () => {
       this.#pendingBytes -= length;
       if (spareBlocks.length < SPARE_BLOCKS_MAX) spareBlocks.push(block);
       if (!isLast) return;

@@ -1,3 +1,5 @@
+import type { PauseReason } from './connection-input.js';
+
 /** An open connection of a client. */
 export interface ClientConnection {
   /** Unique among the open connections of its protocol on this node. */
@@ -16,6 +18,8 @@ export interface ClientConnection {
   readonly connectedAt: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
+  /** Why the broker is not reading it. Undefined while it is being read. */
+  readonly pauseReasons?: readonly PauseReason[] | undefined;
   /** The channels that it consumes or has polled. */
   readonly consumes: readonly string[];
   /** Tells the client the reason if the protocol can. */

@@ -2,10 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { BULK_LIMITS, BulkInput } from '../../base/memory/bulk-input.js';
 import { paceInput } from './paced-input.js';
+import { inputOf } from './connection-input.js';
 
 const LARGE = randomBytes(2 << 20);
 let now = 0;
@@ -35,7 +37,7 @@ describe('while the journal is behind', () => {
   it('a flood waits in its socket, a small request passes, and the flood then arrives whole', async () => {
     const wait = vi.spyOn(bulk, 'wait');
     const [flood, bystander] = [await open(), await open()];
-    const flooded = buffer(flood.socket);
+    const flooded = buffer(flood.socket.pipe(new PassThrough({ highWaterMark: 2 * LARGE.length })));
     flood.client.end(LARGE);
     await expect.poll(() => wait).toHaveBeenCalled();
     bystander.client.end('small');
@@ -48,9 +50,8 @@ describe('while the journal is behind', () => {
   it('a steady sender can catch up after a delay, and a flood loses that right', async () => {
     const { socket } = await open();
     const push = (bytes: number) => {
-      const before = socket.readableLength;
-      socket.push(LARGE.subarray(0, bytes));
-      return socket.readableLength > before;
+      socket.emit('data', LARGE.subarray(0, bytes));
+      return !socket.isPaused();
     };
     for (let i = 0; i < 100; i++, now += 20) push(10_000);
     now += 1000;
@@ -65,8 +66,10 @@ describe('while the journal is behind', () => {
   it("a socket keeps its order when Node's HTTP server takes it over", async () => {
     const { client, socket } = await open();
     const head = Buffer.from(`PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: ${2 * LARGE.length}\r\n\r\n`);
-    expect(socket.push(Buffer.concat([head, LARGE]))).toBe(false);
-    expect(socket.readableLength).toBe(0);
+    socket.emit('data', LARGE);
+    expect(inputOf(socket).reasons).toEqual(['bulk-input']);
+    inputOf(socket).stopPausing();
+    inputOf(socket).putBack(Buffer.concat([head, LARGE]));
     client.write(LARGE);
     const body = await new Promise<Buffer>((resolve) =>
       createHttpServer((request) => resolve(buffer(request))).emit('connection', socket),

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
+import { inputOf } from './connection-input.js';
 
 export const SHARED_PORT_LIMITS = {
   /** A connection that has not shown its protocol after this long is closed. */
@@ -11,7 +12,7 @@ export const SHARED_PORT_LIMITS = {
 /** Emitted on a socket that its connector no longer serves, because another one takes it over. The socket stays open. */
 export const HANDED_OVER = Symbol('handed over');
 
-/** The sockets that are being read already, and that further connectors may join. These must neither pause them nor read from them. */
+/** The sockets that are being read already, and that further connectors may join. These must not read from them. */
 export const joinedSockets = new WeakSet<Socket>();
 
 /** A connector that takes some of the connections on another connector's port. */
@@ -52,9 +53,8 @@ export class SharedPort {
       const admit = this.#takerOf(seen);
       if (admit === undefined) return;
       forget();
-      socket.pause().unshift(seen);
-      // Reading begins again in the next tick, unless the taker pauses the socket, just as with a new one.
-      admit(socket.resume());
+      inputOf(socket).putBack(seen);
+      admit(socket);
     };
     this.#undecided.add(socket);
     // Connection resets are normal, and a close event follows them.

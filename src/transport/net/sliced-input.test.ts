@@ -1,17 +1,18 @@
+import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { shortenSlices } from '../../../test/support/core/short-slices.js';
 import { SlicedInput } from './sliced-input.js';
+import { inputOf } from './connection-input.js';
 
 it('input that has to wait keeps its order, pauses the socket, and is handled before the end', async () => {
   shortenSlices(1);
   const seen: unknown[] = [];
-  const input: SlicedInput = new SlicedInput({
-    parse(chunk) {
-      if (input.slice.mustQueue()) return 0;
-      seen.push(chunk.toString('latin1', 0, 1));
-      return 20_000;
-    },
-    onFullChanged: () => seen.push(input.isFull ? 'paused' : 'resumed'),
+  const owner = inputOf(new PassThrough());
+  owner.readThrough({ pause: () => seen.push('paused'), resume: () => seen.push('resumed') });
+  const input: SlicedInput = new SlicedInput(owner, (chunk) => {
+    if (input.slice.mustQueue()) return 0;
+    seen.push(chunk.toString('latin1', 0, 1));
+    return 20_000;
   });
   input.push(Buffer.alloc(40_000, 'a'));
   input.push(Buffer.alloc(40_000, 'b'));

@@ -1,40 +1,39 @@
 import { Slice } from '../../base/slices.js';
+import type { ConnectionInput, PauseReason } from './connection-input.js';
 
 /** This much is still read while input waits, so that a client's last frames are not lost if it then resets the connection. */
 const READ_AHEAD_BYTES = 64 * 1024;
 
-export interface InputReader {
-  /** Handles frames until `slice.mustQueue()`, and returns how many bytes it has taken. It must not throw. */
-  parse(chunk: Buffer): number;
-  /** Called when `isFull` has changed. */
-  onFullChanged(): void;
-}
+/** Handles frames until `slice.mustQueue()`, and returns how many bytes it has taken. It must not throw. */
+type Parse = (chunk: Buffer) => number;
 
 /** Passes a connection's input to its parser, and keeps what the connection's slice has no time for. */
 export class SlicedInput {
   readonly slice = new Slice();
-  /** The socket should be paused. */
-  isFull = false;
-  readonly #reader: InputReader;
+  readonly #input: ConnectionInput;
+  readonly #parse: Parse;
   readonly #held: Buffer[] = [];
   #heldBytes = 0;
   #pause: Promise<void> | undefined;
   #last: (() => void) | undefined;
 
-  constructor(reader: InputReader) {
-    this.#reader = reader;
+  constructor(input: ConnectionInput, parse: Parse) {
+    this.#input = input;
+    this.#parse = parse;
   }
 
   push(chunk: Buffer): void {
-    const taken = this.#held.length === 0 ? this.#reader.parse(chunk) : 0;
+    const taken = this.#held.length === 0 ? this.#parse(chunk) : 0;
     if (taken === chunk.length) return;
     this.#count(chunk.length - taken);
     if (this.#held.push(chunk.subarray(taken)) === 1) void this.#parseHeld();
   }
 
   /** For a parser that is about to stop for a reason of its own. A connection that has ended is not held. */
-  holdDuring(pause: Promise<void>): void {
-    if (this.#last === undefined) this.#pause = pause;
+  holdDuring(reason: PauseReason, pause: Promise<void>): void {
+    if (this.#last !== undefined) return;
+    this.#input.set(reason, true);
+    this.#pause = pause.then(() => this.#input.set(reason, false));
   }
 
   /** Calls `last` once all input has been handled. A client may close its connection right behind its last frames. */
@@ -48,7 +47,7 @@ export class SlicedInput {
     const held = this.#held;
     await this.#wait();
     for (let chunk = held[0]; chunk !== undefined; chunk = held[0]) {
-      const taken = this.#pause === undefined ? this.#reader.parse(chunk) : 0;
+      const taken = this.#pause === undefined ? this.#parse(chunk) : 0;
       this.#count(-taken);
       if (taken === chunk.length) held.shift();
       else {
@@ -67,9 +66,6 @@ export class SlicedInput {
 
   #count(bytes: number): void {
     this.#heldBytes += bytes;
-    const isFull = this.#heldBytes > READ_AHEAD_BYTES;
-    if (isFull === this.isFull) return;
-    this.isFull = isFull;
-    this.#reader.onFullChanged();
+    this.#input.set('time-slice', this.#heldBytes > READ_AHEAD_BYTES);
   }
 }

@@ -32,17 +32,28 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
   return holder;
 }
 
-/** Charges a stream's unsent output, whoever writes it. A stream has no event for a write, so this wraps the method. */
+/** Charges a stream's unsent output. A stream has no event for a write, so its writers use `writeOutput`. */
 export function chargeOutput(stream: Duplex, holder: Holder): void {
-  const write = stream.write.bind(stream) as (chunk: unknown, encoding: unknown, done: unknown) => boolean;
   linkHolder(stream, holder);
   holder.addBuffer(() => stream.writableLength);
   stream.on('drain', () => holder.measureOutput());
-  stream.write = (chunk: unknown, encoding?: unknown, done?: unknown) => {
-    const hasRoom = write(chunk, encoding, done);
-    holder.measureOutput();
-    return hasRoom;
-  };
+}
+
+/** Writes to a client, and charges what the network does not take at once. Returns what `write` returns. */
+export function writeOutput(
+  stream: Duplex,
+  chunk: Uint8Array | string,
+  done?: (error?: Error | null) => void,
+  encoding?: BufferEncoding,
+): boolean {
+  const hasRoom = encoding === undefined ? stream.write(chunk, done) : stream.write(chunk, encoding, done);
+  measureOutput(stream);
+  return hasRoom;
+}
+
+/** Call it after a library has written to a client. `connection` is any object that `holderOf` knows. */
+export function measureOutput(connection: object | null): void {
+  if (connection !== null) findHolder(connection)?.measureOutput();
 }
 
 /** Only the handle shows progress within one large write. A forwarded socket has none, and counts what it has passed on. */

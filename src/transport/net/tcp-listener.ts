@@ -13,6 +13,7 @@ import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from '
 import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.js';
 import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
+import { inputOf } from './connection-input.js';
 
 /** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
 export const LEAVING = Symbol('leaving');
@@ -103,6 +104,7 @@ export class TcpListener {
         peer: peerAddress(socket.remoteAddress, socket.remotePort),
         bytesIn: socket.bytesRead,
         bytesOut: socket.bytesWritten,
+        pauseReasons: inputOf(socket).reasons,
         library: known?.library,
         ...described,
         consumes: [...new Set([...(described?.consumes ?? []), ...channelsOf(known)])],

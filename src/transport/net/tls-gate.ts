@@ -4,6 +4,7 @@ import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { ForwardedSocket } from './forwarded-socket.js';
+import { inputOf } from './connection-input.js';
 
 /** PEM texts. */
 export interface TlsCredentials {
@@ -113,15 +114,15 @@ export class TlsGate {
     socket.once('close', () => timer.cancel());
     socket.once('data', (chunk: Buffer) => {
       timer.cancel();
-      socket.pause();
-      socket.unshift(chunk);
-      if (chunk[0] === TLS_HANDSHAKE) {
+      const isTls = chunk[0] === TLS_HANDSHAKE;
+      // The TLS socket takes these bytes from the paused socket's buffer.
+      inputOf(socket).set('opening', isTls);
+      inputOf(socket).putBack(chunk);
+      if (isTls) {
         this.#server.emit('connection', socket);
         return;
       }
       this.#pending.delete(remoteOf(socket));
-      // Data flows only from the next tick on, so the receiver can still pause the socket.
-      socket.resume();
       this.#options.admitted(socket);
     });
   }

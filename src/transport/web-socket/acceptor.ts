@@ -3,6 +3,9 @@ import { createRequire } from 'node:module';
 import type * as Ws from 'ws';
 import type { HttpExchange } from '../http1/exchange.js';
 import { budgetWebSocket, type WebSocketBudgetOptions } from './budget.js';
+import { holderOf, linkHolder } from '../../base/memory/holder.js';
+import { inputOf } from '../net/connection-input.js';
+import { measureOutput } from '../net/socket-memory.js';
 
 export interface WebSocketRules extends WebSocketBudgetOptions {
   readonly messageBytesMax: number;
@@ -36,10 +39,13 @@ export function acceptWebSocket(
   });
   // The parts of a request that the handshake reads.
   const request = { method: exchange.method, url: exchange.url, headers: exchange.headers };
-  handshake.handleUpgrade(request as unknown as IncomingMessage, socket, rest, (webSocket) => {
+  inputOf(socket).putBack(rest);
+  handshake.handleUpgrade(request as unknown as IncomingMessage, socket, Buffer.alloc(0), (webSocket) => {
+    inputOf(socket).readThrough(webSocket);
+    linkHolder(webSocket, holderOf(socket));
+    // The library has answered with a pong.
+    webSocket.on('ping', () => measureOutput(socket));
     budgetWebSocket(webSocket, socket, rules);
-    // The HTTP connection may have paused the socket while it checked the request.
-    socket.resume();
     open(webSocket);
   });
   return true;

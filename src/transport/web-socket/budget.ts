@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { realTime, type Clock } from '../../base/clock.js';
 import type { BodyBudget } from '../../base/body-budget.js';
+import { inputOf } from '../net/connection-input.js';
 
 /** Bytes of an unfinished message that are not counted: one read from the socket, which may hold whole messages only. */
 const UNCOUNTED_BYTES = 64 * 1024;
@@ -27,7 +28,8 @@ export function budgetWebSocket(webSocket: WebSocket, socket: Socket, options: W
   const cut = (code: number, reason: string): void => {
     webSocket.close(code, reason);
     // `ws` would go on collecting the message. The rest is read and discarded, so that the client gets to the close frame.
-    socket.removeAllListeners('data').resume().end();
+    socket.removeAllListeners('data').end();
+    inputOf(socket).stopPausing();
     realTime(clock).after(CLOSE_MS, () => webSocket.terminate());
   };
   const refuse = (): void =>

@@ -3,6 +3,7 @@ import { Duplex } from 'node:stream';
 import type { RawData, WebSocket } from 'ws';
 import { holderOf } from '../../base/memory/holder.js';
 import { chargeOutput } from '../net/socket-memory.js';
+import { inputOf, type ConnectionInput } from '../net/connection-input.js';
 
 /** Status of a peer that sends what it must not (RFC 6455, section 7.4.1). */
 const UNSUPPORTED_DATA = 1003;
@@ -11,6 +12,7 @@ const NORMAL_CLOSURE = 1000;
 /** The bytes in a WebSocket's binary messages as one stream: where a message ends means nothing to AMQP. */
 export class WebSocketStream extends Duplex {
   readonly #socket: WebSocket;
+  readonly #outer: ConnectionInput;
   readonly #messages: 'text' | 'binary' | undefined;
   bytesRead = 0;
   bytesWritten = 0;
@@ -23,6 +25,8 @@ export class WebSocketStream extends Duplex {
     super({ allowHalfOpen: false });
     this.#socket = socket;
     this.#messages = messages;
+    this.#outer = inputOf(transport);
+    this.#outer.inner = inputOf(this);
     chargeOutput(this, holderOf(transport));
     socket.on('message', (data: RawData, isBinary: boolean) => this.#onMessage(data, isBinary));
     socket.once('close', () => {
@@ -46,11 +50,11 @@ export class WebSocketStream extends Duplex {
         ? Buffer.from(data)
         : data;
     this.bytesRead += bytes.length;
-    if (!this.push(bytes)) this.#socket.pause();
+    if (!this.push(bytes)) this.#outer.waitFor('pending-requests');
   }
 
   override _read(): void {
-    if (this.#socket.isPaused) this.#socket.resume();
+    this.#outer.waitFor(undefined);
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error | null) => void): void {

@@ -9,6 +9,7 @@ import type { Delivery } from '../../../src/core/queue-types.js';
 import { createScroll, deleteScroll, SCROLL_KIND, scrollChannel } from './scrolls.js';
 import { BOX_KIND, boxChannel, createBox, deleteBox, PREFIX } from './stored.js';
 import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.js';
+import { writeOutput } from '../../../src/transport/net/socket-memory.js';
 
 /*
  * Each line is a request, and gets one line as its answer: `OK` with the results, or `ERROR` with a kind and a text.
@@ -50,7 +51,7 @@ export function openSession(context: SessionContext, counters: Counters): Sessio
         // Waiting for the write keeps a client that does not read from filling the broker's memory.
         await (answering = requests
           .answer(line)
-          .then((text) => new Promise((sent) => socket.write(`${text}\n`, 'latin1', sent))));
+          .then((text) => new Promise((sent) => writeOutput(socket, `${text}\n`, sent, 'latin1'))));
       }
     }
   };

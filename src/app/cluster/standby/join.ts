@@ -5,7 +5,7 @@ import type { ForwardedSocket } from '../../../transport/net/forwarded-socket.js
 /** How long the leader may take to process the last bytes of a client that has disconnected. */
 const LINGER_MS = 5_000;
 
-/** Pipes a paused client socket to the leader and back, including back-pressure and connection ends. */
+/** Pipes a client socket to the leader and back, including back-pressure and connection ends. */
 export function join(client: Socket, way: ForwardedSocket, clock: Clock): void {
   client.pipe(way);
   way.pipe(client);

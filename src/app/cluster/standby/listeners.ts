@@ -11,6 +11,7 @@ import { StandbyApi } from './api.js';
 import { join } from './join.js';
 import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';
 import { Refusals } from './refusals.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 /**
  * The ports of a standby. It terminates TLS and forwards every connection to the leader. While there is no leader, a connection waits
@@ -77,7 +78,7 @@ export class StandbyListeners {
   }
 
   #accept(plan: PlannedListener, socket: Socket): PeerConnection {
-    socket.pause();
+    inputOf(socket).set('opening', true);
     // Connection resets are normal, and the close event that follows handles them.
     socket.on('error', () => undefined);
     void this.#forward(plan, socket);
@@ -95,7 +96,8 @@ export class StandbyListeners {
         const admit = await this.#opened();
         if (socket.destroyed) return;
         // Reading begins in the next tick, unless the connector pauses the socket again while it loads its code.
-        admit(plan.name, socket.resume());
+        inputOf(socket).set('opening', false);
+        admit(plan.name, socket);
       } else if (socket.destroyed) way.abort();
       else {
         this.#total++;
@@ -103,6 +105,7 @@ export class StandbyListeners {
         socket.once('close', () => {
           this.#open--;
         });
+        inputOf(socket).set('opening', false);
         join(socket, new ForwardedSocket(way, head), clock);
       }
     } catch (error) {

@@ -8,6 +8,7 @@ import { status } from '../../../transport/grpc/status-codes.js';
 import { Http2Connection } from '../../../transport/http2/connection.js';
 import { HTTP2_LIMITS } from '../../../transport/http2/limits.js';
 import { PrefaceReader } from '../../../transport/http2/preface.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 /** The error that clients get while the cluster has no leader. */
 export const NO_LEADER =
@@ -43,7 +44,7 @@ export class Refusals {
     socket.once('close', () => timer.cancel());
     if (kind === 'grpc') this.#takeEither(socket);
     else this.#refuseRequests(socket, kind === 'http' ? jsonAnswer : kind);
-    socket.resume();
+    inputOf(socket).set('opening', false);
   }
 
   /** gRPC ports also serve HTTP/1. */
@@ -57,10 +58,8 @@ export class Refusals {
         this.#refuseCalls(socket, greeting.rest);
         return;
       }
-      socket.pause();
-      socket.unshift(greeting.bytes);
+      inputOf(socket).putBack(greeting.bytes);
       this.#refuseRequests(socket, jsonAnswer);
-      socket.resume();
     };
     socket.on('data', read);
   }

@@ -156,7 +156,6 @@ class RabbitMqDialect implements Dialect {
       transport: this.#socket,
       heartbeatSeconds: this.#context.config.heartbeatSeconds,
       bufferedBytes: () => 0,
-      setReading: () => undefined,
       close: (error) => this.#transport.close(amqpErrorOf(error, this.mayBeRabbitMqPython)),
     };
   }

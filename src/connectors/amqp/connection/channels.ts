@@ -26,7 +26,7 @@ export interface ChannelsHost extends ChannelHost, RefusalHost {
    */
   endOfTick(): void;
   /** Called when `waitingBytes` has changed. */
-  onWaitingChanged(): void;
+  updateReading(): void;
 }
 
 const AFTER_ERROR = new ReplyError(406, 'the channel had been closed because of an earlier error');
@@ -190,7 +190,7 @@ export class Channels {
   #take(open: OpenChannel, command: Command): void {
     if (open.queue.busy || open.queue.length > 0) {
       open.queue.push(command);
-      this.#host.onWaitingChanged();
+      this.#host.updateReading();
       return;
     }
     this.#carryOut(open, command);
@@ -269,7 +269,7 @@ export class Channels {
         open.queue.busy = false;
         this.#slow.delete(open.queue);
         this.#runQueued(open, name);
-        this.#host.onWaitingChanged();
+        this.#host.updateReading();
         this.#host.endOfTick();
       })
       .catch((caught: unknown) => this.#host.closeConnection(replyErrorOf(caught), name));

@@ -22,6 +22,7 @@ export function* clientConnections({ connections }: ConnectionContext): Iterable
       connectedAt: info.connectedAt,
       bytesIn: info.bytesRead,
       bytesOut: info.bytesWritten,
+      pauseReasons: info.pauseReasons,
       consumes: [
         ...new Set([
           ...consumers.map(({ options }) => options.queue.channel),

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { OpenSession } from './open-session.js';
+import type { PauseReason } from '../../../transport/net/connection-input.js';
 
 /** The two ends of a TCP connection. */
 export interface ConnectionEnds {
@@ -26,8 +27,9 @@ export interface ConnectionInfo extends ConnectionEnds {
   readonly bytesWritten: number;
   /** Bytes its socket has not taken yet. */
   readonly sendPending: number;
-  /** True while the broker has stopped reading from the connection. */
+  /** The management API's state. Waiting for a turn does not count. */
   readonly blocked: boolean;
+  readonly pauseReasons: readonly PauseReason[] | undefined;
   readonly secure: boolean;
   readonly session: OpenSession;
 }

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Slice } from '../../../base/slices.js';
 import { SlicedInput } from '../../../transport/net/sliced-input.js';
 import { realTime, type Timer } from '../../../base/clock.js';
@@ -28,7 +29,6 @@ import { LoginLease } from './login-lease.js';
 import { Outbound } from './outbound.js';
 import type { PeerSocket } from './peer-socket.js';
 import { ProtocolHeader } from './protocol-header.js';
-import { ReadGate } from './read-gate.js';
 import { peerAddress } from '../../../transport/net/client-connection.js';
 import type { OversizeContent } from '../wire/command-reader.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
@@ -36,9 +36,14 @@ import { SHARED_PORT } from '../access/login.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import type { SessionContext } from '../../kit/hosting/protocol.js';
 import { admitToVhost } from './admission.js';
+import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
+import { FRAMING_BYTES } from './publish-scheduler.js';
 
 /** header → handshake → running → closing (we sent connection.close) → closed. */
 type Phase = 'header' | 'handshake' | 'running' | 'closing' | 'closed';
+
+/** The pauses that the management API shows as `blocked`. */
+const BLOCKING = ['resource-alarm', 'quota', 'request-memory', 'pending-writes', 'pending-requests'] as const;
 
 /**
  * One client connection: its socket, its frames and its lifecycle. `OpenSession` handles everything
@@ -48,18 +53,17 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   readonly context: ConnectionContext;
   readonly connectionId: number;
   readonly out: Outbound;
-  readonly gate: ReadGate;
+  readonly input: ConnectionInput;
   readonly memory: Holder;
   readonly #socket: PeerSocket;
-  readonly #secure: boolean;
+  readonly #transport: Socket;
   readonly #reader: CommandReader;
   readonly #parser: FrameParser;
   readonly #handshake: Handshake;
   readonly #header = new ProtocolHeader();
-  readonly #input: SlicedInput = new SlicedInput({
-    parse: (chunk) => this.#parse(chunk),
-    onFullChanged: () => this.gate.setBehind(this.#input.isFull),
-  });
+  readonly #frames: SlicedInput;
+  /** The size of the publishes in the read that is being parsed. */
+  #publishedBytes = 0;
   #session: OpenSession | undefined;
   #login: LoginLease | undefined;
   #phase: Phase = 'header';
@@ -87,12 +91,13 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.connectionId = context.nextConnectionId();
     this.#loginDeadline = loginDeadline;
     this.out = new Outbound(socket);
-    this.gate = new ReadGate(socket, context.publishScheduler);
+    this.input = inputOf(socket);
+    this.#frames = new SlicedInput(this.input, (chunk) => this.#parse(chunk));
     this.#socket = socket;
     this.memory = holderOf(transport);
     this.memory.sayWhy = (reason) => this.closeConnection(new ReplyError(320, reason), undefined);
     this.#ends = endsOf(transport);
-    this.#secure = isSecure(transport);
+    this.#transport = transport;
     this.#connectedAt = context.clock.now();
     this.#reader = new CommandReader(
       this,
@@ -116,14 +121,14 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       },
     });
     loginDeadline.start();
-    socket.on('data', (chunk: Buffer) => this.#input.push(chunk));
+    socket.on('data', (chunk: Buffer) => this.#frames.push(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.#input.end(() => this.#onSocketClosed()));
+    socket.once('close', () => this.#frames.end(() => this.#onSocketClosed()));
   }
 
   get slice(): Slice {
-    return this.#input.slice;
+    return this.#frames.slice;
   }
 
   get running(): boolean {
@@ -168,8 +173,9 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       bytesRead: this.bytesRead,
       bytesWritten: this.bytesWritten,
       sendPending: this.out.bufferedBytes,
-      blocked: !this.gate.open,
-      secure: this.#secure,
+      blocked: BLOCKING.some((reason) => this.input.has(reason)),
+      pauseReasons: inputOf(this.#transport).reasons,
+      secure: isSecure(this.#transport),
       session,
     };
   }
@@ -185,7 +191,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   }
 
   get paused(): boolean {
-    return !this.gate.open || this.#input.isFull;
+    return this.input.isPaused;
   }
 
   sendHeartbeat(): void {
@@ -242,7 +248,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#endSession();
     this.out.flushSoon();
     this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
-    this.gate.set(true);
+    this.input.waitFor(undefined);
   }
 
   #endSession(): void {
@@ -257,12 +263,17 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
 
   // Reading
 
+  onBackPressure(reason: PauseReason | undefined): void {
+    this.input.waitFor(reason);
+  }
+
   #parse(chunk: Buffer): number {
     let left = 0;
+    this.#publishedBytes = 0;
     try {
       const rest = this.#phase === 'header' ? this.#onHeaderBytes(chunk) : chunk;
       if (rest !== undefined && rest.length > 0 && !this.#discardsInput)
-        left = rest.length - this.#parser.push(rest, this.#input.slice);
+        left = rest.length - this.#parser.push(rest, this.#frames.slice);
     } catch (caught) {
       // After a framing error, the start of the next frame cannot be found.
       this.#discardsInput = true;
@@ -271,6 +282,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     if (this.#session === undefined) {
       this.out.flushSoon();
     } else {
+      this.context.publishScheduler.count(this.input, this.#publishedBytes);
       this.#session.endOfTick();
       this.#session.updateReading();
     }
@@ -330,11 +342,11 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   onPublish(channel: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     if (this.#phase === 'closing' || this.#draining) return;
     const bytes = properties.length + body.length;
-    this.gate.countPublish(bytes);
+    this.#publishedBytes += bytes + FRAMING_BYTES;
     const pause = this.#session?.quota?.pace({ messages: 1, bytes });
     if (pause !== undefined) {
       this.#parser.interrupt();
-      this.#input.holdDuring(this.gate.closeDuring(pause));
+      this.#frames.holdDuring('quota', pause);
     }
     try {
       this.#runningChannels().onPublish(channel, publish, properties, body);

@@ -2,12 +2,12 @@ import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budge
 import type { ContentHost } from '../wire/command-reader.js';
 import type { MethodName } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
-import type { ReadGate } from './read-gate.js';
+import type { ConnectionInput } from '../../../transport/net/connection-input.js';
 
 /** What the budget needs of a connection. */
 export interface BudgetedLine {
   readonly running: boolean;
-  readonly gate: ReadGate;
+  readonly input: ConnectionInput;
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
 }
 
@@ -29,7 +29,7 @@ export class ContentBudget implements ContentHost, BodySender {
   }
 
   get isPaused(): boolean {
-    return !this.#line.gate.open;
+    return this.#line.input.isPaused;
   }
 
   claim(): BodyClaim {
@@ -37,11 +37,11 @@ export class ContentBudget implements ContentHost, BodySender {
   }
 
   onOverBudget(): void {
-    this.#line.gate.setBudget(false);
+    this.#line.input.set('request-memory', true);
   }
 
   resume(): void {
-    this.#line.gate.setBudget(true);
+    this.#line.input.set('request-memory', false);
   }
 
   evict(): void {

@@ -30,7 +30,6 @@ import type { Session } from './handshake.js';
 import type { Outbound } from './outbound.js';
 import type { PublisherHost } from './publisher.js';
 import { Publisher } from './publisher.js';
-import type { ReadGate } from './read-gate.js';
 import { Settlements } from './settlements.js';
 import { FaultyPublisher } from './faulty-publisher.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
@@ -43,6 +42,7 @@ import type { Grants } from '../../../core/access/grants.js';
 import type { Quota } from '../../kit/quotas/quota.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Retry } from '../mapping/delayed-retry.js';
+import type { PauseReason } from '../../../transport/net/connection-input.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -58,7 +58,6 @@ export interface SessionLine {
     readonly writer: ClientWriter;
   };
   readonly slice?: Slice;
-  readonly gate: Pick<ReadGate, 'open' | 'set'>;
   /**
    * False once the connection is closing. The socket is then read to its end, and no more
    * notifications are sent.
@@ -66,6 +65,8 @@ export interface SessionLine {
   readonly running: boolean;
   /** Whether its publishes take the place of messages in this broker's queues, so that they pass a resource alarm. */
   readonly isMoving?: (() => boolean) | undefined;
+  /** Called when the session's `backPressure` has changed. */
+  onBackPressure(reason: PauseReason | undefined): void;
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void;
   onFailure(caught: unknown): void;
 }
@@ -106,7 +107,8 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   readonly channels: Channels;
   readonly #line: SessionLine;
   readonly #settlements: Settlements;
-  #blocked = false;
+  /** Why the session has no room for more from its client. */
+  backPressure: PauseReason | undefined;
   #ended: Promise<void> | undefined;
 
   constructor(line: SessionLine, session: Session) {
@@ -208,16 +210,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.channels.refuse(channel, error);
   }
 
-  onWaitingChanged(): void {
-    this.updateReading();
-  }
-
-  onProgress(): void {
-    if (!this.#line.gate.open) this.updateReading();
-  }
-
   onBlocked(reason: string): void {
-    this.#blocked = true;
     if (this.#line.running && this.capabilities.connectionBlocked) {
       this.writer.method(0, 'connection.blocked', { reason: shortReason(reason) });
       this.flushSoon();
@@ -226,7 +219,6 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   }
 
   onUnblocked(): void {
-    this.#blocked = false;
     if (this.#line.running && this.capabilities.connectionBlocked) {
       this.writer.method(0, 'connection.unblocked', {});
       this.flushSoon();
@@ -243,11 +235,16 @@ export class OpenSession implements ChannelsHost, PublisherHost {
    */
   updateReading(): void {
     if (!this.#line.running) return;
-    this.#line.gate.set(
-      !this.#blocked &&
-        this.publisher.pendingBytes <= this.config.maxPendingBytes &&
-        this.channels.waitingBytes <= AMQP_LIMITS.waitingCommandBytes,
-    );
+    const reason = this.#findBackPressure();
+    if (reason === this.backPressure) return;
+    this.backPressure = reason;
+    this.#line.onBackPressure(reason);
+  }
+
+  #findBackPressure(): PauseReason | undefined {
+    if (this.publisher.blocked) return 'resource-alarm';
+    if (this.publisher.pendingBytes > this.config.maxPendingBytes) return 'pending-writes';
+    return this.channels.waitingBytes > AMQP_LIMITS.waitingCommandBytes ? 'pending-requests' : undefined;
   }
 
   /**

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 /**
  * The output side of a connection. All frames of one tick go to the socket in one write, and
@@ -48,7 +49,7 @@ export class Outbound {
       return;
     }
     if (buffers.length > 1) socket.cork();
-    for (const buffer of buffers) socket.write(buffer);
+    for (const buffer of buffers) writeOutput(socket, buffer);
     if (buffers.length > 1) socket.uncork();
     this.#giveCredit();
   }

@@ -1,4 +1,9 @@
 import { LinkedList } from '../../../base/linked-list.js';
+import type { ConnectionInput } from '../../../transport/net/connection-input.js';
+import { AMQP_LIMITS } from '../config.js';
+
+/** What the frames of a publish take besides its body and properties, roughly. */
+export const FRAMING_BYTES = 64;
 
 /**
  * Resumes connections that publish faster than the broker reads in round-robin order, one in each
@@ -6,20 +11,21 @@ import { LinkedList } from '../../../base/linked-list.js';
  * than consumers are sent, so queues would grow although their consumers could keep up (ADR-0046).
  */
 export class PublishScheduler {
-  readonly #waiting = new LinkedList<() => void>();
-  #iteration = 0;
+  readonly #waiting = new LinkedList<ConnectionInput>();
+  /** What each connection has published in this iteration. */
+  #bytes: Map<ConnectionInput, number> | undefined;
   #isScheduled = false;
 
-  /** A number that changes at the end of this iteration of the event loop. */
-  iteration(): number {
+  /** Counts complete publishes. Acknowledgements and the parts of a large body are read without waiting. */
+  count(input: ConnectionInput, bytes: number): void {
+    if (bytes === 0 || input.has('publish-turn')) return;
     this.#schedule();
-    return this.#iteration;
-  }
-
-  /** Calls `resume` after the connections that were already waiting have been resumed. */
-  wait(resume: () => void): void {
-    this.#waiting.push(resume);
-    this.#schedule();
+    this.#bytes ??= new Map();
+    const total = (this.#bytes.get(input) ?? 0) + bytes;
+    this.#bytes.set(input, total);
+    if (total < AMQP_LIMITS.publishBytesPerTick) return;
+    input.set('publish-turn', true);
+    this.#waiting.push(input);
   }
 
   #schedule(): void {
@@ -30,11 +36,11 @@ export class PublishScheduler {
 
   readonly #advance = (): void => {
     this.#isScheduled = false;
-    this.#iteration++;
+    this.#bytes = undefined;
     const next = this.#waiting.first;
     if (next === undefined) return;
     this.#waiting.remove(next);
     if (this.#waiting.size > 0) this.#schedule();
-    next.value();
+    next.value.set('publish-turn', false);
   };
 }

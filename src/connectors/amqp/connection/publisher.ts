@@ -51,7 +51,7 @@ export interface PublisherHost extends RefusalHost {
   onBlocked(reason: string): void;
   onUnblocked(): void;
   /** `pendingBytes` went down. */
-  onProgress(): void;
+  updateReading(): void;
   onFailure(caught: unknown): void;
 }
 
@@ -474,7 +474,7 @@ export class Publisher {
     last?.publishesEnded(run);
     batch.commit?.done(outcomes?.every((outcome) => outcome.ok) === true);
     this.#host.flushSoon();
-    this.#host.onProgress();
+    this.#host.updateReading();
   }
 
   #return(channel: AmqpChannel, publish: PublishMethod, read: PublishProperties, body: Buffer): void {

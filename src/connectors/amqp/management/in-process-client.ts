@@ -166,7 +166,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     // There is no socket to resume.
   }
 
-  onProgress(): void {
+  updateReading(): void {
     // There is no socket to resume.
   }
 

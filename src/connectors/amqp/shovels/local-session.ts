@@ -72,7 +72,7 @@ export class LocalSession implements Session {
         heartbeatSeconds: 0,
         isMoving,
         bufferedBytes: () => 0,
-        setReading: (isReading) => void (this.isBlocked = !isReading),
+        onBackPressure: (reason) => void (this.isBlocked = reason !== undefined),
         close: fail,
       },
       {

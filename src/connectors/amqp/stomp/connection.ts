@@ -7,7 +7,6 @@ import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import { AMQP_LIMITS } from '../config.js';
 import { ContentBudget, type BudgetedLine } from '../connection/content-budget.js';
 import type { PeerSocket } from '../connection/peer-socket.js';
-import { ReadGate } from '../connection/read-gate.js';
 import { TranslatedConnection } from '../translated/connection.js';
 import { ReplyError } from '../wire/reply.js';
 import { STOMP_LIMITS } from './config.js';
@@ -23,6 +22,8 @@ import { FrameParser } from './wire/frame-parser.js';
 import type { Frame } from './wire/frame.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
+import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
+import { FRAMING_BYTES } from '../connection/publish-scheduler.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -34,7 +35,7 @@ export interface StompLine {
 
 /** One client connection: it reads frames, runs them one after the other, and closes in order. */
 export class StompConnection implements PeerConnection, BudgetedLine {
-  readonly gate: ReadGate;
+  readonly input: ConnectionInput;
   readonly #context: StompContext;
   readonly #line: StompLine;
   readonly #output: Output;
@@ -46,19 +47,18 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   #session: StompSession | undefined;
   #timer: Timer | undefined;
   #stopHeartbeats: (() => void) | undefined;
-  /** A frame is still running, so the later ones wait. */
-  #isBusy = false;
-  #hasRoom = true;
+  /** What the next frame has to wait for. */
+  #heldFor: PauseReason | undefined;
   #hasInputEnded = false;
   /** No more frames are run. */
   #isClosing = false;
 
   constructor(context: StompContext, line: StompLine) {
     const { socket, transport } = line;
-    const { publishScheduler, bodies } = context.amqp;
+    const { bodies } = context.amqp;
     this.#context = context;
     this.#line = line;
-    this.gate = new ReadGate(socket, publishScheduler);
+    this.input = inputOf(socket);
     this.#output = new Output(socket, socket !== transport);
     this.#budget = new ContentBudget(bodies, this);
     this.#claim = this.#budget.claim();
@@ -101,9 +101,9 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   }
 
   #runFrames(): void {
-    while (!this.#isBusy && !this.#isClosing) {
+    while (this.#heldFor === undefined && !this.#isClosing) {
       if (this.#parser.pendingBytes > 0 && this.#slice.isSpent()) {
-        this.#waitFor(this.#slice.next());
+        this.#waitFor('time-slice', this.#slice.next());
         break;
       }
       let frame: Frame | undefined;
@@ -117,35 +117,41 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       }
     }
     const { pendingBytes } = this.#parser;
-    if (this.#hasInputEnded && !this.#isBusy) this.#close();
+    if (this.#hasInputEnded && this.#heldFor === undefined) this.#close();
     else if (pendingBytes === 0) this.#claim.release();
     else if (this.running && !this.#claim.holdOrWait(pendingBytes)) this.#budget.onOverBudget();
     this.#updateReading();
   }
 
   #run(frame: Frame): void {
-    const running = this.#session === undefined ? this.#connect(frame) : this.#runPaced(this.#session, frame);
-    if (running !== undefined) this.#waitFor(running, frame);
+    const session = this.#session;
+    const pause = session && frame.command === 'SEND' ? this.#countSend(frame) : undefined;
+    if (session === undefined) this.#waitFor('pending-requests', this.#connect(frame), frame);
+    else if (pause === undefined) {
+      const running = runFrame(session, frame);
+      if (running !== undefined) this.#waitFor('pending-requests', running, frame);
+    } else {
+      const running = pause.then(() => (this.running ? runFrame(session, frame) : undefined));
+      this.#waitFor('quota', running, frame);
+    }
   }
 
-  #waitFor(running: Promise<unknown>, frame?: Frame): void {
-    this.#isBusy = true;
+  #waitFor(reason: PauseReason, running: Promise<unknown>, frame?: Frame): void {
+    this.#heldFor = reason;
     this.#context.amqp.supervise(
       running
         .catch((caught: unknown) => this.#refuse(frame, caught))
         .then(() => {
-          this.#isBusy = false;
+          this.#heldFor = undefined;
           this.#runFrames();
         }),
     );
   }
 
-  #runPaced(session: StompSession, frame: Frame): Promise<void> | undefined {
-    if (frame.command !== 'SEND') return runFrame(session, frame);
-    this.gate.countPublish(frame.body.length);
-    const pause = this.#amqp?.session.quota?.pace({ messages: 1, bytes: frame.body.length });
-    if (pause === undefined) return runFrame(session, frame);
-    return pause.then(() => (this.running ? runFrame(session, frame) : undefined));
+  /** Returns the pause that the user's quota asks for. */
+  #countSend({ body }: Frame): Promise<void> | undefined {
+    this.#context.amqp.publishScheduler.count(this.input, body.length + FRAMING_BYTES);
+    return this.#amqp?.session.quota?.pace({ messages: 1, bytes: body.length });
   }
 
   async #connect({ command, headers }: Frame): Promise<void> {
@@ -170,8 +176,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       ...{ listener, transport, heartbeatSeconds: heartbeats.fromClient },
       protocol: `${socket === transport ? '' : 'Web '}STOMP ${version}`,
       bufferedBytes: () => output.bufferedBytes,
-      setReading: (hasRoom: boolean) => {
-        this.#hasRoom = hasRoom;
+      onBackPressure: () => {
         this.#updateReading();
         this.#endIfAbandoned();
       },
@@ -186,12 +191,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     });
     this.#line.loginDeadline.end();
     if (!socket.destroyed) {
-      this.#stopHeartbeats = startHeartbeats(shared, heartbeats, {
-        socket,
-        transport,
-        output,
-        gate: this.gate,
-      });
+      this.#stopHeartbeats = startHeartbeats(shared, heartbeats, { socket, transport, output });
     }
     output.reply('CONNECTED', {
       version,
@@ -202,7 +202,8 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   }
 
   #updateReading(): void {
-    this.gate.set(this.#isClosing || (this.#hasRoom && !this.#isBusy && !this.#output.isBackedUp));
+    const unread = this.#output.isBackedUp ? 'unread-output' : undefined;
+    this.input.waitFor(this.#amqp?.session.backPressure ?? unread ?? this.#heldFor);
   }
 
   #refuse(frame: Frame | undefined, caught: unknown): void {
@@ -245,7 +246,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#parser.clear();
     this.#claim.release();
     this.#stopHeartbeats?.();
-    this.#updateReading();
+    this.input.stopPausing();
     if (!this.#line.socket.destroyed) this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);
   }
 
@@ -266,7 +267,8 @@ export class StompConnection implements PeerConnection, BudgetedLine {
 
   /** The session of a client that has left must not wait for the broker to have room again. */
   #endIfAbandoned(): void {
-    if (!this.#line.socket.destroyed || (this.#hasRoom && !this.#isClosing)) return;
+    const hasRoom = this.#amqp?.session.backPressure === undefined;
+    if (!this.#line.socket.destroyed || (hasRoom && !this.#isClosing)) return;
     this.#stopReading();
     this.#finish();
   }

@@ -3,22 +3,21 @@ import { realTime } from '../../../base/clock.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { Heartbeat, type HeartbeatLine } from '../connection/heartbeat.js';
 import type { PeerSocket } from '../connection/peer-socket.js';
-import type { ReadGate } from '../connection/read-gate.js';
 import type { Heartbeats } from './login.js';
 import type { Output } from './output.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 interface HeartbeatParts {
   readonly socket: PeerSocket;
   readonly transport: Socket;
   readonly output: Output;
-  readonly gate: ReadGate;
 }
 
 /** Starts the heartbeats of both directions, which have separate intervals in STOMP. Returns the function that stops them. */
 export function startHeartbeats(
   { clock, log }: ConnectionContext,
   { fromClient, toClient }: Heartbeats,
-  { socket, transport, output, gate }: HeartbeatParts,
+  { socket, transport, output }: HeartbeatParts,
 ): () => void {
   const lineFor = (isSending: boolean): HeartbeatLine => ({
     // A large WebSocket message counts while it is still arriving.
@@ -29,7 +28,7 @@ export function startHeartbeats(
       return socket.bytesWritten;
     },
     get paused() {
-      return isSending || !gate.open;
+      return isSending || inputOf(socket).isPaused;
     },
     sendHeartbeat: () => {
       if (isSending) output.heartbeat();

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { STOMP_LIMITS } from './config.js';
 import { headerLine, type Version } from './wire/frame.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 const NO_BODY = new Uint8Array(0);
 /** NUL, and the line end that RabbitMQ adds. */
@@ -58,7 +59,7 @@ export class Output {
   }
 
   heartbeat(): void {
-    if (this.#socket.writable) this.#socket.write(Buffer.from('\n'));
+    if (this.#socket.writable) writeOutput(this.#socket, Buffer.from('\n'));
   }
 
   readonly flush = (): void => {
@@ -77,8 +78,8 @@ export class Output {
       at += body.length;
       bytes[at++] = 0;
       bytes[at++] = 0x0a;
-      if (this.#writesSingly) this.#socket.write(bytes.subarray(start, at));
+      if (this.#writesSingly) writeOutput(this.#socket, bytes.subarray(start, at));
     }
-    if (!this.#writesSingly) this.#socket.write(bytes);
+    if (!this.#writesSingly) writeOutput(this.#socket, bytes);
   };
 }

@@ -1,5 +1,5 @@
 import type { OpenSession, PortContext } from '../../kit/hosting/protocol.js';
-import { flowingSession } from '../../kit/hosting/sessions.js';
+import { peerSession } from '../../kit/hosting/sessions.js';
 import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { STOMP_LIMITS, type StompConfig } from './config.js';
@@ -17,9 +17,9 @@ export function stompSessions(listener: string, stomp: StompContext, port: PortC
       const { socket, loginDeadline } = context;
       // A client may end its side and still wait for its receipts.
       socket.allowHalfOpen = true;
-      return flowingSession(
+      return peerSession(
         context,
-        () => new StompConnection(stomp, { listener, socket, transport: socket, loginDeadline }),
+        new StompConnection(stomp, { listener, socket, transport: socket, loginDeadline }),
       );
     };
   return webSocketSessions(port, {
@@ -30,7 +30,7 @@ export function stompSessions(listener: string, stomp: StompContext, port: PortC
     open(context, socket) {
       const { socket: transport, loginDeadline } = context;
       const connection = new StompConnection(stomp, { listener, socket, transport, loginDeadline });
-      return { session: flowingSession(context, () => connection), hasLoggedIn: () => connection.running };
+      return { session: peerSession(context, connection), hasLoggedIn: () => connection.running };
     },
   });
 }

@@ -17,6 +17,7 @@ import type { FieldTable } from '../wire/field-table.js';
 import type { Method } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { TranslatedChannel, type ChannelEvents } from './channel.js';
+import { inputOf, type PauseReason } from '../../../transport/net/connection-input.js';
 
 /** The connection of another protocol, as the AMQP 0-9-1 model needs it. */
 export interface ClientLine {
@@ -31,8 +32,8 @@ export interface ClientLine {
   readonly heartbeatSeconds: number;
   /** The bytes that wait to be written. Consumers pause while there are many, until `onDrain`. */
   bufferedBytes(): number;
-  /** False while the broker has no room for more publishes. */
-  setReading(isReading: boolean): void;
+  /** Gets a reason when the broker has no room for more publishes, and undefined when it has again. */
+  onBackPressure?(reason: PauseReason | undefined): void;
   /** The broker ends the connection. Tell the client and close the socket. `end` has been called. */
   close(error: ReplyError): void;
 }
@@ -66,7 +67,6 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
   readonly connectionId: number;
   readonly frameMax = FRAME_BYTES_MAX;
   readonly out: SessionLine['out'];
-  readonly gate: SessionLine['gate'];
   readonly session: OpenSession;
   readonly memory: Holder;
   running = true;
@@ -78,7 +78,6 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
   #lastNumber = 0;
   #due: Consumer[] = [];
   #isTickEnding = false;
-  #isReading = true;
 
   /** Throws 530 if the user may not open the virtual host, or a limit on connections is reached. */
   constructor(context: ConnectionContext, line: ClientLine, login: Login) {
@@ -99,15 +98,6 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
         if (this.#due.push(consumer) === 1) setImmediate(() => this.onDrain());
       },
       flushSoon: () => undefined,
-    };
-    const isReading = (): boolean => this.#isReading;
-    this.gate = {
-      get open() {
-        return isReading();
-      },
-      set: (open) => {
-        if (open !== this.#isReading) line.setReading((this.#isReading = open));
-      },
     };
     const settings = { vhost, capabilities: CAPABILITIES, channelMax: CHANNEL_NUMBER_MAX };
     this.session = new OpenSession(this, { ...login, ...settings });
@@ -195,6 +185,10 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     this.#line.close(error);
   }
 
+  onBackPressure(reason: PauseReason | undefined): void {
+    this.#line.onBackPressure?.(reason);
+  }
+
   onFailure(caught: unknown): void {
     const error = replyErrorOf(caught);
     if (isTransient(error)) this.closeConnection(error);
@@ -216,7 +210,8 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
       bytesRead: transport.bytesRead,
       bytesWritten: transport.bytesWritten,
       sendPending: this.#line.bufferedBytes(),
-      blocked: !this.#isReading,
+      blocked: this.session.backPressure !== undefined,
+      pauseReasons: inputOf(transport).reasons,
       secure: isSecure(transport),
       session: this.session,
     };

@@ -15,6 +15,7 @@ import { relay } from './relay.js';
 import { otherServiceOf } from './routing.js';
 import { BucketNotifications } from './s3/notifications.js';
 import { Upstream } from './upstream.js';
+import { ChargedResponse } from '../../../transport/api/charged-response.js';
 
 const SETTING = 'CONNECTORS_AWS_OTHER_SERVICES_URL';
 
@@ -57,7 +58,10 @@ export class OtherServices {
       this.#running.add(work);
     };
     const options = { maxHeaderSize: DEFAULT_HTTP_LIMITS.headerBytesMax, requestTimeout: 0 };
-    this.#server = createServer(options, serve).on('checkContinue', serve);
+    this.#server = createServer({ ...options, ServerResponse: ChargedResponse }, serve).on(
+      'checkContinue',
+      serve,
+    );
     this.#server.timeout = OTHER_SERVICES_LIMITS.idleTimeoutMs;
   }
 
@@ -84,7 +88,6 @@ export class OtherServices {
     }
     this.#taken.set(socket, { exchange, service });
     this.#server.emit('connection', socket);
-    socket.resume();
     return undefined;
   }
 

@@ -11,6 +11,8 @@ import { incomingOf, refusalOfOversized, type Incoming } from './dispatch.js';
 import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
 import { type Logins, NO_LOGINS } from '../../kit/access/logins.js';
+import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 /** The size of a SASL message, and of any request before a required login. It holds the longest token. */
 const ANONYMOUS_REQUEST_BYTES_MAX = 32 * 1024;
@@ -33,6 +35,7 @@ interface Running {
 /** One connection. It starts requests in order, and writes their responses in that order. */
 export class KafkaSession implements Session {
   readonly #connection: Connection;
+  readonly #input: ConnectionInput;
   readonly #shared: Shared;
   readonly #handlers: Handlers;
   readonly #frames: FrameReader;
@@ -48,19 +51,21 @@ export class KafkaSession implements Session {
 
   constructor(context: SessionContext, shared: Shared, handlers: Handlers) {
     const { socket } = context;
+    const input = inputOf(socket);
+    this.#input = input;
     this.#connection = new Connection(context, usersOf(context, shared));
     this.#shared = shared;
     this.#handlers = handlers;
     this.#frames = new FrameReader(
       context.bodies.claim({
         get isPaused() {
-          return socket.isPaused();
+          return input.isPaused;
         },
         evict: () => {
           this.#fail(new MalformedRequest('A request arrived too slowly'));
           this.#advance();
         },
-        resume: () => void socket.resume(),
+        resume: () => input.set('request-memory', false),
       }),
     );
     this.#idleTimer = this.#watchIdle();
@@ -69,7 +74,6 @@ export class KafkaSession implements Session {
       this.#advance();
     });
     socket.on('drain', () => this.#advance());
-    socket.resume();
   }
 
   describe(): ReturnType<Session['describe']> {
@@ -118,14 +122,19 @@ export class KafkaSession implements Session {
       if (this.#running.length === 0 && !this.#isAwaitingTurn) this.#close();
       return;
     }
-    const hasRoom = this.#frames.hold();
+    this.#input.set('request-memory', !this.#frames.hold());
     const isHeldUp = socket.writableNeedDrain || this.#running[0]?.request.isPipelined === false;
     const hasEnough =
       this.#next !== undefined ||
       this.#frames.hasFrame(this.#requestBytesMax) ||
       (isHeldUp && this.#frames.bytes >= READ_AHEAD_BYTES_MAX);
-    if (hasRoom && !hasEnough) socket.resume();
-    else socket.pause();
+    this.#input.waitFor(hasEnough ? this.#pauseReason() : undefined);
+  }
+
+  #pauseReason(): PauseReason {
+    if (this.#connection.socket.writableNeedDrain) return 'unread-output';
+    if (this.#connection.throttleTimeMs > 0) return 'quota';
+    return this.#isAwaitingTurn ? 'time-slice' : 'pending-requests';
   }
 
   #close(): void {
@@ -207,7 +216,7 @@ export class KafkaSession implements Session {
     while (this.#running[0]?.isDone === true) {
       const { request, response = [] } = this.#running.shift() as Running;
       this.#runningBytes -= request.bytes;
-      if (socket.writable) for (const chunk of response) socket.write(chunk);
+      if (socket.writable) for (const chunk of response) writeOutput(socket, chunk);
     }
     // Responses that one commit completes go out together.
     process.nextTick(() => socket.uncork());

@@ -4,7 +4,7 @@ import type { ClientConnection } from '../../../transport/net/client-connection.
 import type { ProtocolClient } from '../access/clients.js';
 import type { ConnectorContext } from '../connector.js';
 import { ANONYMOUS, watchShown } from '../access/identity.js';
-import { HANDED_OVER, joinedSockets } from '../../../transport/net/shared-port.js';
+import { HANDED_OVER } from '../../../transport/net/shared-port.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import type { OpenSession, Session, SessionContext } from './protocol.js';
@@ -19,6 +19,7 @@ import {
 import { type Credentials, prove } from '../access/logins.js';
 import { LoginDeadline } from './login-deadline.js';
 import type { ConnectionRules } from '../descriptor.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 /** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {
@@ -42,7 +43,7 @@ export class HostedConnection implements PeerConnection {
     const { events, bodies, clock, ids, log, identity } = context;
     this.#context = context;
     this.#socket = socket;
-    if (!joinedSockets.has(socket)) socket.pause();
+    inputOf(socket).set('opening', true);
     // Connection resets are normal, and a close event follows them.
     socket.on('error', () => undefined);
     this.#loginDeadline = new LoginDeadline(clock, () => this.destroy());
@@ -59,6 +60,7 @@ export class HostedConnection implements PeerConnection {
     opening
       .then(
         (open) => {
+          inputOf(socket).set('opening', false);
           if (!socket.destroyed)
             this.#session = open({
               listener,

@@ -22,7 +22,7 @@ export interface HostedProtocol<Shared = unknown> {
   sessionsOf(listener: string, shared: Shared, port: PortContext): OpenSession | Promise<OpenSession>;
 }
 
-/** Takes over a new connection, whose socket is paused. */
+/** Takes over a new connection. Its `data` events begin in the next tick. Pause them through `inputOf`, and write with `writeOutput`. */
 export type OpenSession = (context: SessionContext) => Session;
 
 /** What an HTTP server on one of the ports needs. */

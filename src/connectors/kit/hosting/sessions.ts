@@ -1,11 +1,8 @@
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Session, SessionContext } from './protocol.js';
 
-/** The session of a connection that expects a flowing socket, and that cleans up by itself when the socket closes. */
-export function flowingSession({ socket }: SessionContext, open: () => PeerConnection): Session {
-  // Reading begins in the next tick, unless the connection pauses the socket again.
-  socket.resume();
-  const peer = open();
+/** The session of a connection that cleans up by itself when the socket closes. */
+export function peerSession({ socket }: SessionContext, peer: PeerConnection): Session {
   return {
     describe: () => ({ consumes: [] }),
     drain: () => peer.drain(),

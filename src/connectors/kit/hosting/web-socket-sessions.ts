@@ -56,7 +56,7 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
       });
       if (!isAnswered) replyUpgradeRequired(exchange, protocol.hint);
     });
-    const http = server.serve(context.socket.resume());
+    const http = server.serve(context.socket);
     return {
       describe: () => upgraded?.session.describe() ?? { consumes: [] },
       drain: () => (upgraded?.session ?? http).drain(),

@@ -20,6 +20,7 @@ import { dispatch, reportOversize } from './dispatch.js';
 import { Output } from './output.js';
 import type { Peer } from './peer.js';
 import { Replies } from './replies.js';
+import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 
 /** Of the CONNECT, where a login is required. */
 const LOGIN_BYTES_MAX = 64 * 1024;
@@ -43,16 +44,17 @@ export class Connection implements KitSession {
   packetBytesMax = Infinity;
   peer: Peer | undefined;
   readonly #stream: Duplex;
+  readonly #input: ConnectionInput;
   readonly #framer: Framer;
   #claim: BodyClaim | undefined;
   #timer: Timer | undefined;
   #heardAt = 0;
-  /** The next packet has to wait for something. */
-  #isHeld = false;
+  /** What the next packet has to wait for. */
+  #heldFor: PauseReason | undefined;
   /** `gone`: the stream has ended, but packets that came before its end may be left. `ending`: no more packets are read. */
   #state: 'open' | 'gone' | 'ending' | 'closed' = 'open';
 
-  /** `stream` is the paused socket, or the bytes of its WebSocket. */
+  /** `stream` is the socket, or the bytes of its WebSocket. */
   constructor(context: SessionContext, shared: Shared, stream: Duplex) {
     const { capabilities, maxBufferedBytes } = shared.config;
     const needsLogin = context.isLoginRequired || !shared.users.isEmpty;
@@ -60,6 +62,7 @@ export class Connection implements KitSession {
     this.shared = shared;
     this.output = new Output(stream, maxBufferedBytes, shared.traffic);
     this.#stream = stream;
+    this.#input = inputOf(stream);
     const memory = holderOf(stream);
     memory.sayWhy = (reason) => this.fail(new MqttError(REASON.quotaExceeded, reason));
     this.replies = new Replies(memory);
@@ -67,7 +70,7 @@ export class Connection implements KitSession {
       Math.min(capabilities.maxPacketSizeBytes, needsLogin ? LOGIN_BYTES_MAX : Infinity),
     );
     context.loginDeadline.start();
-    stream.on('data', (chunk: Buffer) => this.#onData(chunk)).resume();
+    stream.on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
   get version(): Version {
@@ -117,7 +120,8 @@ export class Connection implements KitSession {
     this.#claim?.release();
     const { socket } = this.context;
     if (!socket.destroyed) {
-      this.#stream.end().resume();
+      this.#stream.end();
+      this.#input.stopPausing();
       this.#timer = realTime(this.context.clock).after(LINGER_MS, () => socket.destroy());
     }
     if (this.peer !== undefined) this.shared.sessions.close(this.peer.session);
@@ -146,7 +150,7 @@ export class Connection implements KitSession {
   #readRest(): void {
     this.#state = 'gone';
     for (let chunk: unknown; (chunk = this.#stream.read()) !== null;) this.#framer.push(chunk as Buffer);
-    if (!this.#isHeld) this.#read();
+    if (this.#heldFor === undefined) this.#read();
   }
 
   describe(): ReturnType<KitSession['describe']> {
@@ -181,8 +185,8 @@ export class Connection implements KitSession {
     this.#heardAt = realTime(this.context.clock).now();
     this.shared.traffic.bytesReceived += chunk.length;
     this.#framer.push(chunk);
-    if (!this.#isHeld) this.#read();
-    else if (this.#framer.heldBytes > SMALL_BYTES) this.#stream.pause();
+    if (this.#heldFor === undefined) this.#read();
+    else if (this.#framer.heldBytes > SMALL_BYTES) this.#input.waitFor(this.#heldFor);
   }
 
   #read(): void {
@@ -190,7 +194,7 @@ export class Connection implements KitSession {
     try {
       while (this.#state === 'open' || this.#state === 'gone') {
         if ((framer.heldBytes > 0 || this.#state === 'gone') && this.#slice.isSpent()) {
-          this.#holdUntil(this.#slice.next());
+          this.#holdUntil(this.#slice.next(), 'time-slice');
           return;
         }
         const fields = framer.next();
@@ -198,11 +202,13 @@ export class Connection implements KitSession {
           this.#waitForInput();
           return;
         }
-        const work = dispatch(this, framer.first, fields) ?? this.#backPressure();
-        if (work !== undefined) {
-          this.#holdUntil(work);
-          return;
-        }
+        const work = dispatch(this, framer.first, fields);
+        // A PUBLISH waits only for its user's quota.
+        if (work !== undefined)
+          this.#holdUntil(work, framer.first >> 4 === PACKET_TYPE.publish ? 'quota' : 'pending-requests');
+        else if (this.replies.isFull) this.#holdUntil(this.replies.whenEmpty(), 'pending-writes');
+        else if (this.#isBackedUp()) this.#holdUntil(this.output.whenWritable(), 'unread-output');
+        if (this.#heldFor !== undefined) return;
       }
     } catch (error) {
       reportOversize(this, framer.first, error);
@@ -210,20 +216,20 @@ export class Connection implements KitSession {
     }
   }
 
-  #backPressure(): Promise<void> | undefined {
-    if (this.replies.isFull) return this.replies.whenEmpty();
+  #isBackedUp(): boolean {
     // Messages stop at the first limit, so only a client that does not read its acknowledgements reaches this one.
     const { maxBufferedBytes, capabilities } = this.shared.config;
     const bytesMax = maxBufferedBytes + capabilities.maxPacketSizeBytes + SMALL_BYTES;
-    return this.output.waitingBytes > bytesMax ? this.output.whenWritable() : undefined;
+    return this.output.waitingBytes > bytesMax;
   }
 
-  #holdUntil(work: Promise<void>): void {
-    this.#isHeld = true;
+  #holdUntil(work: Promise<void>, reason: PauseReason): void {
+    this.#heldFor = reason;
+    if (this.#input.isPaused) this.#input.waitFor(reason);
     void work
       .catch((error: unknown) => this.end(error))
       .then(() => {
-        this.#isHeld = false;
+        this.#heldFor = undefined;
         this.#read();
       });
   }
@@ -233,7 +239,7 @@ export class Connection implements KitSession {
       this.fail(undefined);
       return;
     }
-    if (this.#stream.isPaused()) this.#stream.resume();
+    this.#input.waitFor(undefined);
     const { heldBytes } = this.#framer;
     if (heldBytes <= SMALL_BYTES) return this.#claim?.release();
     const evict = (): void => this.end(new MqttError(REASON.serverBusy, OVER_BUDGET_TEXT));
@@ -244,7 +250,7 @@ export class Connection implements KitSession {
   /** Closes the connection after `limitMs` without input [MQTT-3.1.2-22], unless the broker itself has stopped reading. */
   #watch(limitMs: number): void {
     const clock = realTime(this.context.clock);
-    if (this.#stream.isPaused() && !this.output.isCongested) this.#heardAt = clock.now();
+    if (this.#input.isPaused && !this.output.isCongested) this.#heardAt = clock.now();
     const leftMs = this.#heardAt + limitMs - clock.now();
     if (leftMs > 0) this.#timer = clock.after(leftMs, () => this.#watch(limitMs));
     else {

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import type { Traffic } from '../counters.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 /** Packets are written when this many bytes have come together, and otherwise at the end of the event loop's turn. */
 const BATCH_BYTES = 64 * 1024;
@@ -68,10 +69,10 @@ export class Output {
   flush(): void {
     const packets = this.#packets;
     if (packets === undefined) return;
-    const bytes = packets.length === 1 ? packets[0] : Buffer.concat(packets, this.#bytes);
+    const bytes = packets.length === 1 ? (packets[0] as Buffer) : Buffer.concat(packets, this.#bytes);
     this.#packets = undefined;
     this.#bytes = 0;
-    if (this.#stream.writable) this.#stream.write(bytes, this.#wake);
+    if (this.#stream.writable) writeOutput(this.#stream, bytes, this.#wake);
   }
 
   /** Resolves when it is no longer congested. */

@@ -3,6 +3,8 @@ import type { Clock, Timer } from '../../../base/clock.js';
 import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
 import { Listeners } from '../../../transport/grpc/listeners.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 const KEEP_ALIVE_MS = 30_000;
 /** How long a subscriber may take to read the end of its stream. */
@@ -58,7 +60,8 @@ export class EventStream implements ServerStreamCall<unknown, never> {
     this.#socket = socket;
     this.#lastMessageAt = this.#parts.clock.now();
     const lines = headers.map((part, index) => (index % 2 === 0 ? `${part}: ` : `${part}\r\n`));
-    socket.write(
+    writeOutput(
+      socket,
       `HTTP/1.1 200 OK\r\n${lines.join('')}Content-Type: text/event-stream; charset=utf-8\r\nCache-Control: no-cache\r\n` +
         'X-Accel-Buffering: no\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n',
     );
@@ -70,7 +73,7 @@ export class EventStream implements ServerStreamCall<unknown, never> {
       this.#timer?.cancel();
       this.cancel();
     });
-    socket.resume();
+    inputOf(socket).stopPausing();
     this.#tickLater();
     for (const step of this.#early.splice(0)) step();
     if (!socket.writableNeedDrain) this.#listeners.emit('drain');
@@ -91,7 +94,7 @@ export class EventStream implements ServerStreamCall<unknown, never> {
       return false;
     }
     this.#lastMessageAt = this.#parts.clock.now();
-    return this.#socket.write(chunk(this.#parts.frame(message)), (error) => {
+    return writeOutput(this.#socket, chunk(this.#parts.frame(message)), (error) => {
       if (!(error instanceof Error)) accepted?.();
     });
   }
@@ -128,7 +131,7 @@ export class EventStream implements ServerStreamCall<unknown, never> {
         this.cut({ code: status.DEADLINE_EXCEEDED, details: 'stream idle timeout' });
         return;
       }
-      this.#socket?.write(chunk(': keepalive\n\n'));
+      if (this.#socket !== undefined) writeOutput(this.#socket, chunk(': keepalive\n\n'));
       this.#tickLater();
     });
   }

@@ -36,6 +36,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { Http1Server } from '../../../transport/http1/server.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
@@ -268,7 +269,7 @@ export class RestApi {
       this.#alive.set(webSocket, true);
       webSocket.on('pong', () => this.#alive.set(webSocket, true));
       webSocket.on('close', () => this.#alive.delete(webSocket));
-      call.open(webSocket);
+      call.open(webSocket, inputOf(exchange.socket));
     });
     if (isAnswered) {
       exchange.socket.once('close', () => {

@@ -9,6 +9,8 @@ import { writeJson } from '../wire/json-text.js';
 import type { JsonType } from '../wire/json.js';
 import type { Fields } from '../wire/protobuf.js';
 import { envelope } from './envelope.js';
+import type { ConnectionInput } from '../../../transport/net/connection-input.js';
+import { measureOutput } from '../../../transport/net/socket-memory.js';
 
 /** Close codes (RFC 6455 section 7.4.1). */
 const CLOSE = { done: 1000, goingAway: 1001, refused: 1008, failed: 1011 } as const;
@@ -45,6 +47,7 @@ export class SocketCall
     data: [],
   };
   #socket: WebSocket | undefined;
+  #input: ConnectionInput | undefined;
   #isEnded = false;
   readonly #slice = new Slice();
   /** The socket's events that wait for the slice. */
@@ -70,7 +73,8 @@ export class SocketCall
   }
 
   /** Attaches the upgraded socket. */
-  open(socket: WebSocket): void {
+  open(socket: WebSocket, input: ConnectionInput): void {
+    this.#input = input;
     this.#socket = socket;
     socket.on('message', (data: Buffer, isBinary: boolean) => {
       if (!isBinary) this.#inOrder(() => this.#take(data));
@@ -78,7 +82,7 @@ export class SocketCall
     socket.on('close', () => this.#inOrder(() => this.gone()));
     // The close event follows every error.
     socket.on('error', () => undefined);
-    if (this.#isPaused) socket.pause();
+    input.set('pending-requests', this.#isPaused);
     for (const step of this.#early.splice(0)) step();
   }
 
@@ -105,6 +109,7 @@ export class SocketCall
       this.#wasRefused = false;
       this.#emit('drain');
     });
+    measureOutput(socket);
     if (socket.bufferedAmount <= NATIVE_LIMITS.webSocketPendingBytes) return true;
     this.#wasRefused = true;
     return false;
@@ -130,12 +135,12 @@ export class SocketCall
 
   pause(): void {
     this.#isPaused = true;
-    this.#socket?.pause();
+    this.#input?.set('pending-requests', true);
   }
 
   resume(): void {
     this.#isPaused = false;
-    if (this.#waitingEvents === 0) this.#socket?.resume();
+    this.#input?.set('pending-requests', false);
   }
 
   #inOrder(handle: () => void): void {
@@ -143,9 +148,10 @@ export class SocketCall
       handle();
       return;
     }
-    if (this.#waitingEvents++ === 0) this.#socket?.pause();
+    this.#waitingEvents++;
+    this.#input?.set('time-slice', true);
     void this.#slice.next().then(() => {
-      if (--this.#waitingEvents === 0 && !this.#isPaused) this.#socket?.resume();
+      if (--this.#waitingEvents === 0) this.#input?.set('time-slice', false);
       handle();
     });
   }

@@ -7,6 +7,7 @@ import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Shared } from '../shared.js';
 import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
 import { WebSocketStream } from '../../../transport/web-socket/stream.js';
+import { inputOf } from '../../../transport/net/connection-input.js';
 
 /** As in Azure, a connection is closed if it has shown no token after this long. Where none is needed, it must have sent something. */
 export const FIRST_TOKEN_MS_MAX = 20_000;
@@ -19,7 +20,7 @@ const WEB_SOCKETS = {
   messageBytesMax: 8 * 1024 * 1024,
 };
 
-/** Serves AMQP on `stream`, which is the paused socket or the bytes of a WebSocket. */
+/** Serves AMQP on `stream`, which is the socket or the bytes of a WebSocket. */
 type OpenAmqp = (context: SessionContext, shared: Shared, stream: Duplex) => Session;
 
 /** Serves a connection as AMQP or as HTTP, depending on its first byte. */
@@ -43,7 +44,7 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
   const begin = (head: Buffer): void => {
     if (isTrusted) loginDeadline.end();
     if (head[0] === AMQP_FIRST_BYTE) {
-      socket.pause().unshift(head);
+      inputOf(socket).putBack(head);
       serveAmqp(socket);
     } else if (head[0] === TLS_FIRST_BYTE) {
       logRefusal(
@@ -78,7 +79,7 @@ export function openSession(given: SessionContext, common: Shared, openAmqp: Ope
   if (isJoinExpected(socket)) {
     if (isTrusted) loginDeadline.end();
     serveAmqp(socket);
-  } else socket.once('data', onFirstBytes).resume();
+  } else socket.once('data', onFirstBytes);
   return {
     describe: () => amqp?.describe() ?? { consumes: [] },
     drain: () => {

@@ -1,14 +1,12 @@
-import type { Duplex } from 'node:stream';
 import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
 import type { Limits } from '../limits.js';
 import { AmqpError, CONDITIONS } from '../types/errors.js';
+import type { ConnectionInput } from '../../net/connection-input.js';
 
 /** Unfinished frames and messages are not counted against the budget up to the size of one read. */
 const UNCOUNTED_BYTES = 64 * 1024;
 /** What an unsettled delivery counts for besides its bytes, so that very many empty ones reach the limit too. */
 const DELIVERY_OVERHEAD_BYTES = 256;
-
-type Reason = 'dialect' | 'slice' | 'unsettled' | 'budget' | 'backlog';
 
 export interface IntakeOwner {
   readonly limits: Limits;
@@ -18,37 +16,28 @@ export interface IntakeOwner {
   onAllSettled(): void;
 }
 
-/** Counts the memory that a connection's incoming messages take, and stops reading while there is a reason to. */
+/** Counts the memory that a connection's incoming messages take, and pauses its input at the limits. */
 export class Intake implements BodySender {
-  readonly #stream: Duplex;
+  readonly #input: ConnectionInput;
   readonly #owner: IntakeOwner;
   readonly #claim: BodyClaim;
-  readonly #reasons = new Set<Reason>();
   #partialBytes = 0;
   #unsettledBytes = 0;
   #isStopped = false;
 
-  constructor(stream: Duplex, bodies: BodyBudget, owner: IntakeOwner) {
-    this.#stream = stream;
+  constructor(input: ConnectionInput, bodies: BodyBudget, owner: IntakeOwner) {
+    this.#input = input;
     this.#owner = owner;
     this.#claim = bodies.claim(this);
   }
 
-  /** Whether the broker is the cause of the pause. A backlog is the client's own doing. */
+  /** Whether the broker is the cause of the pause. Unread output is the client's own doing. */
   get isPaused(): boolean {
-    return this.#reasons.size > (this.#reasons.has('backlog') ? 1 : 0);
+    return this.#input.reasons?.some((reason) => reason !== 'unread-output') === true;
   }
 
   get hasUnsettled(): boolean {
     return this.#unsettledBytes > 0;
-  }
-
-  set(reason: Reason, applies: boolean): void {
-    if (this.#isStopped || applies === this.#reasons.has(reason)) return;
-    if (applies) this.#reasons.add(reason);
-    else this.#reasons.delete(reason);
-    if (this.#reasons.size > 0) this.#stream.pause();
-    else this.#stream.resume();
   }
 
   /** Counts a part of a message that comes in several frames. */
@@ -71,23 +60,23 @@ export class Intake implements BodySender {
   hold(frameBytes: number): void {
     const bytes = frameBytes + this.#partialBytes;
     if (bytes <= UNCOUNTED_BYTES || this.#isStopped) this.#claim.release();
-    else if (!this.#claim.holdOrWait(bytes)) this.set('budget', true);
+    else if (!this.#claim.holdOrWait(bytes)) this.#input.set('request-memory', true);
   }
 
   addUnsettled(bytes: number): void {
     this.#unsettledBytes += bytes + DELIVERY_OVERHEAD_BYTES;
-    if (this.#unsettledBytes > this.#owner.limits.unsettledBytesMax) this.set('unsettled', true);
+    if (this.#unsettledBytes > this.#owner.limits.unsettledBytesMax) this.#input.set('pending-writes', true);
   }
 
   removeUnsettled(bytes: number): void {
     this.#unsettledBytes -= bytes + DELIVERY_OVERHEAD_BYTES;
-    if (this.#reasons.size > 0 && this.#unsettledBytes <= this.#owner.limits.unsettledBytesMax)
-      this.set('unsettled', false);
+    if (this.#input.isPaused && this.#unsettledBytes <= this.#owner.limits.unsettledBytesMax)
+      this.#input.set('pending-writes', false);
     if (this.#unsettledBytes === 0) this.#owner.onAllSettled();
   }
 
   resume(): void {
-    this.set('budget', false);
+    this.#input.set('request-memory', false);
   }
 
   evict(): void {
@@ -98,6 +87,6 @@ export class Intake implements BodySender {
   stop(): void {
     this.#isStopped = true;
     this.#claim.release();
-    this.#stream.resume();
+    this.#input.stopPausing();
   }
 }

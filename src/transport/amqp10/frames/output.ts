@@ -13,6 +13,7 @@ import {
   type SessionFlow,
   type TransferHead,
 } from './traffic.js';
+import { writeOutput } from '../../net/socket-memory.js';
 
 const OUTPUT_LIMITS = {
   /** Frames are written at the end of the tick, or as soon as they take this much. */
@@ -161,7 +162,7 @@ export class Output {
     if (encoder === undefined || encoder.length === 0 || this.#isEnded || !this.#stream.writable) return;
     this.#lastBatchBytes = encoder.length;
     this.hasWritten = this.hasAnswered = true;
-    if (!this.#stream.write(encoder.written()))
+    if (!writeOutput(this.#stream, encoder.written()))
       this.isBlocked = this.#stream.writableLength >= OUTPUT_LIMITS.blockedBytes;
   }
 

@@ -3,6 +3,7 @@ import type { PortGuest } from '../../net/shared-port.js';
 import type { PortContext } from './choice.js';
 import { PROTOCOL_HEADERS } from './description.js';
 import type { PortDialect } from './members.js';
+import { inputOf } from '../../net/connection-input.js';
 
 /** The guest that takes a port's AMQP 1.0 connections, if the port has dialects. Its code is loaded with the first connection. */
 export function dialectGuests(
@@ -20,9 +21,12 @@ export function dialectGuests(
       first.admit(socket);
       return;
     }
-    socket.pause();
+    inputOf(socket).set('opening', true);
     import('./choice.js')
-      .then(({ serveDialects }) => serveDialects(socket, context, [first, ...others]))
+      .then(({ serveDialects }) => {
+        inputOf(socket).set('opening', false);
+        serveDialects(socket, context, [first, ...others]);
+      })
       .catch((error: unknown) => {
         context.log.error('Internal error while opening an AMQP 1.0 connection', { error });
         socket.destroy();

@@ -10,7 +10,7 @@ import type { ProtocolClient } from '../../../kit/access/clients.js';
 import { tokenOf } from '../../../kit/access/identity.js';
 import type { Credentials } from '../../../kit/access/logins.js';
 import type { OpenSession, PortContext, SessionContext } from '../../../kit/hosting/protocol.js';
-import { flowingSession } from '../../../kit/hosting/sessions.js';
+import { peerSession } from '../../../kit/hosting/sessions.js';
 import { cut } from '../../../kit/refusals/excerpt.js';
 import type { Shared } from '../../shared.js';
 import { RegistryCode, RegistryError } from '../errors.js';
@@ -35,7 +35,7 @@ const CODES: Partial<Record<ErrorKind, RegistryCode>> = {
 
 export async function registrySessions(shared: Shared, port: PortContext): Promise<OpenSession> {
   const server = new RegistryServer(shared, await shared.schemaRegistry.openStore(), port);
-  return (context) => flowingSession(context, () => server.serve(context));
+  return (context) => peerSession(context, server.serve(context));
 }
 
 /** The registry's port. Every request brings its own credentials, which are checked before its body is read. */

@@ -1,0 +1,19 @@
+import { ServerResponse, type IncomingMessage } from 'node:http';
+import { measureOutput } from '../net/socket-memory.js';
+
+/** For Node's HTTP server: a response whose unsent bytes are charged to its connection. */
+export class ChargedResponse<
+  Request extends IncomingMessage = IncomingMessage,
+> extends ServerResponse<Request> {
+  constructor(...parts: [request: Request]) {
+    // Node.js also passes options that its types leave out.
+    super(...parts);
+    this.once('prefinish', () => measureOutput(this.socket));
+  }
+
+  override write(chunk: unknown, encoding?: unknown, done?: (error?: Error | null) => void): boolean {
+    const hasRoom = super.write(chunk, encoding as BufferEncoding, done);
+    measureOutput(this.socket);
+    return hasRoom;
+  }
+}
