@@ -19,6 +19,7 @@ import type { ChannelHost } from './host.js';
 import { StreamReader } from './consuming/stream-reader.js';
 import type { Transaction } from './transaction.js';
 import { countsOf, MessageCounts } from '../topology/message-counts.js';
+import type { Content } from '../wire/frame-writer.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -79,9 +80,13 @@ export class AmqpChannel implements AckedChannel {
     return new Promise((resolve) => this.#onPublishesDone.push(resolve));
   }
 
-  /** Records that `count` publishes have their outcome. */
-  publishesEnded(count: number): void {
-    this.publishesInFlight -= count;
+  returnUnroutable(content: Content): void {
+    if (!this.closed) this.host.writer.return(this.number, 312, 'NO_ROUTE', content);
+  }
+
+  /** Records that a publish has its outcome. */
+  publishEnded(): void {
+    this.publishesInFlight--;
     if (this.publishesInFlight > 0 || this.#onPublishesDone.length === 0) return;
     for (const resolve of this.#onPublishesDone.splice(0)) resolve();
   }

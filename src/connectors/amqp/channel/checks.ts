@@ -12,6 +12,12 @@ import { isReplyName } from './direct-replies.js';
 import type { ChannelHost } from './host.js';
 import type { Transaction } from './transaction.js';
 import { EVERY_MESSAGE } from '../topology/binding-table.js';
+import { channelOf } from '../access/connector-access.js';
+import { RABBITMQ_4_DEFAULTS } from '../config.js';
+import { AMQP_POINTS } from '../strict-points.js';
+import type { PublishMethod } from '../wire/command-reader.js';
+import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.js';
+import type { Origin } from '../../../core/message.js';
 
 /** Resolves `""` to the last queue declared on this channel. Throws 404 if there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {
@@ -216,4 +222,40 @@ export function transactionOf(channel: AmqpChannel): Transaction {
 export function namedQueue(channel: AmqpChannel, args: Method['args']): string {
   const name = 'queue' in args ? cleanName(args.queue) : '';
   return name === '' ? channel.lastQueue : name;
+}
+
+/** Throws 406 if the `user_id` property names another user. */
+export function checkUserId(host: ChannelHost, publish: PublishMethod, userId: string): void {
+  const { user, tags } = host.identity;
+  if (userId === user || (host.access.enforced && tags.includes('impersonator'))) return;
+  const refusal = (): ReplyError =>
+    new ReplyError(406, `user_id property set to '${userId}' but authenticated user was '${user}'`);
+  if (host.access.enforced) throw refusal();
+  const problem = `User '${user}' publishes a message with the user-id '${userId}'.`;
+  host.strict?.hit(AMQP_POINTS['rabbitmq-user-id'], targetOf(host, publish), problem, refusal);
+}
+
+/**
+ * For a body that is within `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, but too large for RabbitMQ 4. Throws 406 if the store could never take
+ * the message, because a nack would make the client send it again.
+ */
+export function checkLargeMessage(
+  host: ChannelHost,
+  publish: PublishMethod,
+  bodyBytes: number,
+  origin: Origin,
+): void {
+  const { messageBytesMax } = DEFAULT_CORE_LIMITS;
+  const bytes = bodyBytes + origin.bytes.length;
+  if (bytes > messageBytesMax)
+    throw new ReplyError(
+      406,
+      `message size ${bytes}, with its properties, is larger than the store's max size ${messageBytesMax}`,
+    );
+  const problem = `A message has ${bodyBytes} bytes, and RabbitMQ 4 allows ${RABBITMQ_4_DEFAULTS.maxMessageSize} by default.`;
+  host.strict?.allowed(AMQP_POINTS['rabbitmq-message-size'], targetOf(host, publish), problem);
+}
+
+function targetOf({ topology, vhost }: ChannelHost, { args }: PublishMethod): string {
+  return channelOf(topology.mapping, vhost.name, args.exchange || args.routingKey);
 }

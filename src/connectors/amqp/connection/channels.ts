@@ -10,8 +10,8 @@ import type { OversizeContent, PublishMethod } from '../wire/command-reader.js';
 import type { Method, MethodName } from '../wire/methods.js';
 import { shapeOf } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
-import type { Publisher } from './publisher.js';
-import { reportRefusedPublish, type RefusalHost } from './refused-publishes.js';
+import type { Publisher } from '../publishing/publisher.js';
+import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.js';
 
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
@@ -50,7 +50,6 @@ export class Channels {
   readonly #closing = new Set<number>();
   /** For each command queue with a running command, a promise for the end of that command. */
   readonly #slow = new Map<CommandQueue, Promise<void>>();
-  #last: OpenChannel | undefined;
 
   constructor(host: ChannelsHost) {
     this.#host = host;
@@ -89,21 +88,9 @@ export class Channels {
 
   onPublish(number: number, publish: PublishMethod, properties: Buffer, body: Buffer): void {
     const open = this.#forContent(number);
-    if (open === undefined) {
-      this.#report({ kind: 'publish', publish, properties, body }, AFTER_ERROR);
-      return;
-    }
-    if (open.queue.busy || open.queue.length > 0) {
-      this.#take(open, { kind: 'publish', publish, properties, body });
-      return;
-    }
-    // The hot path: no command object.
-    try {
-      this.#host.publisher.publish(open.channel, publish, properties, body);
-    } catch (caught) {
-      this.#report({ kind: 'publish', publish, properties, body }, caught);
-      this.#refuse(open, caught, 'basic.publish');
-    }
+    const command: Command = { kind: 'publish', publish, properties, body };
+    if (open === undefined) this.#report(command, AFTER_ERROR);
+    else this.#take(open, command);
   }
 
   onOversize(number: number, publish: PublishMethod, { size, properties, beginning }: OversizeContent): void {
@@ -117,7 +104,6 @@ export class Channels {
     const all = [...this.#open.values()];
     this.#open.clear();
     this.#closing.clear();
-    this.#last = undefined;
     const left = all.flatMap(({ channel, queue }) => {
       queue.clear();
       return channel.end();
@@ -178,12 +164,9 @@ export class Channels {
    * be ignored.
    */
   #forContent(number: number): OpenChannel | undefined {
-    const last = this.#last;
-    if (last?.channel.number === number) return last;
-    if (this.#closing.has(number)) return undefined;
     const open = this.#open.get(number);
-    if (open === undefined) throw new ReplyError(504, "expected 'channel.open'");
-    this.#last = open;
+    if (open === undefined && !this.#closing.has(number))
+      throw new ReplyError(504, "expected 'channel.open'");
     return open;
   }
 
@@ -241,7 +224,7 @@ export class Channels {
     if (operation === undefined) throw new ReplyError(503, 'unimplemented method');
     if (!isInOrder(operation, channel, method))
       return operation.run(channel, method.args as never) ?? undefined;
-    this.#host.publisher.flush();
+    this.#host.publisher.batches.flush();
     this.#host.flushSettlements();
     const done = channel.publishesDone();
     if (done === undefined) return runSettled(operation, channel, method);
@@ -250,8 +233,8 @@ export class Channels {
 
   async #onClose(open: OpenChannel): Promise<void> {
     const { channel, queue } = open;
-    this.#host.publisher.flush();
-    this.#forget(channel.number);
+    this.#host.publisher.batches.flush();
+    this.#open.delete(channel.number);
     queue.clear();
     const left = channel.end();
     this.#host.flushSettlements();
@@ -294,7 +277,7 @@ export class Channels {
     }
     if (channel.closed) return;
     if (error.setting !== undefined) this.#host.logRefusal?.(error.setting, error.message);
-    this.#forget(channel.number);
+    this.#open.delete(channel.number);
     this.#closing.add(channel.number);
     for (const command of queue.clear()) this.#report(command, AFTER_ERROR);
     const left = channel.end();
@@ -310,11 +293,6 @@ export class Channels {
     deleteUnused(this.#host, left).catch((failed: unknown) =>
       this.#host.closeConnection(replyErrorOf(failed), culprit),
     );
-  }
-
-  #forget(number: number): void {
-    this.#open.delete(number);
-    if (this.#last?.channel.number === number) this.#last = undefined;
   }
 }
 

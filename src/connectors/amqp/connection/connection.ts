@@ -238,7 +238,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     const shape = error.culprit ?? (culprit === undefined ? { classId: 0, methodId: 0 } : shapeOf(culprit));
     this.#phase = 'closing';
     // Publishes that were read before the problem stay published.
-    this.#session?.publisher.flush();
+    this.#session?.publisher.batches.flush();
     this.out.writer.method(0, 'connection.close', {
       replyCode: error.code,
       replyText: error.replyText,
@@ -425,7 +425,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.#phase = 'closing';
     this.#reader.stop();
     this.#timer?.cancel();
-    this.#session?.publisher.flush();
+    this.#session?.publisher.batches.flush();
     await this.#session?.end();
     this.out.writer.method(0, 'connection.close-ok', {});
     this.out.flush();

@@ -28,10 +28,10 @@ import { Channels } from './channels.js';
 import type { ConnectionContext } from './context.js';
 import type { Session } from './handshake.js';
 import type { Outbound } from './outbound.js';
-import type { PublisherHost } from './publisher.js';
-import { Publisher } from './publisher.js';
+import type { PublisherHost } from '../publishing/publisher.js';
+import { Publisher } from '../publishing/publisher.js';
 import { Settlements } from './settlements.js';
-import { FaultyPublisher } from './faulty-publisher.js';
+import { FaultyPublisher } from '../publishing/faulty-publisher.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { connectionId } from '../../../transport/net/client-connection.js';
@@ -193,7 +193,7 @@ export class OpenSession implements ChannelsHost, PublisherHost {
    * socket.
    */
   endOfTick(): void {
-    this.publisher.flush();
+    this.publisher.batches.flush();
     this.#settlements.flush();
     this.flushSoon();
   }
@@ -210,17 +210,10 @@ export class OpenSession implements ChannelsHost, PublisherHost {
     this.channels.refuse(channel, error);
   }
 
-  onBlocked(reason: string): void {
+  onBlocked(reason: string | undefined): void {
     if (this.#line.running && this.capabilities.connectionBlocked) {
-      this.writer.method(0, 'connection.blocked', { reason: shortReason(reason) });
-      this.flushSoon();
-    }
-    this.updateReading();
-  }
-
-  onUnblocked(): void {
-    if (this.#line.running && this.capabilities.connectionBlocked) {
-      this.writer.method(0, 'connection.unblocked', {});
+      if (reason === undefined) this.writer.method(0, 'connection.unblocked', {});
+      else this.writer.method(0, 'connection.blocked', { reason: reason.slice(0, 200) });
       this.flushSoon();
     }
     this.updateReading();
@@ -242,8 +235,8 @@ export class OpenSession implements ChannelsHost, PublisherHost {
   }
 
   #findBackPressure(): PauseReason | undefined {
-    if (this.publisher.blocked) return 'resource-alarm';
-    if (this.publisher.pendingBytes > this.config.maxPendingBytes) return 'pending-writes';
+    if (this.publisher.batches.isBlocked) return 'resource-alarm';
+    if (this.publisher.batches.pendingBytes > this.config.maxPendingBytes) return 'pending-writes';
     return this.channels.waitingBytes > AMQP_LIMITS.waitingCommandBytes ? 'pending-requests' : undefined;
   }
 
@@ -269,15 +262,11 @@ export class OpenSession implements ChannelsHost, PublisherHost {
 
   /** Stops the publisher, and adds the connection's counts to the connector's totals. */
   onSocketClosed(): void {
-    this.publisher.flush();
-    this.publisher.stop();
+    this.publisher.batches.flush();
+    this.publisher.batches.stop();
     const { counters } = this.#line.context;
     counters.settled_deliveries_total += this.#settlements.settled;
     counters.published_messages_total += this.publisher.published;
     counters.returned_messages_total += this.publisher.returned;
   }
-}
-
-function shortReason(reason: string): string {
-  return reason.length <= 200 ? reason : reason.slice(0, 200);
 }

@@ -1,6 +1,6 @@
 import type { Destination } from '../../kit/resources/resources.js';
 import { channelOf } from '../access/connector-access.js';
-import { keysOf, PublishRouter } from '../connection/publish-router.js';
+import { keysOf, PublishRouter } from '../publishing/router.js';
 import type { InProcessClient } from '../management/in-process-client.js';
 import { tableToJson } from '../mapping/json-headers.js';
 import { encodeRoute } from '../mapping/message-origin.js';

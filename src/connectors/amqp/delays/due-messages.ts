@@ -7,7 +7,7 @@ import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import { channelOf } from '../access/connector-access.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
-import { withoutDeletedStreams } from '../connection/dropped-copies.js';
+import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
 import { AMQP_VIEW } from '../mapping/event-view.js';
 import { decodeRoute, partsOf } from '../mapping/message-origin.js';
 import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.js';

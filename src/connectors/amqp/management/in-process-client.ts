@@ -14,8 +14,8 @@ import type { DirectReplies } from '../channel/direct-replies.js';
 import { HeldBytes } from '../channel/transaction.js';
 import type { AmqpConfig } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
-import { Publisher } from '../connection/publisher.js';
-import type { PublisherHost } from '../connection/publisher.js';
+import { Publisher } from '../publishing/publisher.js';
+import type { PublisherHost } from '../publishing/publisher.js';
 import { encodeRoute } from '../mapping/message-origin.js';
 import type { Topology } from '../topology/topology.js';
 import type { Vhost } from '../topology/vhost.js';
@@ -121,7 +121,7 @@ export class InProcessClient implements ChannelHost, PublisherHost {
     const publish = { args, route: encodeRoute(exchange, routingKey), isTranslated: true as const };
     const bytes = Buffer.isBuffer(properties) ? properties : encodeProperties(properties);
     this.#publisher.publish(this.#channel, publish, bytes, body);
-    this.#publisher.flush();
+    this.#publisher.batches.flush();
     const outcome = { stored: await stored, routed: this.#publisher.returned === returned };
     this.writer.take();
     return outcome;
@@ -156,18 +156,6 @@ export class InProcessClient implements ChannelHost, PublisherHost {
 
   closeChannel(_channel: AmqpChannel, error: ReplyError): void {
     this.onFailure(error);
-  }
-
-  onBlocked(): void {
-    // There is no socket to pause. The caller of `publish` waits.
-  }
-
-  onUnblocked(): void {
-    // There is no socket to resume.
-  }
-
-  updateReading(): void {
-    // There is no socket to resume.
   }
 
   onFailure(error: unknown): void {

@@ -1,8 +1,8 @@
 import type { OutgoingMessage } from '../../../core/message.js';
 import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
 import type { PortableWriter, Prepared, WriterRequest } from '../../kit/portable/writer.js';
-import { PublishEvents } from '../connection/publish-events.js';
-import { PublishRouter } from '../connection/publish-router.js';
+import { PublishEvents } from '../tracing/publish-events.js';
+import { PublishRouter } from '../publishing/router.js';
 import type { InProcessClient } from '../management/in-process-client.js';
 import {
   encodeOrigin,

@@ -1,6 +1,6 @@
 import { logRefusal } from '../../../base/refusal-log.js';
 import type { ConnectionContext } from '../connection/context.js';
-import { reportRefusedPublish } from '../connection/refused-publishes.js';
+import { reportRefusedPublish } from '../tracing/refused-publishes.js';
 import { replyErrorOf } from '../errors.js';
 import { NO_PROPERTIES } from '../wire/properties.js';
 import { ReplyError } from '../wire/reply.js';

@@ -4,7 +4,7 @@ import { isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
 import type { SettleHow } from '../channel/host.js';
 import type { Unacked } from '../channel/unacked.js';
 import type { OpenSession } from '../connection/open-session.js';
-import { reportRefusedPublish } from '../connection/refused-publishes.js';
+import { reportRefusedPublish } from '../tracing/refused-publishes.js';
 import { replyErrorOf } from '../errors.js';
 import { encodeRoute } from '../mapping/message-origin.js';
 import type { PublishMethod } from '../wire/command-reader.js';

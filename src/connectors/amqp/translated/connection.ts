@@ -170,7 +170,7 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
     this.running = false;
     this.context.connections.delete(this.connectionId);
     this.#login.end();
-    this.session.publisher.flush();
+    this.session.publisher.batches.flush();
     const ended = this.session.end();
     this.session.onSocketClosed();
     this.context.supervise(ended);

@@ -6,7 +6,7 @@ import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amq
 import { requirePermission, requirePublish } from '../../channel/checks.js';
 import { isReplyName } from '../../channel/direct-replies.js';
 import type { ChannelHost } from '../../channel/host.js';
-import { reportRefusedPublish } from '../../connection/refused-publishes.js';
+import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
 import { publishTarget, type PublishOutcome, type TranslatedChannel } from '../../translated/channel.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import type { PublishMethod } from '../../wire/command-reader.js';

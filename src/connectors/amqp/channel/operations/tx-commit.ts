@@ -1,5 +1,5 @@
 import type { OutgoingMessage } from '../../../../core/message.js';
-import { dropCopy, QUEUE_DELETED } from '../../connection/dropped-copies.js';
+import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.js';
 import { isAppended } from '../../topology/stream-delays.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
@@ -27,7 +27,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   channel.publishesInFlight++;
   const stored = await host
     .commit(messagesOf(publishes, false), messagesOf(publishes, true), acks)
-    .finally(() => channel.publishesEnded(1));
+    .finally(() => channel.publishEnded());
   if (!stored) {
     channel.acknowledgements.restore(settlements);
     throw new ReplyError(406, 'partial tx completion');
@@ -37,7 +37,7 @@ export async function txCommit(channel: AmqpChannel): Promise<void> {
   for (const { committed } of publishes) committed();
   if (channel.closed) return;
   for (const { returned } of publishes) {
-    if (returned !== undefined) host.writer.return(channel.number, 312, 'NO_ROUTE', returned);
+    if (returned !== undefined) channel.returnUnroutable(returned);
   }
   channel.answer('tx.commit-ok', {});
 }

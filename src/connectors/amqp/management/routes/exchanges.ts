@@ -12,7 +12,7 @@ import { route } from './route.js';
 import { sortedByName, sortedExchanges } from '../views/sorted-resources.js';
 import { defaultBinding, type Json, type Views } from '../views/views.js';
 import { BrokerError } from '../../../../core/errors.js';
-import { reportRefusedPublish } from '../../connection/refused-publishes.js';
+import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
 import { encodeProperties } from '../../wire/properties.js';
 
 interface ExchangeRow {

@@ -7,14 +7,12 @@ import { replyErrorOf } from '../errors.js';
 import { publishedContent } from '../mapping/event-view.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
-import { PublishRouter } from './publish-router.js';
 import { Publisher, type PublisherHost } from './publisher.js';
 
 /** The publisher of a connection when the test API is on. A fault applies to a publish by its exchange or by any queue that it reaches. */
 export class FaultyPublisher extends Publisher {
   readonly #host: PublisherHost;
   readonly #faults: Faults;
-  readonly #router: PublishRouter;
   /** A response was lost, so the connection is about to close. What the client publishes meanwhile is neither stored nor confirmed. */
   #isCut = false;
   /** A `lose-response` that applied to a publish in a transaction. The commit gets no answer. */
@@ -24,7 +22,6 @@ export class FaultyPublisher extends Publisher {
     super(host);
     this.#host = host;
     this.#faults = faults;
-    this.#router = new PublishRouter(host);
   }
 
   override publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
@@ -35,7 +32,7 @@ export class FaultyPublisher extends Publisher {
     }
     const { calls } = this.#faults;
     const exchange = this.#exchangeOf(publish);
-    const queues = this.#router.route(publish, this.#router.read(properties)).map((queue) => queue.channel);
+    const queues = this.router.route(publish, this.router.read(properties)).map((queue) => queue.channel);
     const { messageId } = decodeProperties(properties);
     const subjects = (exchange === undefined ? queues : [exchange, ...queues]).map((resource) => ({
       resource,

@@ -15,7 +15,7 @@ import type { PublishProperties } from '../mapping/publish-properties.js';
 import { routingTypeOf, type Exchange, type Queue } from '../topology/types.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { decodeProperties } from '../wire/properties.js';
-import { keysOf } from './publish-router.js';
+import { keysOf } from '../publishing/router.js';
 import { addresseeOf, knownNames, type RefusalHost } from './refused-publishes.js';
 import { missedBindings } from './missed-bindings.js';
 

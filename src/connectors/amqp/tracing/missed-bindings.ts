@@ -10,7 +10,7 @@ import type { Vhost } from '../topology/vhost.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
 import { decodeProperties } from '../wire/properties.js';
-import { keysOf } from './publish-router.js';
+import { keysOf } from '../publishing/router.js';
 
 /** How many bindings the trace of one publish names. The rest are counted. */
 const NAMED_MAX = 5;

@@ -67,29 +67,21 @@ export function reportRefusedPublish(
   });
 }
 
-/** Reports the copies of routed publishes for which `errorOf` has an error. */
-export function reportRefusedCopies(
-  host: RefusalHost,
-  copies: readonly OutgoingMessage[],
-  errorOf: (index: number) => BrokerError | undefined,
-): void {
-  for (const [index, copy] of copies.entries()) {
-    const error = errorOf(index);
-    if (error === undefined) continue;
-    host.clients.clientOf(host.identity.user).reportRefused(error, () => {
-      const queue: ChannelName = host.events.placeNamed(copy.channel)?.resource ?? copy.channel;
-      const exchange = copy.provenance?.source;
-      const parts = partsOf(copy);
-      return {
-        resource: exchange ?? queue,
-        target: exchange && queue,
-        messageId: copy.id,
-        messages: parts
-          ? [() => publishedContent(copy.body, parts.properties, () => decodeRoute(parts.route))]
-          : [],
-      };
-    });
-  }
+/** Reports a copy of a routed publish. */
+export function reportRefusedCopy(host: RefusalHost, copy: OutgoingMessage, error: BrokerError): void {
+  host.clients.clientOf(host.identity.user).reportRefused(error, () => {
+    const queue: ChannelName = host.events.placeNamed(copy.channel)?.resource ?? copy.channel;
+    const exchange = copy.provenance?.source;
+    const parts = partsOf(copy);
+    return {
+      resource: exchange ?? queue,
+      target: exchange && queue,
+      messageId: copy.id,
+      messages: parts
+        ? [() => publishedContent(copy.body, parts.properties, () => decodeRoute(parts.route))]
+        : [],
+    };
+  });
 }
 
 function messageIdIn(properties: Uint8Array): string | undefined {

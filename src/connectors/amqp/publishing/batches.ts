@@ -1,0 +1,294 @@
+import { realTime, type Clock, type Timer } from '../../../base/clock.js';
+import type { Holder } from '../../../base/memory/holder.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { OutgoingMessage } from '../../../core/message.js';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { SessionBroker } from '../channel/host.js';
+import { AMQP_LIMITS } from '../config.js';
+import { queueLock } from '../topology/lock-names.js';
+import { delayQueueOf, isAppended } from '../topology/stream-delays.js';
+import type { Queue } from '../topology/types.js';
+import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
+import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
+import type { Content } from '../wire/frame-writer.js';
+import type { PublishRouter } from './router.js';
+
+export interface BatchesHost extends RefusalHost {
+  /** Set for a client without a connection, whose caller reports what is refused. */
+  readonly isInProcess?: boolean;
+  /** Charged for the publishes that wait while it is blocked. */
+  readonly memory?: Holder;
+  /** See `SessionLine`. */
+  readonly isMoving?: () => boolean;
+  readonly broker: SessionBroker;
+  readonly clock: Clock;
+  flushSoon(): void;
+  /** Gets the reason when the broker stops accepting publishes, and undefined when it accepts them again. */
+  onBlocked?(reason: string | undefined): void;
+  /** Called when `pendingBytes` has gone down. */
+  updateReading?(): void;
+  onFailure(caught: unknown): void;
+}
+
+/** A publish that waits for its outcome. */
+export class PendingPublish {
+  readonly channel: AmqpChannel;
+  /** Its confirm number; 0 without confirms. */
+  readonly number: number;
+  readonly bodyBytes: number;
+  /** A publish that reached no queue cannot fail. */
+  readonly isRouted: boolean;
+  /** Set if its return waits for the end of a resource alarm. */
+  returned: Content | undefined;
+  /** A publish to very many queues is in several batches. */
+  batchesLeft = 0;
+  isStored = true;
+
+  constructor(channel: AmqpChannel, number: number, bodyBytes: number, isRouted: boolean) {
+    this.channel = channel;
+    this.number = number;
+    this.bodyBytes = bodyBytes;
+    this.isRouted = isRouted;
+  }
+}
+
+/** What goes to the broker in one call, and into one journal entry. */
+class Batch {
+  readonly publishes: PendingPublish[] = [];
+  readonly messages: OutgoingMessage[] = [];
+  /** Messages for streams, which are appended to their logs. */
+  readonly events: OutgoingMessage[] = [];
+  /** The publish of each of `messages`. */
+  readonly owners: PendingPublish[] = [];
+  /** Bytes of bodies. */
+  bytes = 0;
+  /** Bytes of bodies and properties, counted once for each queue. */
+  sentBytes = 0;
+  isFinished = false;
+  /** Makes it a transaction: its messages and these acknowledgements are stored atomically. */
+  commit: { readonly acks: readonly LeaseToken[]; readonly done: (isStored: boolean) => void } | undefined;
+}
+
+/** RabbitMQ hands a message to a waiting consumer before the disk has it, and confirms it when the disk does. */
+const EARLY = { early: true };
+
+/**
+ * Stores the routed publishes of one connection, and confirms them. All publishes of one socket read go to the broker in one call. While
+ * the broker has no room, batches are held and retried in order, and the connection is blocked.
+ */
+export class Batches {
+  /** Body bytes whose outcome is not known. */
+  pendingBytes = 0;
+  readonly #host: BatchesHost;
+  readonly #router: Pick<PublishRouter, 'grant'>;
+  #batch = new Batch();
+  readonly #held: Batch[] = [];
+  #retry: Timer | undefined;
+  #isStopped = false;
+
+  constructor(host: BatchesHost, router: Pick<PublishRouter, 'grant'>) {
+    this.#host = host;
+    this.#router = router;
+  }
+
+  get isBlocked(): boolean {
+    return this.#held.length > 0;
+  }
+
+  /** The reason for `connection.blocked` during a resource alarm. As in RabbitMQ, a publish that stores nothing blocks too. */
+  alarm(): string | undefined {
+    if (this.#host.isMoving?.() === true) return undefined;
+    const short = this.#host.broker.resourceAlarms();
+    return short.length === 0 ? undefined : `low on ${short.join(' & ')}`;
+  }
+
+  /** Adds a publish, or a part of one, to the current batch. `copies[i]` is for `queues[i]`, and each has `copyBytes`. */
+  add(
+    publish: PendingPublish,
+    queues: readonly Queue[],
+    copies: readonly OutgoingMessage[],
+    copyBytes: number,
+  ): void {
+    const batch = this.#batch;
+    if (publish.batchesLeft++ === 0) {
+      publish.channel.publishesInFlight++;
+      this.pendingBytes += publish.bodyBytes;
+      batch.bytes += publish.bodyBytes;
+    }
+    batch.publishes.push(publish);
+    for (let i = 0; i < copies.length; i++) {
+      const copy = copies[i] as OutgoingMessage;
+      if (isAppended(queues[i] as Queue, copy)) batch.events.push(copy);
+      else {
+        batch.messages.push(copy);
+        batch.owners.push(publish);
+      }
+    }
+    batch.sentBytes += copyBytes * copies.length;
+    const count = batch.messages.length + batch.events.length;
+    if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
+  }
+
+  /** Passes the current batch to the broker. */
+  flush(): void {
+    const batch = this.#batch;
+    if (batch.publishes.length === 0) return;
+    this.#batch = new Batch();
+    if (this.isBlocked) this.#hold(batch, this.alarm() ?? 'the broker has no room');
+    else this.#send(batch);
+  }
+
+  /** Stores a transaction after all earlier publishes. */
+  commit(
+    messages: readonly OutgoingMessage[],
+    events: readonly OutgoingMessage[],
+    acks: readonly LeaseToken[],
+  ): Promise<boolean> {
+    this.flush();
+    return new Promise((done) => {
+      const batch = new Batch();
+      batch.messages.push(...messages);
+      batch.events.push(...events);
+      batch.commit = { acks, done };
+      if (this.isBlocked) this.#held.push(batch);
+      else this.#send(batch);
+    });
+  }
+
+  /** Discards the held batches and stops retrying. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#retry?.cancel();
+    for (const batch of this.#held.splice(0)) {
+      const reason = `the connection closed while it was blocked: ${this.alarm() ?? 'the broker had no room'}`;
+      this.#reportRefused([...batch.messages, ...batch.events], new BrokerError('unavailable', reason));
+      this.#discard(batch);
+    }
+  }
+
+  #send(batch: Batch): void {
+    if (batch.messages.length === 0 && batch.events.length === 0) {
+      const alarm = this.alarm();
+      if (alarm === undefined) this.#confirm(batch, true);
+      // Deferred, so that the batch is held behind those that the broker is refusing in this tick.
+      else setImmediate(() => this.#onRefused(batch, new BrokerError('unavailable', alarm)));
+      return;
+    }
+    this.#store(batch).then(
+      (outcomes) =>
+        this.#confirm(batch, outcomes.every(({ ok }) => ok) || this.#markRefused(batch, outcomes) === 0),
+      (caught: unknown) => this.#onRefused(batch, BrokerError.from(caught)),
+    );
+  }
+
+  #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
+    const { grant } = this.#router;
+    const isMove = this.#host.isMoving?.() === true;
+    if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
+    const append = withoutDeletedStreams(this.#host, events);
+    return grant.send(
+      messages,
+      commit === undefined ? { append, isMove } : { append, allOrNothing: true, acks: commit.acks },
+    );
+  }
+
+  /** Writes the acks and nacks of a batch, and goes on with the next held one. */
+  #confirm(batch: Batch, isAllStored: boolean): void {
+    if (batch.isFinished) return;
+    batch.isFinished = true;
+    const { publishes } = batch;
+    for (const { channel, returned } of publishes)
+      if (returned !== undefined) channel.returnUnroutable(returned);
+    for (let i = 0; i < publishes.length; i++) {
+      const publish = publishes[i] as PendingPublish;
+      const { channel, number, isStored } = publish;
+      if (--publish.batchesLeft > 0) continue;
+      this.pendingBytes -= publish.bodyBytes;
+      if (number > 0) channel.confirms?.resolve(number, isStored);
+      if (number > 0 && isStored) {
+        channel.counts.confirmed++;
+        this.#host.vhost.counts.confirmed++;
+      }
+      if (publishes[i + 1]?.channel !== channel) channel.confirms?.flush();
+      channel.publishEnded();
+    }
+    batch.commit?.done(isAllStored);
+    this.#host.flushSoon();
+    this.#host.updateReading?.();
+    if (this.#held[0] !== batch) return;
+    this.#held.shift();
+    this.#host.memory?.release('unsettled', batch.bytes);
+    const next = this.#held.at(0);
+    if (next !== undefined) this.#send(next);
+    else this.#host.onBlocked?.(undefined);
+  }
+
+  /**
+   * Fails the publishes whose copies were refused, and returns the number of such copies. As in RabbitMQ, a copy whose queue was deleted
+   * meanwhile does not count, because a publisher that retried after a nack would duplicate the message in every other queue.
+   */
+  #markRefused({ messages, owners, commit }: Batch, outcomes: readonly SendOutcome[]): number {
+    const isRolledBack = commit !== undefined && !outcomes.some(({ ok }) => ok);
+    const existing = existingQueues(this.#host);
+    let count = 0;
+    for (const [i, copy] of messages.entries()) {
+      const outcome = outcomes[i];
+      if (outcome?.ok !== false) continue;
+      if (isRolledBack || outcome.error.kind !== 'not-found' || existing.has(copy.channel)) {
+        const owner = owners[i];
+        if (owner !== undefined) owner.isStored = false;
+        this.#reportRefused([copy], outcome.error);
+        count++;
+      } else if (copy.provenance?.isKept === true) dropCopy(this.#host, copy, QUEUE_DELETED);
+      else this.#host.events.countRefusedCopy(outcome.error);
+    }
+    return count;
+  }
+
+  #onRefused(batch: Batch, error: BrokerError): void {
+    if (error.kind !== 'unavailable' || this.#isStopped) {
+      this.#reportRefused([...batch.messages, ...batch.events], error);
+      if (error.kind !== 'draining') this.#host.onFailure(error);
+      this.#discard(batch);
+      return;
+    }
+    if (!this.#held.includes(batch)) this.#hold(batch, error.message);
+    this.#retry ??= realTime(this.#host.clock).after(AMQP_LIMITS.blockedRetryMs, () => {
+      this.#retry = undefined;
+      const next = this.#held[0];
+      if (next !== undefined) this.#send(next);
+    });
+  }
+
+  #hold(batch: Batch, cause: string): void {
+    const reason = `the connection is blocked, and the broker will try this message again: ${cause}`;
+    this.#host.memory?.charge('unsettled', batch.bytes);
+    this.#reportRefused([...batch.messages, ...batch.events], new BrokerError('unavailable', reason));
+    if (this.#held.push(batch) === 1) this.#host.onBlocked?.(cause);
+  }
+
+  /** Finishes a batch of which nothing was stored. */
+  #discard(batch: Batch): void {
+    if (batch.isFinished) return;
+    for (const copy of [...batch.messages, ...batch.events])
+      if (copy.provenance?.isKept !== true) dropCopy(this.#host, copy, NOT_STORED);
+    for (const publish of batch.publishes) if (publish.isRouted) publish.isStored = false;
+    this.#confirm(batch, false);
+  }
+
+  #reportRefused(copies: readonly OutgoingMessage[], error: BrokerError): void {
+    if (this.#host.events.isObserved && this.#host.isInProcess !== true)
+      for (const copy of copies) reportRefusedCopy(this.#host, copy, error);
+  }
+}
+
+/** The core's names of the queues that are neither gone nor being changed. */
+function existingQueues({ topology, vhost }: RefusalHost): ReadonlySet<string> {
+  const channels = new Set<string>();
+  if (vhost.outlet !== undefined) channels.add(vhost.outlet.queue.channel);
+  for (const { name, channel, type } of vhost.queues.values())
+    if (topology.settles(queueLock(vhost, name)) === undefined)
+      channels.add(type === 'stream' ? delayQueueOf(channel) : channel);
+  return channels;
+}

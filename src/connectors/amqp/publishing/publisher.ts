@@ -1,0 +1,258 @@
+import type { IdSource } from '../../../base/ids.js';
+import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
+import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
+import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { DirectReplies, ReplyConsumer } from '../channel/direct-replies.js';
+import { isReplyName, REPLY_QUEUE } from '../channel/direct-replies.js';
+import { AMQP_LIMITS, RABBITMQ_4_DEFAULTS, type AmqpConfig } from '../config.js';
+import type { PublishProperties } from '../mapping/publish-properties.js';
+import { forStream } from '../topology/stream-delays.js';
+import type { Exchange, Queue } from '../topology/types.js';
+import type { PublishMethod } from '../wire/command-reader.js';
+import type { Content } from '../wire/frame-writer.js';
+import { decodeProperties, encodeProperties } from '../wire/properties.js';
+import { ReplyError } from '../wire/reply.js';
+import { PublishEvents, type Published, type Reached } from '../tracing/publish-events.js';
+import { keysOf, PublishRouter } from './router.js';
+import type { Grants } from '../../../core/access/grants.js';
+import { checkLargeMessage, checkUserId } from '../channel/checks.js';
+import { Batches, type BatchesHost, PendingPublish } from './batches.js';
+
+export interface PublisherHost extends BatchesHost {
+  readonly grants: Grants;
+  readonly ids: IdSource;
+  readonly config: AmqpConfig;
+  readonly replies: DirectReplies;
+}
+
+type Requester = Pick<ReplyConsumer, 'deliver'>;
+
+const NO_REQUESTERS: readonly Requester[] = [];
+
+/** RabbitMQ 4 counts a direct reply as routed without checking that its requester is still there. */
+const ABSENT_REQUESTER: Requester = { deliver: () => true };
+
+/** Sends a publish to its requesters, if it is a direct reply. */
+function deliverReply(requesters: readonly Requester[], { publish, read, body }: Published): Reached {
+  if (requesters.length === 0) return 'unrouted';
+  const content = { route: publish.route, properties: read.bytes, body, sections: read.sections };
+  const takers = requesters.filter((requester) => requester.deliver(content));
+  if (takers.length === 0) return 'slow-subscriber';
+  return takers.every((one) => one === ABSENT_REQUESTER) ? 'inactive-subscriber' : 'requester';
+}
+
+/** The maximum number of queues that one batch may send this publish to. */
+function queuesPerBatch(queues: readonly Queue[], copyBytes: number): number {
+  // Streams and queues in memory each take a copy of their own.
+  const shared = queues.every(({ durable, type }) => durable && type !== 'stream');
+  const bytesMax = shared ? AMQP_LIMITS.widePublishBytes : AMQP_LIMITS.batchBytes;
+  const fitting = Math.floor(bytesMax / copyBytes);
+  return Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
+}
+
+function wireContent({ publish, read, body }: Published): Content {
+  return { route: publish.route, properties: read.bytes, body };
+}
+
+/** Counts a publish for the management API. `exchange` is undefined for the default exchange. */
+function countPublish(channel: AmqpChannel, exchange: Exchange | undefined, copies: number): void {
+  const { vhost } = channel.host;
+  const counts =
+    exchange === undefined ? vhost.defaultExchangeCounts : (exchange.counts ??= { in: 0, out: 0 });
+  counts.in++;
+  counts.out += copies;
+  channel.counts.published++;
+  vhost.counts.published++;
+}
+
+/** Checks and routes the publishes of one connection, and makes a copy for each queue. `Batches` then stores and confirms them. */
+export class Publisher {
+  readonly batches: Batches;
+  protected readonly router: PublishRouter;
+  readonly #host: PublisherHost;
+  readonly #events: PublishEvents;
+  /** Counted since the connection opened. */
+  published = 0;
+  returned = 0;
+
+  constructor(host: PublisherHost) {
+    this.#host = host;
+    this.router = new PublishRouter(host);
+    this.batches = new Batches(host, this.router);
+    this.#events = new PublishEvents(host);
+  }
+
+  /** Takes one publish. Throws ReplyError when RabbitMQ would close the channel or connection for it. */
+  publish(channel: AmqpChannel, publish: PublishMethod, properties: Buffer, body: Buffer): void {
+    const read = this.#forReply(channel, this.router.read(properties));
+    if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
+    if (body.length > RABBITMQ_4_DEFAULTS.maxMessageSize)
+      checkLargeMessage(channel.host, publish, body.length, this.router.origin(publish, read));
+    const routed = this.router.route(publish, read);
+    const delayMs = read.policy?.delayMs ?? 0;
+    const queues = delayMs === 0 ? routed : (this.router.delayQueue(publish, read, routed) ?? routed);
+    const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
+    const given = { publish, read, body, observed };
+    const content = queues === routed ? given : this.#forDelayQueue(given, delayMs);
+    const requesters =
+      queues.length === 0 || read.extraKeys.length > 0 ? this.#requesters(content) : NO_REQUESTERS;
+    this.published++;
+    if (this.router.lastExchange !== undefined) this.router.lastExchange.published++;
+    this.#host.vhost.tracer?.published(channel, wireContent(content), routed);
+    if (channel.transaction !== undefined) {
+      this.#holdBack(channel, queues, requesters, content);
+      return;
+    }
+    countPublish(channel, this.router.lastExchange, routed.length);
+    const number = channel.confirms?.take() ?? 0;
+    const replied = deliverReply(requesters, content);
+    const isRouted = queues.length > 0;
+    if (!isRouted) this.#reportNoQueue(channel, content, replied);
+    else if (observed !== undefined) this.#events.report(content, 'queues');
+    const pending = new PendingPublish(channel, number, body.length, isRouted);
+    if (!isRouted) pending.returned = this.#return(channel, content, replied);
+    this.#addCopies(pending, queues, content);
+  }
+
+  /** A publish that reaches very many queues gets several batches of its own, each within the broker's limits. */
+  #addCopies(pending: PendingPublish, queues: readonly Queue[], content: Published): void {
+    const { batches } = this;
+    const copyBytes = content.body.length + content.read.bytes.length;
+    const step = queues.length > 1 ? queuesPerBatch(queues, copyBytes) : 1;
+    if (queues.length <= step) {
+      batches.add(pending, queues, this.#messages(queues, content), copyBytes);
+      return;
+    }
+    batches.flush();
+    for (let from = 0; from < queues.length; from += step) {
+      const some = queues.slice(from, from + step);
+      batches.add(pending, some, this.#messages(some, content), copyBytes);
+      batches.flush();
+    }
+  }
+
+  /** A message's expiration begins when it is routed. */
+  #forDelayQueue(content: Published, delayMs: number): Published {
+    const publication = content.observed?.provenance?.publication;
+    const metadata =
+      publication === undefined ? undefined : this.#host.topology.delays?.metadataFor(publication);
+    return { ...content, read: { ...content.read, policy: { delayMs } }, metadata };
+  }
+
+  #reportNoQueue(channel: AmqpChannel, content: Published, reached: Reached): void {
+    this.#events.report(content, reached);
+    if (reached !== 'unrouted') return;
+    const count = content.publish.args.mandatory ? 'returned' : 'dropped';
+    channel.counts[count]++;
+    this.#host.vhost.counts[count]++;
+  }
+
+  /** Sends a mandatory publish that nobody took back to its client. During a resource alarm, the result is what must be sent afterwards. */
+  #return(channel: AmqpChannel, content: Published, reached: Reached): Content | undefined {
+    if (!content.publish.args.mandatory || (reached !== 'unrouted' && reached !== 'slow-subscriber'))
+      return undefined;
+    this.returned++;
+    if (this.batches.alarm() !== undefined) return wireContent(content);
+    channel.returnUnroutable(wireContent(content));
+    return undefined;
+  }
+
+  /**
+   * For a direct reply-to request, replaces `reply-to` with the name of the channel's reply
+   * consumer.
+   */
+  #forReply(channel: AmqpChannel, read: PublishProperties): PublishProperties {
+    if (read.replyTo !== REPLY_QUEUE) return read;
+    const { replyConsumer } = channel;
+    if (replyConsumer === undefined) throw new ReplyError(406, 'fast reply consumer does not exist');
+    const properties = { ...decodeProperties(read.bytes), replyTo: replyConsumer.name };
+    return { ...read, replyTo: replyConsumer.name, bytes: encodeProperties(properties) };
+  }
+
+  /** The direct reply consumers that a publish reaches. */
+  #requesters({ publish, read }: Published): readonly Requester[] {
+    if (publish.args.exchange !== '') return NO_REQUESTERS;
+    const { config, replies, vhost } = this.#host;
+    return [...new Set(keysOf(publish, read))].flatMap(
+      (key) =>
+        replies.find(vhost, key) ?? (config.rabbitmq4Strict && isReplyName(key) ? ABSENT_REQUESTER : []),
+    );
+  }
+
+  /**
+   * Builds one message for each queue. All but the first are copies, so that the content is stored
+   * once.
+   */
+  #messages(
+    queues: readonly Queue[],
+    { publish, read, body, observed, metadata }: Published,
+  ): OutgoingMessage[] {
+    const messages = new Array<OutgoingMessage>(queues.length);
+    if (queues.length === 0) return messages;
+    const origin = this.router.origin(publish, read);
+    const provenance = publish.isKept === true ? keptBySender(observed?.provenance) : observed?.provenance;
+    for (let i = 0; i < queues.length; i++) {
+      const { channel, type } = queues[i] as Queue;
+      const message = {
+        channel,
+        body,
+        id: observed?.id,
+        metadata,
+        provenance,
+        clientId: this.#host.identity.user,
+        policy: read.policy,
+        origin,
+        priority: read.priority,
+        transient: read.transient,
+        copyOf: i === 0 ? undefined : messages[0],
+      };
+      messages[i] = type === 'stream' ? forStream(message) : message;
+    }
+    return messages;
+  }
+
+  /** Adds a publish to a transaction. It is routed now, and sent or returned at the commit. */
+  #holdBack(
+    channel: AmqpChannel,
+    queues: readonly Queue[],
+    requesters: readonly Requester[],
+    content: Published,
+  ): void {
+    const { publish, read, body } = content;
+    const returned = queues.length + requesters.length === 0 && publish.args.mandatory;
+    if (returned) this.returned++;
+    const exchange = this.router.lastExchange;
+    channel.transaction?.publish({
+      exchange: publish.args.exchange,
+      keys: keysOf(publish, read),
+      queues,
+      messages: this.#messages(queues, content),
+      returned: returned ? wireContent(content) : undefined,
+      committed: () => {
+        const reached = deliverReply(requesters, content);
+        countPublish(channel, exchange, queues.length);
+        if (queues.length === 0) this.#reportNoQueue(channel, content, reached);
+      },
+      report:
+        content.observed && queues.length > 0 ? () => this.#events.report(content, 'queues') : undefined,
+      bytes: body.length * Math.max(queues.length, 1),
+      memoryBytes: body.length + read.bytes.length + HELD_MESSAGE_BYTES * (queues.length + 1),
+    });
+    // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
+    if (this.batches.alarm() !== undefined)
+      this.batches.add(new PendingPublish(channel, 0, 0, false), [], [], 0);
+  }
+
+  /** Stores messages and acknowledges deliveries atomically, after all earlier publishes. */
+  async commit(
+    messages: readonly OutgoingMessage[],
+    events: readonly OutgoingMessage[],
+    acks: readonly LeaseToken[],
+  ): Promise<boolean> {
+    if (messages.length > 0 || events.length > 0) return this.batches.commit(messages, events, acks);
+    if (acks.length > 0)
+      await this.#host.broker.settle({ tokens: acks, settlement: { kind: 'ack' }, durable: true });
+    return true;
+  }
+}
