@@ -138,6 +138,7 @@ export class Limits {
     throw new ReplyError(
       406,
       `cannot declare queue '${name}': queue limit in vhost '${vhost}' (${most}) is reached`,
+      { reason: 'queue-limit' },
     );
   }
 

@@ -48,7 +48,9 @@ export class Equivalence {
   }
 
   #differs(name: string, how: string): ReplyError {
-    return new ReplyError(406, `inequivalent arg '${name}' for ${this.#subject}: ${how}`);
+    return new ReplyError(406, `inequivalent arg '${name}' for ${this.#subject}: ${how}`, {
+      reason: 'inequivalent-argument',
+    });
   }
 }
 

@@ -133,7 +133,9 @@ class ArgumentCheck {
 
   invalid(name: string, why: string): ReplyError {
     const { vhost, queue } = this.#context;
-    return new ReplyError(406, `invalid arg '${name}' for queue '${queue}' in vhost '${vhost}': ${why}`);
+    return new ReplyError(406, `invalid arg '${name}' for queue '${queue}' in vhost '${vhost}': ${why}`, {
+      reason: 'invalid-argument',
+    });
   }
 
   integer(name: string, min: number, max = Number.MAX_SAFE_INTEGER): number | undefined {

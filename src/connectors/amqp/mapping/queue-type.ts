@@ -86,7 +86,9 @@ export function checkQueueType(table: FieldTable, context: QueueContext, queue: 
   const subject = `for queue '${context.queue}' in vhost '${context.vhost}'`;
   for (const name of table.keys()) {
     if (isArgumentOf(type, name)) continue;
-    throw new ReplyError(406, `invalid arg '${name}' ${subject} of queue type ${MODULES[type]}`);
+    throw new ReplyError(406, `invalid arg '${name}' ${subject} of queue type ${MODULES[type]}`, {
+      reason: 'invalid-argument',
+    });
   }
   const problem = type === 'classic' ? undefined : classicOnlyFlag(queue);
   if (problem !== undefined) throw new ReplyError(406, `invalid property '${problem}' ${subject}`);

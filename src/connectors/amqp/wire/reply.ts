@@ -34,7 +34,11 @@ export interface Culprit {
   readonly methodId: number;
 }
 
+/** Tells apart the refusals that share the code 406, where AMQP 1.0 answers them differently. */
+type ReplyReason = 'foreign-user-id' | 'inequivalent-argument' | 'invalid-argument' | 'queue-limit';
+
 export interface ReplyErrorOptions extends ErrorOptions {
+  readonly reason?: ReplyReason;
   /** Overrides the code's usual scope, e.g. 403 of a refused login. */
   readonly hard?: boolean;
   /**
@@ -53,6 +57,7 @@ export interface ReplyErrorOptions extends ErrorOptions {
 export class ReplyError extends Error {
   readonly code: ReplyCode;
   readonly hard: boolean;
+  readonly reason: ReplyReason | undefined;
 
   readonly culprit: Culprit | undefined;
   readonly setting: string | undefined;
@@ -62,6 +67,7 @@ export class ReplyError extends Error {
     this.name = 'ReplyError';
     this.code = code;
     this.hard = options.hard ?? !SOFT.has(code);
+    this.reason = options.reason;
     this.culprit = options.culprit;
     this.setting = options.setting;
   }

@@ -171,7 +171,7 @@ class PublisherLink {
   /** A message that the client has settled cannot be rejected, so its link ends instead. */
   #refuse(delivery: IncomingDelivery, caught: unknown): void {
     if (caught instanceof AmqpError) this.#report(new ReplyError(406, caught.message), delivery.payload);
-    else if (caught instanceof ReplyError && caught.message.startsWith('user_id property'))
+    else if (caught instanceof ReplyError && caught.reason === 'foreign-user-id')
       this.#link.detach({ condition: CONDITIONS.unauthorizedAccess, description: caught.message });
     const isAboutMessage =
       caught instanceof ReplyError &&

@@ -36,7 +36,7 @@ export async function putExchange(request: Request): Promise<Answer> {
       arguments: argumentsIn(fields),
     })
     .catch((caught: unknown) => {
-      const isDifferent = caught instanceof ReplyError && caught.message.startsWith('inequivalent arg');
+      const isDifferent = caught instanceof ReplyError && caught.reason === 'inequivalent-argument';
       throw isDifferent ? new StatusError(409, caught.message) : caught;
     });
   return NO_CONTENT;

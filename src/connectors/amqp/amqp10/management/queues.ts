@@ -88,8 +88,9 @@ export async function putQueue(request: Request): Promise<Answer> {
     })
     .catch((caught: unknown) => {
       if (!(caught instanceof ReplyError) || caught.code !== 406) throw caught;
-      if (caught.message.includes('queue limit')) throw new StatusError(403, caught.message);
-      throw new StatusError(/^(?:inequivalent|invalid) arg/.test(caught.message) ? 409 : 400, caught.message);
+      if (caught.reason === 'queue-limit') throw new StatusError(403, caught.message);
+      const isConflict = caught.reason === 'inequivalent-argument' || caught.reason === 'invalid-argument';
+      throw new StatusError(isConflict ? 409 : 400, caught.message);
     });
   return { ...(await getQueue(request)), status: existed ? 200 : 201 };
 }
