@@ -12,6 +12,7 @@ import { Alert, Await, Empty, notify } from '../ui/states.js';
 import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
 import { ChannelLink } from '../ui/channel-link.js';
 import type { Connection, ConnectionList } from '../api/gen/responses.js';
+import { PauseReasons } from '../ui/pause-reasons.js';
 import { ReceiverLoad } from '../ui/receiver-load.js';
 
 const CHANNELS_SHOWN = 3;
@@ -53,7 +54,7 @@ const COLUMNS: readonly Column<Connection>[] = [
   {
     title: 'Client',
     look: 'main',
-    show: ({ id, name, peer, user, node, library }) => (
+    show: ({ id, name, peer, user, node, library, pauseReasons }) => (
       <>
         <a href={linkTo('connections', id)}>{name ?? peer}</a>{' '}
         <small>
@@ -61,6 +62,13 @@ const COLUMNS: readonly Column<Connection>[] = [
             .filter(Boolean)
             .join(' · ')}
         </small>
+        {pauseReasons && (
+          <div>
+            <small>
+              <PauseReasons reasons={pauseReasons} />
+            </small>
+          </div>
+        )}
       </>
     ),
   },
@@ -104,6 +112,7 @@ function OneConnection({ of, close }: { readonly of: Connection; readonly close:
       <Facts
         entries={[
           ['Protocol', <Protocol of={of} />],
+          ['State', of.pauseReasons && <PauseReasons reasons={of.pauseReasons} />],
           ['Address', of.peer],
           ['User', of.user],
           ['Client library', of.library],

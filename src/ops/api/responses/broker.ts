@@ -14,6 +14,7 @@ import {
   WARNINGS,
 } from './fields.js';
 import { Receiver } from './waiting.js';
+import { PAUSE_REASONS } from '../../../transport/net/connection-input.js';
 
 export const Error = object({
   error: text(
@@ -117,6 +118,12 @@ export const Connection = object({
   connectedAt: time(),
   bytesIn: integer(),
   bytesOut: integer(),
+  pauseReasons: v.optional(
+    list(
+      choice(PAUSE_REASONS),
+      'Why the broker is not reading it, the most serious first. Absent while it is being read.',
+    ),
+  ),
   consumes: list(text(), 'The channels that it consumes or has polled.'),
   receivers: v.optional(list(Receiver, 'Its consumers and polls on queues. Absent if there are none.')),
 });

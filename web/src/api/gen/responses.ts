@@ -131,6 +131,7 @@ export type Connection = {
   /** Unix time in milliseconds. */ readonly connectedAt: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
+  /** Why the broker is not reading it, the most serious first. Absent while it is being read. */ readonly pauseReasons?: ReadonlyArray<"resource-alarm" | "quota" | "request-memory" | "unread-output" | "pending-writes" | "pending-requests" | "bulk-input" | "publish-turn" | "time-slice" | "opening">;
   /** The channels that it consumes or has polled. */ readonly consumes: ReadonlyArray<string>;
   /** Its consumers and polls on queues. Absent if there are none. */ readonly receivers?: ReadonlyArray<Receiver>;
 };
