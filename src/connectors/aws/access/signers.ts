@@ -5,8 +5,9 @@ import { COMMON_ERRORS } from '../errors.js';
 import type { AwsServices } from '../operation.js';
 import type { Exchange } from '../requests/request-call.js';
 import { AwsError } from '../wire/error.js';
-import { accessKeyOf } from '../wire/request.js';
-import { checkSignatureHead } from './early-authentication.js';
+import { accessKeyOf, type QueryRequest } from '../wire/request.js';
+import { checkSignatureHead, isSmallForm } from './early-authentication.js';
+import { mayComeUnsigned } from '../requests/query-operation.js';
 
 /** Verifies the signatures of requests, and remembers which access key has signed each. */
 export class Signers {
@@ -30,12 +31,33 @@ export class Signers {
   }
 
   /** Whether a request's signature must be verified. A forwarded request was checked by the node that received it. */
-  isChecked(exchange: Exchange): exchange is HttpExchange {
+  #isChecked(exchange: Exchange): exchange is HttpExchange {
     return this.#services.authentication.required && !('forwarded' in exchange);
   }
 
-  /** Rejects with AWS's errors if the request's signature is invalid. */
-  async verify(exchange: HttpExchange, service: string | undefined, isHeadOnly = false): Promise<void> {
+  /** Rejects with AWS's errors if the request's signature is invalid. Undefined if it needs none. */
+  verify(exchange: Exchange, service: string | undefined): Promise<void> | undefined {
+    return this.#isChecked(exchange) ? this.#verify(exchange, service) : undefined;
+  }
+
+  /** Like `verify`, for a Query request, whose form names its service. It calls `parse` once, as soon as that is safe. */
+  verifyForm(exchange: Exchange, parse: () => QueryRequest): Promise<void> | undefined {
+    if (this.#isChecked(exchange)) return this.#verifyForm(exchange, parse);
+    parse();
+    return undefined;
+  }
+
+  async #verifyForm(exchange: HttpExchange, parse: () => QueryRequest): Promise<void> {
+    const isVerifiedFirst = !isSmallForm(exchange);
+    if (isVerifiedFirst) await this.#verify(exchange, undefined);
+    const form = parse();
+    // A request without an operation gets the public signing certificate or an error.
+    if (form.operation === '') return;
+    if (isVerifiedFirst || !mayComeUnsigned(form, exchange))
+      await this.#verify(exchange, form.service, isVerifiedFirst);
+  }
+
+  async #verify(exchange: HttpExchange, service: string | undefined, isHeadOnly = false): Promise<void> {
     const { authentication } = this.#services;
     const origin = originOfSocket(exchange.socket);
     try {
@@ -52,7 +74,7 @@ export class Signers {
   /** The access key that a request names. It selects the caller's rights, so it must be the one whose signature was verified. */
   accessKeyOf(exchange: Exchange, parameters?: ReadonlyMap<string, string>): string {
     const accessKey = accessKeyOf(exchange.header('authorization'), parameters);
-    if (accessKey === '' || !this.isChecked(exchange) || this.#verified.get(exchange) === accessKey)
+    if (accessKey === '' || !this.#isChecked(exchange) || this.#verified.get(exchange) === accessKey)
       return accessKey;
     throw new AwsError(
       COMMON_ERRORS.incompleteSignature,

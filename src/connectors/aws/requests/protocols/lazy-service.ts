@@ -1,0 +1,52 @@
+import type { AwsConfig } from '../../config.js';
+import { callerConfig } from '../../namespaces/caller-namespace.js';
+import type { Claim } from '../../services/lazy-services.js';
+import { replyServiceError, serviceError } from '../../services/service-errors.js';
+import type { RunningService } from '../../services/service.js';
+import type { Invocation, ProtocolRequest, RequestContext } from './protocol-request.js';
+
+/** A request for a service that is loaded on first use, and that reads its requests itself. */
+export class LazyServiceRequest implements ProtocolRequest {
+  readonly #context: RequestContext;
+  readonly #claim: Claim;
+  readonly #config: AwsConfig;
+  #service: RunningService | undefined;
+  #operation = '';
+
+  constructor(context: RequestContext, claim: Claim) {
+    this.#context = context;
+    this.#claim = claim;
+    this.#config = callerConfig(context.services.config, { exchange: context.exchange });
+  }
+
+  /** Only an authenticated request loads the service. */
+  async authenticate(): Promise<void> {
+    const { exchange, signers, services } = this.#context;
+    await signers.verify(exchange, this.#claim.api.name);
+    this.#service = await services.lazy.get(this.#claim.name);
+  }
+
+  read(): Invocation {
+    const { exchange, calls, requestId } = this.#context;
+    const { name, api } = this.#claim;
+    if (this.#service?.read === undefined) throw new TypeError(`The service '${name}' reads no requests`);
+    const { operation, input } = this.#service.read(exchange);
+    this.#operation = operation.name;
+    const headers = ['Content-Type', api.contentType, 'x-amzn-RequestId', requestId];
+    return {
+      service: api.name,
+      operation,
+      authorize: () => calls.ofLazyService(exchange, this.#config, operation.name, input),
+      reply: (result) => exchange.reply(200, headers, JSON.stringify(result ?? {})),
+    };
+  }
+
+  refuse(caught: unknown): void {
+    const { exchange, services, requestId } = this.#context;
+    const { api } = this.#claim;
+    const error = serviceError(caught, { api, operation: this.#operation, config: this.#config });
+    if (error.kind.status === 500)
+      services.log.error('Internal error in an AWS request', { service: api.name, error: caught });
+    replyServiceError(exchange, api, error, requestId);
+  }
+}
