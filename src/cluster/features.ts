@@ -68,11 +68,11 @@ export function requireOnAllNodes(
   }
 }
 
-/** Whether a node answered that it has no such service, in the words of any release. A node that is still starting says so too. */
-export function isMissingService(error: unknown): boolean {
-  return (
-    error instanceof Error && /^(nobody serves|The target node does not provide service) /.test(error.message)
-  );
+/** The answer of a node that has no such service, or is still starting. */
+export function missingService(service: string): BrokerError {
+  return new BrokerError('unavailable', `The target node does not provide service ${service}`, {
+    errorCode: 'missing-service',
+  });
 }
 
 /** Names a node as `polymq cluster status` does. */

@@ -18,26 +18,48 @@ export type ErrorKind =
   | 'draining'
   | 'internal';
 
-/** The one error class of the broker. `message` is for people; code decides by `kind` alone. */
+/**
+ * Tells apart errors of one kind, where a caller acts on the difference. Codes travel between nodes, so never rename one.
+ *
+ * - `message-too-large`: one message exceeds the store's limit, in whatever batch it is sent.
+ * - `missing-channel`: the message may suggest other names. `detail` is the message without them.
+ * - `missing-service`: the other node has no such service, because it is older or still starting.
+ * - `unexpected`: something other than a BrokerError was thrown.
+ * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.
+ */
+export type ErrorCode =
+  'message-too-large' | 'missing-channel' | 'missing-service' | 'unexpected' | 'version-conflict';
+
+export interface BrokerErrorOptions extends ErrorOptions {
+  readonly errorCode?: ErrorCode | undefined;
+  readonly detail?: string | undefined;
+}
+
+/** The one error class of the broker. `message` is for people; programs decide by `kind` and `errorCode`. */
 export class BrokerError extends Error {
   readonly kind: ErrorKind;
+  /** Not named `code`, by which Node's system errors are recognized. */
+  readonly errorCode: ErrorCode | undefined;
+  readonly detail: string | undefined;
 
-  constructor(kind: ErrorKind, message: string, options?: ErrorOptions) {
+  constructor(kind: ErrorKind, message: string, options?: BrokerErrorOptions) {
     super(message, options);
     this.name = 'BrokerError';
     this.kind = kind;
+    this.errorCode = options?.errorCode;
+    this.detail = options?.detail;
   }
 
   /** Whatever was caught, as a BrokerError; the original stays as `cause` for logs and never reaches a wire. */
   static from(caught: unknown): BrokerError {
     if (caught instanceof BrokerError) return caught;
-    return new BrokerError('internal', 'Internal error', { cause: caught });
+    return new BrokerError('internal', 'Internal error', { cause: caught, errorCode: 'unexpected' });
   }
 }
 
 /** A `limit` that the request exceeds by itself, so that it fails however long the client waits. Clients must not be told to retry it. */
 export class TooLarge extends BrokerError {
-  constructor(message: string) {
-    super('limit', message);
+  constructor(message: string, options?: BrokerErrorOptions) {
+    super('limit', message, options);
   }
 }

@@ -4,7 +4,7 @@ import { SystemIds } from '../../base/ids.js';
 import { silentLog } from '../../base/log.js';
 import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
 import { withFeatures } from '../../cluster/features.js';
-import { BrokerError } from '../../core/errors.js';
+import { decodeFailure } from '../../cluster/nats/frames.js';
 import { Backups } from '../../ops/backup/backups.js';
 import type { Peers } from '../../ops/peers.js';
 import { peersOn } from './peers.js';
@@ -18,8 +18,10 @@ const NODES: readonly (Member & { readonly says: string })[] = [
 ];
 
 function peers(): Peers {
-  const request = ({ id }: Member, service: string): Promise<never> =>
-    Promise.reject(new BrokerError('unavailable', `${NODES.find((one) => one.id === id)?.says} ${service}`));
+  const request = ({ id }: Member, service: string): Promise<never> => {
+    const message = `${NODES.find((one) => one.id === id)?.says} ${service}`;
+    return Promise.reject(decodeFailure(Buffer.from(JSON.stringify({ kind: 'unavailable', message }))));
+  };
   const coordinator = { self: { id: 'self' }, members: () => NODES };
   return peersOn(
     { request, serve: () => undefined } as unknown as Bus,

@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
 import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
-import { announces, isMissingService, upgradeAdvice } from '../../cluster/features.js';
+import { announces, upgradeAdvice } from '../../cluster/features.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Peers } from '../../ops/peers.js';
 
@@ -23,7 +23,7 @@ export function peersOn(bus: Bus, coordinator: Coordinator, log: Log): Peers {
     try {
       return decode(await bus.request(member, `ops.${service}`, body, timeoutMs));
     } catch (cause) {
-      if (!isMissingService(cause)) throw cause;
+      if (BrokerError.from(cause).errorCode !== 'missing-service') throw cause;
       const lack = `cannot answer ${service} requests`;
       throw member.about !== undefined && !announces(member, `ops.${service}`)
         ? new OlderNode('unavailable', `${upgradeAdvice(member)}: it ${lack}`, { cause })

@@ -6,6 +6,7 @@ import { Assemblies, Assembly, partLost } from './assembly.js';
 import { BUS_LIMITS } from './bus-limits.js';
 import type { FrameSender } from './frame-sender.js';
 import { FrameKind, type Frame } from './frames.js';
+import { missingService } from '../features.js';
 
 interface Call {
   readonly reply: Assembly;
@@ -108,8 +109,7 @@ export class BusCalls {
   async #answer(frame: Frame, body: Uint8Array): Promise<void> {
     try {
       const reply = await this.#handlersOf(frame.service)?.request?.({ id: frame.sender }, body);
-      if (reply === undefined)
-        throw new BrokerError('unavailable', `The target node does not provide service ${frame.service}`);
+      if (reply === undefined) throw missingService(frame.service);
       if (reply.byteLength > BUS_LIMITS.bodyBytesMax)
         throw new BrokerError(
           'limit',

@@ -11,6 +11,7 @@ import type { CallName, FrameSender } from './frame-sender.js';
 import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
 import { StreamSendQueue } from './stream-send-queue.js';
 import { PeerWindow } from './peer-window.js';
+import { missingService } from '../features.js';
 
 /** The initial size of a buffer that reassembles a chunk, and the largest such buffer that is kept for reuse. */
 const ASSEMBLY_BUFFER_BYTES = 64 << 10;
@@ -126,10 +127,7 @@ export class BusStreams {
     this.#silentIntervals.delete(frame.sender);
     const handlers = this.#handlersOf(frame.service);
     if (handlers?.stream === undefined) {
-      this.#sender.sendFailure(
-        frame,
-        new BrokerError('unavailable', `The target node does not provide service ${frame.service}`),
-      );
+      this.#sender.sendFailure(frame, missingService(frame.service));
       return;
     }
     const { call, caller, service } = frame;

@@ -1,4 +1,5 @@
 import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
+import { codeFromOlderNode, codeToSend, type SentCode } from '../../core/ports/error-codes.js';
 
 /**
  * The frames of the bus. The layout is little-endian, with sizes in bytes: kind (1), last (1), call (4), part (4), then
@@ -97,14 +98,17 @@ export function decodeFrame(bytes: Buffer): Frame | undefined {
 
 export function encodeFailure(error: BrokerError): Uint8Array {
   const { kind, message } = error;
-  return Buffer.from(JSON.stringify({ kind, message, isTooLarge: error instanceof TooLarge || undefined }));
+  const isTooLarge = error instanceof TooLarge || undefined;
+  return Buffer.from(JSON.stringify({ kind, message, isTooLarge, code: codeToSend(error) }));
 }
 
 export function decodeFailure(payload: Uint8Array): BrokerError {
-  const { kind, message, isTooLarge } = JSON.parse(Buffer.from(payload).toString()) as {
+  const { kind, message, isTooLarge, code } = JSON.parse(Buffer.from(payload).toString()) as {
     kind: ErrorKind;
     message: string;
     isTooLarge?: true;
+    code?: SentCode;
   };
-  return isTooLarge === true ? new TooLarge(message) : new BrokerError(kind, message);
+  const options = code ?? codeFromOlderNode(kind, message);
+  return isTooLarge === true ? new TooLarge(message, options) : new BrokerError(kind, message, options);
 }

@@ -11,7 +11,15 @@ import type {
   SettleResult,
 } from '../../core/queue-types.js';
 import type { NamesIn, NamesOut } from './values.js';
-import { readError, readNumber, writeError, writeNumber } from './values.js';
+import {
+  type ErrorText,
+  readError,
+  readErrorText,
+  readNumber,
+  writeErrorCode,
+  writeErrorText,
+  writeNumber,
+} from './values.js';
 
 /** What the decoders of answers need: the session's table of names, and the message translators. */
 export interface Reading {
@@ -28,7 +36,7 @@ export function writeOutcomes(w: ByteWriter, outcomes: readonly SendOutcome[], n
   for (const outcome of outcomes) {
     if (!outcome.ok) {
       w.u8(REFUSED);
-      writeError(w, outcome.error);
+      writeErrorText(w, outcome.error);
       continue;
     }
     const isTimed = outcome.expiresAt !== 0 || outcome.delayedTo !== 0;
@@ -42,6 +50,7 @@ export function writeOutcomes(w: ByteWriter, outcomes: readonly SendOutcome[], n
     }
     w.text(outcome.id);
   }
+  for (const outcome of outcomes) if (!outcome.ok) writeErrorCode(w, outcome.error);
 }
 
 class RemoteSendResult implements SendResult {
@@ -77,14 +86,14 @@ class RemoteSendResult implements SendResult {
 }
 
 export function readOutcomes(r: ByteReader, { names }: Reading): SendOutcome[] {
-  const outcomes: SendOutcome[] = [];
+  const outcomes: (RemoteSendResult | ErrorText)[] = [];
   for (let left = r.varint(); left > 0; left--) {
     const flags = r.u8();
-    outcomes.push(
-      flags === REFUSED ? { ok: false, error: readError(r) } : new RemoteSendResult(r, names, flags),
-    );
+    outcomes.push(flags === REFUSED ? readErrorText(r) : new RemoteSendResult(r, names, flags));
   }
-  return outcomes;
+  return outcomes.map((one) =>
+    one instanceof RemoteSendResult ? one : { ok: false, error: readError(r, one) },
+  );
 }
 
 export function writeAppended(w: ByteWriter, results: readonly AppendResult[]): void {

@@ -1,29 +1,115 @@
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError, TooLarge } from '../../core/errors.js';
+import type { SendOutcome } from '../../core/queue-types.js';
+import { versionConflict } from '../../core/registry/conflicts.js';
+import { missingService } from '../features.js';
 import { decodeFailure, encodeFailure } from '../nats/frames.js';
-import { readError, writeError } from './values.js';
+import { readOutcomes, writeOutcomes } from './answer-codec.js';
+import { NamesIn, NamesOut, readError, writeError } from './values.js';
 
-function overLink(error: BrokerError): BrokerError {
+const TOO_LARGE = 'Message is too large: the limit is 10 bytes';
+const SENT: SendOutcome = {
+  ok: true,
+  duplicate: false,
+  channel: 'q' as ChannelName,
+  sequence: 1,
+  id: 'a',
+  enqueuedAt: 1,
+  expiresAt: 0,
+  delayedTo: 0,
+};
+
+function frame(write: (w: ByteWriter) => void): ByteReader {
   const w = new ByteWriter();
-  writeError(w, error);
-  return readError(new ByteReader(w.buffer, 0, w.length));
+  write(w);
+  return new ByteReader(w.buffer, 0, w.length);
 }
 
-describe.each([
-  ['a link', overLink],
-  ['the bus', (error: BrokerError) => decodeFailure(encodeFailure(error))],
-])('an error that another node sends over %s', (_, send) => {
-  it.each([
-    new TooLarge('Message is too large'),
-    new BrokerError('limit', 'Too many queues'),
-    new BrokerError('not-found', 'There is no queue '),
-  ])('keeps its class, which decides whether clients retry: $message', (error) => {
-    const arrived = send(error);
-    expect([arrived.constructor, arrived.kind, arrived.message]).toEqual([
-      error.constructor,
-      error.kind,
-      error.message,
-    ]);
+/** All that an older node writes and reads of an error. */
+function writeAsOlderNode(w: ByteWriter, error: BrokerError): void {
+  w.text(error.kind);
+  w.text(error instanceof TooLarge ? `${error.message} ` : error.message);
+}
+
+function olderOutcomes(errors: readonly BrokerError[]): ByteReader {
+  return frame((w) => {
+    w.varint(errors.length);
+    for (const error of errors) {
+      w.u8(1);
+      writeAsOlderNode(w, error);
+    }
   });
+}
+
+function lastRefusal(r: ByteReader): BrokerError {
+  return readOutcomes(r, { names: new NamesIn(), translators: new Map() }).findLast((one) => !one.ok)!.error;
+}
+
+const refused = (error: BrokerError): SendOutcome => ({ ok: false, error });
+const outcomes = (all: readonly SendOutcome[]): ByteReader =>
+  frame((w) => writeOutcomes(w, all, new NamesOut()));
+const fieldsOf = (error: BrokerError): unknown[] => [
+  error.constructor,
+  error.kind,
+  error.message,
+  error.errorCode,
+  error.detail,
+];
+
+type Send = (error: BrokerError) => BrokerError;
+
+describe.each<{ way: string; send: Send; sendAsOlderNode: Send }>([
+  {
+    way: 'a link',
+    send: (error) => readError(frame((w) => writeError(w, error))),
+    sendAsOlderNode: (error) => readError(frame((w) => writeAsOlderNode(w, error))),
+  },
+  {
+    way: 'the outcomes of a send',
+    send: (error) => lastRefusal(outcomes([refused(missingService('other')), SENT, refused(error), SENT])),
+    sendAsOlderNode: (error) => lastRefusal(olderOutcomes([missingService('other'), error])),
+  },
+  {
+    way: 'the bus',
+    send: (error) => decodeFailure(encodeFailure(error)),
+    sendAsOlderNode(error) {
+      const json = { kind: error.kind, message: error.message, isTooLarge: error instanceof TooLarge };
+      return decodeFailure(Buffer.from(JSON.stringify(json)));
+    },
+  },
+])('an error that another node sends over $way', ({ send, sendAsOlderNode }) => {
+  it.each([
+    new TooLarge('Too big', { errorCode: 'message-too-large' }),
+    new BrokerError('precondition', 'Changed meanwhile', { errorCode: 'version-conflict', detail: 'entry' }),
+    new BrokerError('limit', TOO_LARGE),
+    new BrokerError('not-found', 'There is no queue '),
+  ])('keeps its class and code, whatever its text: $message', (error) => {
+    expect(fieldsOf(send(error))).toEqual(fieldsOf(error));
+  });
+
+  it.each([
+    new TooLarge(TOO_LARGE, { errorCode: 'message-too-large' }),
+    versionConflict({ kind: 'topic', key: 'a' }, 2, 1),
+    versionConflict({ kind: 'topic', key: 'a' }, 2, 0),
+    versionConflict({ kind: 'topic', key: 'a' }, 0, 1),
+    missingService('ops.trace'),
+    BrokerError.from(new TypeError('a bug')),
+    new BrokerError('not-found', "Queue 'a' does not exist. Did you mean 'b'?", {
+      errorCode: 'missing-channel',
+      detail: "Queue 'a' does not exist.",
+    }),
+    new BrokerError('limit', `Queue '${TOO_LARGE}' is full`),
+  ])('is understood if that node sends no codes: $message', (error) => {
+    expect(fieldsOf(sendAsOlderNode(error))).toEqual(fieldsOf(error));
+  });
+});
+
+it('begins a frame with exactly the bytes that an older node reads', () => {
+  const error = new TooLarge(TOO_LARGE, { errorCode: 'message-too-large' });
+  const one = frame((w) => writeAsOlderNode(w, error));
+  expect(frame((w) => writeError(w, error)).bytes(one.end)).toEqual(one.bytes(one.end));
+  const two = olderOutcomes([error, error]);
+  expect(outcomes([refused(error), refused(error)]).bytes(two.end)).toEqual(two.bytes(two.end));
 });

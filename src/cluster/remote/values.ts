@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
 import { NotHere } from '../partitions/partition.js';
+import { codeFromOlderNode, codeToSend, type SentCode } from '../../core/ports/error-codes.js';
 
 /**
  * A number is encoded as a varint: `ABSENT`, `DOUBLE` followed by eight bytes, or a non-negative integer plus `WHOLE`.
@@ -96,16 +97,39 @@ export function readValue(r: ByteReader): unknown {
 /** Ends the message of a `TooLarge`. An older node would not know another kind, and would misread another field. */
 const TOO_LARGE_END = ' ';
 
+/** Writes an error at the end of a frame. */
 export function writeError(w: ByteWriter, error: BrokerError): void {
+  writeErrorText(w, error);
+  writeErrorCode(w, error);
+}
+
+export function writeErrorText(w: ByteWriter, error: BrokerError): void {
   w.text(error instanceof NotHere ? '' : error.kind);
   w.text(error instanceof TooLarge ? error.message + TOO_LARGE_END : error.message);
 }
 
-export function readError(r: ByteReader): BrokerError {
-  const kind = r.text();
-  const message = r.text();
-  if (kind === 'limit' && message.endsWith(TOO_LARGE_END)) return new TooLarge(message.slice(0, -1));
-  return kind === '' ? new NotHere(message) : new BrokerError(kind as ErrorKind, message);
+/** Codes must be the last part of a frame, which older nodes leave unread. */
+export function writeErrorCode(w: ByteWriter, error: BrokerError): void {
+  writeValue(w, codeToSend(error));
+}
+
+export interface ErrorText {
+  readonly kind: ErrorKind | '';
+  readonly text: string;
+}
+
+export function readErrorText(r: ByteReader): ErrorText {
+  return { kind: r.text() as ErrorKind | '', text: r.text() };
+}
+
+/** Reads an error at the end of a frame, or only its code if its text came earlier. */
+export function readError(r: ByteReader, { kind, text } = readErrorText(r)): BrokerError {
+  const code = r.done ? undefined : (readValue(r) as SentCode);
+  if (kind === '') return new NotHere(text);
+  const isTooLarge = kind === 'limit' && text.endsWith(TOO_LARGE_END);
+  const message = isTooLarge ? text.slice(0, -1) : text;
+  const options = code ?? codeFromOlderNode(kind, message);
+  return isTooLarge ? new TooLarge(message, options) : new BrokerError(kind, message, options);
 }
 
 /** The size of the name table for one direction of a session. A full table is cleared. */

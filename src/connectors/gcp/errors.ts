@@ -62,10 +62,13 @@ export const STREAM_CLOSED = new StatusError(
   'The StreamingPull stream closed for an expected reason and should be recreated: the stream has been closed.',
 );
 
+/** Its text is Google's, which does not say what kind of resource is missing. */
+export class ResourceNotFound extends BrokerError {}
+
 // Uses Google's exact text, because some clients match it.
 
 export function resourceNotFound(id: string): BrokerError {
-  return new BrokerError('not-found', `Resource not found (resource=${nameOfKey(id)}).`);
+  return new ResourceNotFound('not-found', `Resource not found (resource=${nameOfKey(id)}).`);
 }
 
 export function resourceExists(id: string): BrokerError {

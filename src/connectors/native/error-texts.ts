@@ -69,3 +69,11 @@ export const OWN_TEXTS = {
   alreadySubscribed: (who: string, channel: string) =>
     `${who} is already subscribed to events store channel ${channel}`,
 } as const;
+
+/** KubeMQ's responses have no field for an error's code. It is the number with which the text begins. */
+export function kubeMqCode(text: string): 'bad-input' | 'request-timeout' | 'access-denied' | undefined {
+  const number = Number(/^Error (\d{3}):/.exec(text)?.[1]);
+  if (number === 301) return 'request-timeout';
+  if (number === 412) return 'access-denied';
+  return number >= 100 && number < 200 ? 'bad-input' : undefined;
+}

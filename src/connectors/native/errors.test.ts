@@ -1,8 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { TEXTS } from './error-texts.js';
+import { kubeMqCode, TEXTS } from './error-texts.js';
 import { CallError, NATIVE_STATUS, nativeStatus, nativeText } from './errors.js';
+import { httpStatus } from './rest/envelope.js';
+import { decodeStatus, encodeStatus } from '../kit/forwarding/grpc/records.js';
 
 describe('errors of the native API', () => {
   it.each<[ErrorKind, status, string]>([
@@ -30,6 +32,36 @@ describe('errors of the native API', () => {
       code: status.INTERNAL,
       details: 'Error 101: invalid clientID value, cannot be empty',
     });
+  });
+
+  it("tells KubeMQ's errors apart by their number alone", () => {
+    const texts = [
+      TEXTS.clientId,
+      TEXTS.requestTimeout,
+      TEXTS.accessDenied,
+      'Error 412: no',
+      `Queue '${TEXTS.accessDenied}'`,
+    ];
+    expect(texts.map(kubeMqCode)).toEqual([
+      'bad-input',
+      'request-timeout',
+      'access-denied',
+      'access-denied',
+      undefined,
+    ]);
+  });
+
+  it.each([
+    [new Error('EIO'), 500],
+    [new BrokerError('internal', 'Reworded', { errorCode: 'unexpected' }), 500],
+    [CallError.input('Internal error'), 400],
+  ])('answers %s with HTTP status %i, also from another node', (error, expected) => {
+    expect(httpStatus(nativeStatus(error))).toBe(expected);
+    expect(httpStatus(decodeStatus(encodeStatus(nativeStatus(error))))).toBe(expected);
+  });
+
+  it("answers an older node's internal error with HTTP status 500", () => {
+    expect(httpStatus(decodeStatus(Buffer.from('{"code":13,"details":"Internal error"}')))).toBe(500);
   });
 
   it('hides the text of an internal error', () => {

@@ -44,7 +44,8 @@ export function nativeStatus(caught: unknown): GrpcStatus {
   if (caught instanceof AccessDenied) return { code: status.PERMISSION_DENIED, details: TEXTS.accessDenied };
   const answer = grpcStatus(caught, NATIVE_STATUS);
   if (answer.code === status.UNAUTHENTICATED) return { ...answer, details: TEXTS.unauthenticated };
-  return BrokerError.from(caught).kind === 'draining' ? { ...answer, details: TEXTS.shutdown } : answer;
+  const { kind, errorCode } = BrokerError.from(caught);
+  return kind === 'draining' ? { ...answer, details: TEXTS.shutdown } : { ...answer, errorCode };
 }
 
 /** The error text for any caught value, for operations that report failures inside the response. */

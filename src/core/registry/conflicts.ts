@@ -3,8 +3,6 @@ import type { RegistryView } from './types.js';
 
 /** Conflicts that one call may lose in a row. Only calls that have not conflicted yet compete with it. */
 const ATTEMPTS_MAX = 1_000;
-/** Only an error's kind and message travel between nodes, so the message identifies a conflict and its entry. */
-const CONFLICT = /^Version conflict: (.*) is at version \d+, expected \d+$/s;
 
 /** For each registry and contended entry, the end of the last retry that is waiting for it. */
 const lastRetries = new WeakMap<RegistryView, Map<string, Promise<unknown>>>();
@@ -18,11 +16,12 @@ export function versionConflict(
   return new BrokerError(
     expected === 0 ? 'already-exists' : version === 0 ? 'not-found' : 'precondition',
     `Version conflict: ${kind} '${key}' is at version ${version}, expected ${expected}`,
+    { errorCode: 'version-conflict', detail: `${kind} '${key}'` },
   );
 }
 
 function contendedEntry(error: unknown): string | undefined {
-  return error instanceof BrokerError ? CONFLICT.exec(error.message)?.[1] : undefined;
+  return error instanceof BrokerError && error.errorCode === 'version-conflict' ? error.detail : undefined;
 }
 
 /**

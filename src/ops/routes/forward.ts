@@ -97,6 +97,6 @@ export class Forwarder {
 }
 
 /** The core has the kind `limit` both for a full queue, which is worth waiting for, and for a message that is too large. */
-function isPermanent({ kind, message }: BrokerError): boolean {
-  return kind === 'invalid-argument' || (kind === 'limit' && message.includes('Message is too large'));
+export function isPermanent({ kind, errorCode }: BrokerError): boolean {
+  return kind === 'invalid-argument' || errorCode === 'message-too-large';
 }

@@ -1,3 +1,5 @@
+import type { ErrorCode } from '../../core/errors.js';
+
 /** Status codes of gRPC. */
 export const status = {
   OK: 0,
@@ -27,6 +29,8 @@ export interface GrpcStatus {
   readonly details: string;
   /** Additional trailers. Binary values need a name that ends in `-bin`, such as `grpc-status-details-bin`. */
   readonly trailers?: readonly (readonly [name: string, value: string | Uint8Array])[];
+  /** The code of the broker's error behind this status. It reaches other nodes, but no client. */
+  readonly errorCode?: ErrorCode | undefined;
   /** Set by an injected fault: a REST client's connection is closed without an answer. */
   readonly dropsConnection?: true;
 }

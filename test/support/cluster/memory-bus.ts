@@ -1,6 +1,7 @@
 import { deferred, type Deferred } from '../../../src/base/deferred.js';
 import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
 import { BrokerError } from '../../../src/core/errors.js';
+import { missingService } from '../../../src/cluster/features.js';
 
 /** A writer blocks when this many chunks are unread. */
 const UNREAD_MAX = 4;
@@ -105,13 +106,13 @@ export class MemoryBus implements Bus {
   async request(member: Member, service: string, body: Uint8Array): Promise<Uint8Array> {
     await Promise.resolve();
     const answer = this.#net.get(member.id)?.handlersOf(service)?.request?.(this.#self, Buffer.from(body));
-    if (answer === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
+    if (answer === undefined) throw missingService(service);
     return answer;
   }
 
   async open(member: Member, service: string): Promise<BusStream> {
     const handlers = this.isIsolated ? undefined : this.#net.get(member.id)?.handlersOf(service);
-    if (handlers?.stream === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
+    if (handlers?.stream === undefined) throw missingService(service);
     const [near, far] = memoryStreams();
     this.#streams.add(near);
     (this.#net.get(member.id) as MemoryBus).#streams.add(far);

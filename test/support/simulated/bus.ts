@@ -2,6 +2,7 @@ import { BrokerError } from '../../../src/core/errors.js';
 import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
 import type { Random } from '../harness/random.js';
 import type { ProcessClock, SimulatedTime } from './time.js';
+import { missingService } from '../../../src/cluster/features.js';
 
 const TRIP_MS_MAX = 6;
 const SLOW_MS_MAX = 300;
@@ -91,7 +92,7 @@ export class SimulatedBus implements Bus {
   /** Handles a request that has arrived at this process. */
   async answer(from: Member, service: string, body: Uint8Array): Promise<Uint8Array> {
     const answer = await this.#services.get(service)?.request?.(from, body);
-    if (answer === undefined) throw new BrokerError('unavailable', `nobody serves ${service}`);
+    if (answer === undefined) throw missingService(service);
     return answer;
   }
 

@@ -111,18 +111,18 @@ export class Variables {
     try {
       return valueOf();
     } catch (error) {
-      if (!(error instanceof Unresolved) || !error.message.includes('--parameter')) throw error;
+      if (!(error instanceof Unresolved) || error.parameter === undefined) throw error;
       const later = asText(tableOf(this.resolved(rest))[UNRESOLVED]);
       this.#budget.spendChars(error.message.length + (later?.length ?? 0));
       throw later === undefined || error.message.includes(later)
         ? error
-        : new Unresolved(`${error.message}. ${later}`);
+        : new Unresolved(`${error.message}. ${later}`, error.parameter);
     }
   }
 
   /** The value of the first alternative that has one. */
   #variable(body: string, isShallow: boolean): unknown {
-    let reason: string | undefined;
+    let failure: Unresolved | undefined;
     // Nested variables are hidden while the alternatives are split, because they have commas of their own.
     for (const match of masked(body).matchAll(ALTERNATIVE)) {
       const written = body.slice(match.index, match.index + match[0].length).trim();
@@ -135,12 +135,13 @@ export class Variables {
         if (value !== undefined && value !== null) return value;
       } catch (error) {
         if (!(error instanceof Unresolved)) throw error;
-        reason ??= error.message;
+        failure ??= error;
       }
     }
+    if (failure !== undefined) throw failure;
     const [, option] = /^(?:opt|param):([\w.-]+)/.exec(body) ?? [];
     const hint = option === undefined ? '' : `. Give it with ${parameterFlag(option)}`;
-    return unresolved(reason ?? `\${${body}} has no value${hint}`);
+    return unresolved(`\${${body}} has no value${hint}`, option);
   }
 
   #source(reference: string, isShallow: boolean): unknown {
@@ -165,7 +166,10 @@ export class Variables {
     return (
       this.#option(reference) ??
       (source === 'cf' ? this.#options.outputOf(owner, key) : undefined) ??
-      unresolved(`\${${reference}} is not available. Give it with --parameter '${reference}=VALUE'`)
+      unresolved(
+        `\${${reference}} is not available. Give it with --parameter '${reference}=VALUE'`,
+        reference,
+      )
     );
   }
 

@@ -6,7 +6,7 @@ import { bodyInBeginning, fieldInBeginning } from '../../../transport/grpc/messa
 import { UNNAMED } from '../../kit/refusals/excerpt.js';
 import { keysOf } from '../../kit/refusals/nearest-name.js';
 import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
-import { brokerErrorOf } from '../errors.js';
+import { brokerErrorOf, ResourceNotFound } from '../errors.js';
 import { publishedContent } from '../messages/message-events.js';
 import type { Catalog } from '../registry/catalog.js';
 import type { Operations } from '../requests/unary.js';
@@ -39,9 +39,8 @@ export function reportRefusedPublish(
   caught: unknown,
 ): void {
   const error = brokerErrorOf(caught);
-  // Google's text for a missing topic does not say what is missing.
   const explained =
-    error.kind === 'not-found' && error.message.startsWith('Resource not found')
+    error instanceof ResourceNotFound
       ? new BrokerError(error.kind, `The topic does not exist. ${error.message}`)
       : error;
   client.reportRefused(explained, () =>

@@ -10,7 +10,7 @@ import type { NativeService } from '../service.js';
 import type { Amqp10Config } from './config.js';
 import type { DynamicNodes } from './dynamic-nodes.js';
 import type { Identity } from '../../kit/access/identity.js';
-import { TEXTS } from '../error-texts.js';
+import { kubeMqCode } from '../error-texts.js';
 
 /** What all connections share. */
 export interface Server {
@@ -54,10 +54,11 @@ export function refusalOf({ connection, service }: Peer, caught: unknown): AmqpE
   return new AmqpError(CONDITION_OF_STATUS[code] ?? conditionOfText(details), details);
 }
 
-/** KubeMQ's errors 100 to 199 are about bad input. Clients would retry them as an internal error. */
+/** Clients would retry bad input if it were reported as an internal error. */
 export function conditionOfText(text: string): string {
-  if (text === TEXTS.accessDenied) return CONDITIONS.unauthorizedAccess;
-  return /^Error 1\d\d:/.test(text) ? CONDITIONS.invalidField : CONDITIONS.internalError;
+  const code = kubeMqCode(text);
+  if (code === 'access-denied') return CONDITIONS.unauthorizedAccess;
+  return code === 'bad-input' ? CONDITIONS.invalidField : CONDITIONS.internalError;
 }
 
 /** Calls a unary operation of the native API as this client. `onStart` gets the function that cancels the call. */

@@ -3,7 +3,7 @@ import type { IdSource } from '../../../base/ids.js';
 import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../../transport/grpc/handlers.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { TEXTS } from '../error-texts.js';
+import { kubeMqCode } from '../error-texts.js';
 import { envelope, httpStatus, routerError } from '../rest/envelope.js';
 import { RestUnaryCall } from '../rest/unary-call.js';
 import type { CloudEventsConfig } from './config.js';
@@ -124,7 +124,7 @@ export class CloudEventsEndpoints {
   }
 
   #fail(exchange: HttpExchange, refusal: GrpcStatus): void {
-    const code = refusal.details === TEXTS.requestTimeout ? 503 : httpStatus(refusal);
+    const code = kubeMqCode(refusal.details) === 'request-timeout' ? 503 : httpStatus(refusal);
     this.#parts.reply(exchange, code, envelope(null, refusal.details));
   }
 
@@ -134,8 +134,9 @@ export class CloudEventsEndpoints {
   }
 }
 
-/** KubeMQ numbers its texts for bad input from 100 to 199. Any other failure, such as low disk, may pass. */
+/** A failure that is not the client's, such as low disk, may pass. */
 function queueRefusal(text: string): Refusal {
-  if (text === TEXTS.accessDenied) return new Refusal(403, text);
-  return new Refusal(/^Error 1\d\d:/.test(text) ? 400 : 500, text);
+  const code = kubeMqCode(text);
+  if (code === 'access-denied') return new Refusal(403, text);
+  return new Refusal(code === 'bad-input' ? 400 : 500, text);
 }

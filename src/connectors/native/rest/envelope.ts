@@ -19,8 +19,8 @@ const STATUSES: Partial<Record<StatusCode, number>> = {
   [status.PERMISSION_DENIED]: 403,
 };
 
-export function httpStatus({ code, details }: GrpcStatus): number {
-  // KubeMQ uses INTERNAL for both bad input and internal errors, so the text decides.
-  if (code === status.INTERNAL && /^internal error$/i.test(details)) return 500;
+export function httpStatus({ code, errorCode }: GrpcStatus): number {
+  // KubeMQ uses INTERNAL for both bad input and internal errors.
+  if (code === status.INTERNAL && errorCode === 'unexpected') return 500;
   return STATUSES[code] ?? 400;
 }

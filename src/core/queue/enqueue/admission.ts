@@ -166,7 +166,9 @@ export class Admission implements StoredState {
     for (const message of messages) {
       const size = messageBytes(message);
       if (size > limits.messageBytesMax) {
-        throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`);
+        throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`, {
+          errorCode: 'message-too-large',
+        });
       }
       bytes += size;
       if (sharesContent(message, previous)) sharedBytes += size;

@@ -75,8 +75,8 @@ export function reportRefusedSends(
 
 /** The API's errors suggest resources that the sender may see, and a reader of the trace perhaps may not. */
 function withoutAdvice(error: BrokerError): BrokerError {
-  const adviceAt = error.message.search(/ (Did you mean|To publish to) /);
-  return adviceAt < 0 ? error : new BrokerError(error.kind, error.message.slice(0, adviceAt));
+  const { kind, errorCode, detail = '' } = error;
+  return errorCode === 'missing-channel' ? new BrokerError(kind, detail) : error;
 }
 
 function addresseeOf(

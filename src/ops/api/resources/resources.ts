@@ -127,15 +127,21 @@ export class Resources {
   /** The error for a queue that does not exist, with what the user may have meant. */
   queueNotFound(channel: ChannelName): BrokerError {
     const topic = this.topicOf(channel);
-    const text =
-      topic !== undefined && isVisible(topic, this.#client)
-        ? `'${channel}' is ${labelOf(topic)}, not a queue.`
-        : `Queue '${channel}' does not exist.${this.#suggestion(channel)}`;
-    return new BrokerError('not-found', text);
+    return topic !== undefined && isVisible(topic, this.#client)
+      ? new BrokerError('not-found', `'${channel}' is ${labelOf(topic)}, not a queue.`)
+      : this.#notFound('Queue', channel);
   }
 
   logNotFound(channel: ChannelName): BrokerError {
-    return new BrokerError('not-found', `Log '${channel}' does not exist.${this.#suggestion(channel)}`);
+    return this.#notFound('Log', channel);
+  }
+
+  #notFound(type: string, channel: ChannelName): BrokerError {
+    const detail = `${type} '${channel}' does not exist.`;
+    return new BrokerError('not-found', detail + this.#suggestion(channel), {
+      errorCode: 'missing-channel',
+      detail,
+    });
   }
 
   /** Warns if a native channel takes the name that a resource of a running connector would have. */

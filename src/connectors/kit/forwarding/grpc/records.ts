@@ -2,6 +2,7 @@ import type { RoutingTarget } from '../../../../core/ports/placement.js';
 import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
+import { codeFromOlderNode, type SentCode } from '../../../../core/ports/error-codes.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 
@@ -96,13 +97,15 @@ export function metadataOf({ peerName, connection, fields }: Head): CallMetadata
 interface StatusJson {
   readonly code: StatusCode;
   readonly details: string;
+  readonly error?: SentCode;
   readonly trailers?: readonly (readonly [string, string | { readonly base64: string }])[] | undefined;
 }
 
-export function encodeStatus({ code, details, trailers }: GrpcStatus): Buffer {
+export function encodeStatus({ code, details, errorCode, trailers }: GrpcStatus): Buffer {
   const json: StatusJson = {
     code,
     details,
+    error: { errorCode },
     trailers: trailers?.map(([name, value]) => [
       name,
       typeof value === 'string' ? value : { base64: Buffer.from(value).toString('base64') },
@@ -112,11 +115,13 @@ export function encodeStatus({ code, details, trailers }: GrpcStatus): Buffer {
 }
 
 export function decodeStatus(bytes: Buffer): GrpcStatus {
-  const { code, details, trailers } = JSON.parse(bytes.toString()) as StatusJson;
-  if (trailers === undefined) return { code, details };
+  const { code, details, error, trailers } = JSON.parse(bytes.toString()) as StatusJson;
+  const { errorCode } = error ?? codeFromOlderNode('internal', details);
+  if (trailers === undefined) return { code, details, errorCode };
   return {
     code,
     details,
+    errorCode,
     trailers: trailers.map(([name, value]) => [
       name,
       typeof value === 'string' ? value : Buffer.from(value.base64, 'base64'),
