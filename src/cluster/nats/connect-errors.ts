@@ -39,8 +39,11 @@ export function expectsTlsFirst(host: string, port: number, timeoutMs: number): 
     };
     socket.on('secureConnect', () => end(true)).on('timeout', () => end(false));
     // A server that has woken up meanwhile sends its greeting in plaintext.
-    socket.on('error', (error: Error) =>
-      end(!isNetworkProblem(error) && !error.message.includes('wrong version number')),
-    );
+    socket.on('error', (error: Error) => end(!isNetworkProblem(error) && !isPlaintextAnswer(error.message)));
   });
+}
+
+/** Whether OpenSSL's error says that the server answered a TLS handshake in plaintext. */
+export function isPlaintextAnswer(reason: string): boolean {
+  return reason.includes('wrong version number');
 }

@@ -10,7 +10,7 @@ import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
 import { NatsUnreachable } from '../join.js';
 import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
-import { expectsTlsFirst, isNetworkProblem } from './connect-errors.js';
+import { expectsTlsFirst, isNetworkProblem, isPlaintextAnswer } from './connect-errors.js';
 import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
 import { tlsPolicyOf, type TlsSettings } from './tls.js';
 
@@ -156,7 +156,7 @@ function withAdvice(reason: string): string {
     return `${reason}. Each node needs two connections. Raise max_connections in NATS`;
   if (reason === 'timeout')
     return `${reason}. If the servers use handshake_first, set NATS_TLS_HANDSHAKE_FIRST=true`;
-  if (reason.includes('wrong version number'))
+  if (isPlaintextAnswer(reason))
     return 'the server did not answer the TLS handshake. Turn on handshake_first in NATS, or unset NATS_TLS_HANDSHAKE_FIRST';
   return reason;
 }

@@ -1,5 +1,5 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.js';
+import { status, type GrpcStatus, type StatusCode } from '../../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 import { codeFromOlderNode, type SentCode } from '../../../../core/ports/error-codes.js';
@@ -97,7 +97,8 @@ export function metadataOf({ peerName, connection, fields }: Head): CallMetadata
 interface StatusJson {
   readonly code: StatusCode;
   readonly details: string;
-  readonly error?: SentCode;
+  /** Always sent with INTERNAL, so that the receiver need not infer it from the text. */
+  readonly error?: SentCode | undefined;
   readonly trailers?: readonly (readonly [string, string | { readonly base64: string }])[] | undefined;
 }
 
@@ -105,7 +106,7 @@ export function encodeStatus({ code, details, errorCode, trailers }: GrpcStatus)
   const json: StatusJson = {
     code,
     details,
-    error: { errorCode },
+    error: errorCode !== undefined || code === status.INTERNAL ? { errorCode } : undefined,
     trailers: trailers?.map(([name, value]) => [
       name,
       typeof value === 'string' ? value : { base64: Buffer.from(value).toString('base64') },
