@@ -27,6 +27,7 @@ import { QueueStore } from './queue/state/queue-store.js';
 import { Changes } from './registry/changes.js';
 import { RegistryStore } from './registry/registry-store.js';
 import type { Change } from './registry/types.js';
+import { GuardedJournal } from './records/guarded-journal.js';
 
 /** Estimated memory per alias. */
 const ALIAS_BYTES = 300;
@@ -64,18 +65,19 @@ export class BrokerLife {
     const scheduler = new Scheduler(options.clock);
     const timeouts = new Timeouts();
     const ids = options.ids ?? new SystemIds();
+    const journal = new GuardedJournal(options.journal, options.log);
     this.core = {
       clock: options.clock,
       log: options.log,
       events: options.events ?? new MessageEvents(),
       memory: options.memory ?? new MemoryAccount(options.clock),
-      journal: options.journal,
+      journal,
       leadership: options.leadership ?? UNCONTESTED,
       peerPartitions: options.peerPartitions,
-      pipeline: new Pipeline(options.journal, () => {
+      pipeline: new Pipeline(journal, () => {
         this.#afterCommit();
       }),
-      queues: new QueueStore(new LiveExtents(options.journal.extentBytes)),
+      queues: new QueueStore(new LiveExtents(journal.extentBytes, journal.violated), journal.violated),
       scheduler,
       timeouts,
       translators: new Map(),

@@ -12,6 +12,7 @@ import type { Leadership } from './ports/leadership.js';
 import type { QueueStore } from './queue/state/queue-store.js';
 import type { DeadLetterRouter } from './queue-types.js';
 import type { FaultHooks } from './queue/fault-hooks.js';
+import type { OnViolation } from './ports/invariants.js';
 
 /** What the parts of a partition share. */
 export interface CoreContext {
@@ -20,7 +21,7 @@ export interface CoreContext {
   readonly events: MessageEvents;
   /** Shared with the node's other partitions and its connections. */
   readonly memory: MemoryAccount;
-  readonly journal: Journal;
+  readonly journal: Journal & { readonly violated: OnViolation };
   readonly leadership: Leadership;
   /** Undefined when this partition holds all channels. */
   readonly peerPartitions?: PeerPartitions | undefined;

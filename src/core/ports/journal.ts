@@ -80,7 +80,8 @@ export const MOVE_FLOOR_SHARE = 1 / 4;
 
 /**
  * An append-only log of atomic entries, and the broker's only durable storage. Call `checkpoint`, `replay`
- * and `start` first, and `close` last. Only misuse, such as `append` after `close`, throws synchronously.
+ * and `start` first, and `close` last. Only misuse, such as `append` after `close`, and an
+ * `InvariantViolation` throw synchronously.
  */
 export interface Journal {
   readonly extentBytes: number;

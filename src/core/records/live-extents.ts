@@ -1,9 +1,11 @@
 import type { Position } from '../ports/journal.js';
+import { throwViolation, type OnViolation } from '../ports/invariants.js';
 
 /** Counts the referenced bytes in each journal extent, to decide which extents to compact or delete. */
 export class LiveExtents {
   readonly #bytes = new Map<number, number>();
   readonly #extentBytes: number;
+  readonly #violated: OnViolation;
   #total = 0;
   // Most updates hit the same extent, so its count is cached here and written back when the extent changes.
   #hot = -1;
@@ -12,7 +14,8 @@ export class LiveExtents {
   readonly #shared = new Set<number>();
   #sharedLast = -1;
 
-  constructor(extentBytes: number) {
+  constructor(extentBytes: number, violated = throwViolation) {
+    this.#violated = violated;
     this.#extentBytes = extentBytes;
   }
 
@@ -25,6 +28,8 @@ export class LiveExtents {
     this.#load(Math.floor(position / this.#extentBytes));
     this.#hotBytes += bytes;
     this.#total += bytes;
+    // A count that is too low would let an extent be deleted while messages still refer to it.
+    if (this.#hotBytes < 0) this.#violated(`extent ${this.#hot} has ${this.#hotBytes} referenced bytes`);
   }
 
   remove(position: Position, bytes: number): void {

@@ -18,6 +18,7 @@ import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
 import { restoreTable, usedOf } from './table-image.js';
 import { EVENT_TABLE, type IndexTables } from './index-tables.js';
 import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
+import { assertCounts } from './checkpoint-counts.js';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
@@ -56,6 +57,7 @@ export function writeCheckpoint(
   for (const queue of core.queues.byId.values()) {
     if (!queue.isGroup && queue.groupedQueue.settings.durable) groupedQueues.push(queue.groupedQueue);
   }
+  assertCounts(groupedQueues, logs.byId.values(), core.journal.violated);
   w.varint(groupedQueues.length);
   for (const groupedQueue of groupedQueues) writeGroupedQueue(w, groupedQueue, draft);
   w.varint(arriving.length);

@@ -17,6 +17,7 @@ import { Recovery } from './recovery.js';
 import { RecordType, visitRecords } from '../records/records.js';
 import { MessageEvents } from '../ports/observer.js';
 import { loadWholeIndexes } from './whole-indexes.js';
+import { GuardedJournal } from '../records/guarded-journal.js';
 
 export interface StoppedParts {
   /** Opened but not started. The caller closes it. */
@@ -47,7 +48,9 @@ export async function recoveredState(parts: StoppedParts): Promise<PartitionStat
   return state;
 }
 
-export function emptyState({ journal, clock, log }: StoppedParts): PartitionState {
+export function emptyState(parts: StoppedParts): PartitionState {
+  const { clock, log } = parts;
+  const journal = new GuardedJournal(parts.journal, log);
   const core: CoreContext = {
     clock,
     log,
@@ -56,7 +59,7 @@ export function emptyState({ journal, clock, log }: StoppedParts): PartitionStat
     journal,
     leadership: UNCONTESTED,
     pipeline: new Pipeline(journal, () => undefined),
-    queues: new QueueStore(new LiveExtents(journal.extentBytes)),
+    queues: new QueueStore(new LiveExtents(journal.extentBytes, journal.violated), journal.violated),
     scheduler: new Scheduler(clock),
     timeouts: new Timeouts(),
     translators: new Map(),

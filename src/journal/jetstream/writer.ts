@@ -7,6 +7,7 @@ import type { RecentBytes } from '../recent/recent-bytes.js';
 import { Batch } from './batch.js';
 import type { Committer } from './committer.js';
 import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
+import { assertPositionRises } from '../../core/ports/invariants.js';
 
 /** The most entry bytes in one message, unless the server's `max_payload` is lower. */
 const BATCH_BYTES_MAX = 512 * 1024;
@@ -221,8 +222,9 @@ export class Writer {
   }
 
   #roll(length: number): void {
-    this.#closeBatch();
     const { extentBytes } = this.#parts;
+    assertPositionRises(this.#nextExtent * extentBytes, this.#logEnd);
+    this.#closeBatch();
     const extents = Math.max(1, Math.ceil(length / extentBytes));
     this.#next = this.#nextExtent * extentBytes;
     this.#nextExtent += extents;

@@ -30,6 +30,8 @@ export class EntryTable {
    */
   readonly #dropped = new Set<number>();
   usedBytes = 0;
+  /** The end of the newest entry. */
+  end: Position = 0;
 
   constructor(image: MemoryImage) {
     this.#extentBytes = image.extentBytes;
@@ -44,6 +46,7 @@ export class EntryTable {
       else list.push(entry);
       for (let e = extent + 1; e < this.#endExtent(entry); e++) this.#begins.set(e, extent);
       this.usedBytes += entry.bytes.byteLength;
+      this.end = entry.position + entry.bytes.byteLength;
     }
   }
 

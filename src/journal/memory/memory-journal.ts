@@ -11,6 +11,7 @@ import type {
 } from '../../core/ports/journal.js';
 import { emptyImage, EntryTable } from './entry-table.js';
 import type { MemoryEntry, MemoryImage } from './entry-table.js';
+import { assertPositionRises } from '../../core/ports/invariants.js';
 
 const DEFAULT_EXTENT_BYTES = 1 << 20;
 
@@ -118,6 +119,7 @@ export class MemoryJournal implements Journal {
     const used = this.#next % this.extentBytes;
     if (used > 0 && used + bytes.byteLength > this.extentBytes) this.#next += this.extentBytes - used;
     const position = this.#next;
+    assertPositionRises(position, this.#entries.end);
     this.#pending.push({ position, bytes, needsSync });
     const oversized = bytes.byteLength > this.extentBytes;
     this.#next = position + bytes.byteLength;

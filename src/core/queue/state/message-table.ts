@@ -1,5 +1,6 @@
 import { NumberMap } from '../../../base/number-map.js';
 import type { Stored } from '../../records/records.js';
+import { throwViolation, type OnViolation } from '../../ports/invariants.js';
 
 /** Slots per chunk. A slot is chunk number * CHUNK_SLOTS + index. */
 export const CHUNK_SLOTS = 16384;
@@ -109,6 +110,11 @@ export class MessageTable {
   #vacant: Chunk | undefined;
   /** Called when a slot is released and `shrink` may free memory. */
   onSparse: (() => void) | undefined;
+  readonly #violated: OnViolation;
+
+  constructor(violated = throwViolation) {
+    this.#violated = violated;
+  }
 
   /** Slots in use. */
   get used(): number {
@@ -159,6 +165,10 @@ export class MessageTable {
   release(slot: number): void {
     const c = this.chunk(slot);
     const i = slot & MASK;
+    if (c.state[i] === State.free) {
+      this.#violated(`message slot ${slot} was freed twice`);
+      return;
+    }
     c.state[i] = State.free;
     c.next[i] = this.#freeHead;
     this.#freeHead = slot;

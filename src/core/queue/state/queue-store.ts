@@ -16,6 +16,7 @@ import { MessageTable, State } from './message-table.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
 import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
+import type { OnViolation } from '../../ports/invariants.js';
 
 /** A queue that becomes empty keeps a sequence index of up to this many entries. */
 const KEPT_INDEX_MAX = 1024;
@@ -32,7 +33,7 @@ export interface SlotFields {
  * the same code, so a restart reaches the state that the running broker had.
  */
 export class QueueStore {
-  readonly table = new MessageTable();
+  readonly table: MessageTable;
   /** By slot: the end of the delay, lease or TTL, depending on the message's state. */
   readonly deadlines = new DeadlineHeap();
   /** By queue id: when to check the queue's retention next. */
@@ -63,7 +64,8 @@ export class QueueStore {
   /** Messages and events that were set aside because their stored bytes are damaged. */
   damaged = 0;
 
-  constructor(live: LiveExtents) {
+  constructor(live: LiveExtents, violated?: OnViolation) {
+    this.table = new MessageTable(violated);
     this.live = live;
     this.groupStates = new GroupStates(this);
   }

@@ -11,6 +11,7 @@ import type { BatchSource } from './committer.js';
 import { BEGIN_BYTES, beginEntry, END, END_BYTES, stampEntry, stampKind } from '../entry.js';
 import type { RecentBytes } from '../../recent/recent-bytes.js';
 import type { Segment, SegmentStore } from '../segments.js';
+import { assertPositionRises } from '../../../core/ports/invariants.js';
 
 /** How long writing pauses after a write failed for lack of space. */
 const RETRY_DELAY_MS = 100;
@@ -253,6 +254,7 @@ export class Writer implements BatchSource {
   /** Begins the next segment, for an entry of `length` bytes. */
   #roll(length: number): void {
     const { extentBytes, segments, epoch, recent } = this.#options;
+    assertPositionRises(this.#nextExtent * extentBytes, this.#logEnd);
     this.#endSegment();
     const extents = Math.max(1, Math.ceil((BEGIN_BYTES + length) / extentBytes));
     const segment = segments.create(this.#nextExtent, extents, (error) => {

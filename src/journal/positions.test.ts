@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { entryOf } from '../../test/support/core/disk-store.js';
+import { ManualClock } from '../base/clock.js';
+import { InvariantViolation } from '../core/ports/invariants.js';
+import { Writer as DiskWriter, type WriterOptions } from './disk/write/writer.js';
+import type { Committer } from './jetstream/committer.js';
+import { Writer as JetStreamWriter, type WriterParts } from './jetstream/writer.js';
+import { createMemoryJournal } from './memory/index.js';
+
+const LISTENER = { committed: () => undefined, lost: () => undefined };
+/** The next extent is already in use. The writers get no files and no stream, so any attempt to write would be a TypeError. */
+const OVERLAPPING = { extentBytes: 4096, nextExtent: 1, logEnd: 5000, clock: new ManualClock() };
+
+it('does not overwrite a journal on disk', () => {
+  const writer = new DiskWriter(OVERLAPPING as unknown as WriterOptions);
+  writer.start(LISTENER);
+  expect(() => writer.append(entryOf('new'), true)).toThrow(InvariantViolation);
+});
+
+it('does not overwrite a journal in JetStream', () => {
+  const writer = new JetStreamWriter(OVERLAPPING as unknown as WriterParts);
+  writer.start(LISTENER, {} as Committer);
+  expect(() => writer.append(entryOf('new'), true)).toThrow(InvariantViolation);
+});
+
+it('does not overwrite a journal in memory', () => {
+  const entries = [{ position: 4096, bytes: entryOf('old'), needsSync: true }];
+  const journal = createMemoryJournal({ image: { ...OVERLAPPING, entries, checkpoints: [] } });
+  journal.start(LISTENER);
+  expect(() => journal.append(entryOf('new'), true)).toThrow(InvariantViolation);
+  expect(journal.stats().entries).toBe(0);
+});
