@@ -92,11 +92,12 @@ function createClient({ client, lifetime, newId, call }: StompSession): StompCli
     const transaction = newId();
     await call('BEGIN', { transaction });
     return {
-      send: (name, messages) =>
-        send(
-          name,
-          messages.map((one) => ({ ...one, attributes: { ...one.attributes, transaction } })),
-        ),
+      async send(name, messages) {
+        // The receipts come only with the commit, so other frames show that the broker has read the messages.
+        for (const one of messages)
+          call('SEND', { ...encode(name, one), transaction }, toBuffer(one.body)).catch(() => undefined);
+        await (await begin()).rollback();
+      },
       ack: settling('ACK', { transaction }),
       commit: () => call('COMMIT', { transaction }),
       rollback: () => call('ABORT', { transaction }),

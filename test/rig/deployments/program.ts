@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { createInterface } from 'node:readline';
 
 const OUTPUT_LINES_MAX = 60;
@@ -20,6 +20,8 @@ export class Program extends EventEmitter<{ line: [string] }> {
   readonly output: string[] = [];
   /** Set if the program exited unexpectedly. */
   crashed: string | undefined;
+  /** Set it before `start` for a Node.js program that answers `ask`. */
+  hasChannel = false;
   readonly #environment: Environment;
   #child: ChildProcess | undefined;
   #exited = Promise.resolve();
@@ -40,10 +42,11 @@ export class Program extends EventEmitter<{ line: [string] }> {
     if (this.#child !== undefined) return;
     const [program = '', ...args] = this.command;
     const env = { ...process.env, ...this.#environment };
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
+    const channel = this.hasChannel ? 'ipc' : 'ignore';
+    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe', channel], env });
     this.#child = child;
     living.add(child);
-    for (const input of [child.stdout, child.stderr]) {
+    for (const input of [child.stdout!, child.stderr!]) {
       createInterface({ input }).on('line', (line) => {
         if (this.output.push(line) > OUTPUT_LINES_MAX) this.output.shift();
         this.emit('line', line);
@@ -60,6 +63,24 @@ export class Program extends EventEmitter<{ line: [string] }> {
         resolve();
       }),
     );
+  }
+
+  /** Sends a message, and resolves with the program's next one. */
+  async ask<T>(question: object): Promise<T> {
+    const child = this.#child;
+    if (child === undefined) throw this.#endError();
+    child.send(question, () => undefined);
+    const [answer]: unknown[] = await this.whileAlive(once(child, 'message'));
+    return answer as T;
+  }
+
+  /** Rejects if the program ends before the work does. */
+  whileAlive<T>(work: Promise<T>): Promise<T> {
+    return Promise.race([work, this.#exited.then(() => Promise.reject(this.#endError()))]);
+  }
+
+  #endError(): Error {
+    return new Error([this.crashed ?? `${this.name} is not running`, ...this.output].join('\n'));
   }
 
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
