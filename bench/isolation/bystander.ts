@@ -23,7 +23,7 @@ const ROUND_SECONDS = 0.02;
 const DRAIN_SECONDS_MAX = 30;
 
 const { ports, protocols, rate } = JSON.parse(process.argv[2] ?? '') as BystanderOptions;
-const load = new Load();
+const load = new Load({ port: (listener) => ports[listener] ?? 0 });
 let questions = 0;
 let reported = 0;
 process.on('message', () => questions++);
@@ -37,11 +37,14 @@ async function report(): Promise<BystanderReport> {
   const flows = [...load.flows.values()];
   const received = flows.reduce((sum, { counts }) => sum + counts.received, 0) - reported;
   reported += received;
-  const p99s = [...load.flows].map(([slowestFlow, flow]) => ({ slowestFlow, p99Ms: flow.takeP99Ms() || 0 }));
+  const p99s = [...load.flows].map(([slowestFlow, flow]) => ({
+    slowestFlow,
+    p99Ms: flow.history.takeP99Ms() || 0,
+  }));
   return { errors, received, ...p99s.reduce((worst, one) => (one.p99Ms > worst.p99Ms ? one : worst)) };
 }
 
-for (const name of protocols) await PROTOCOLS[name]?.(load, (listener) => ports[listener] ?? 0);
+for (const name of protocols) await PROTOCOLS[name]?.(load);
 for (;;) {
   await load.run(ROUND_SECONDS, rate);
   const sent = [...load.flows.values()].reduce((sum, { counts }) => sum + counts.sent, 0);

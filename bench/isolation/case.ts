@@ -22,7 +22,7 @@ export type Kind =
   | 'costly'
   | 'mix';
 
-/** What a case may use while it runs. */
+/** What a case may use while it runs. It is also the `Endpoint` of the rig's clients. */
 export interface Scene {
   /** The loopback port of a listener, by its name in the broker's `ready` line. */
   readonly port: (listener: string) => number;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BystanderReport } from './bystander.js';
 import type { Case, Scene } from './case.js';
 import { COUNTED_BYTES_MAX, KEPT_BYTES_MAX, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN_MS_MAX } from './limits.js';
-import type { ProbeReport, Rig } from './rig.js';
+import type { ProbeReport, Stage } from './stage.js';
 
 const REPEAT_MS = 3000;
 /** For the compilation of the code that the bystander uses. */
@@ -41,49 +41,49 @@ async function failLate(): Promise<never> {
   throw new Error(`no end after ${CASE_MS_MAX / 1000} seconds`);
 }
 
-/** Runs a case beside the rig's bystander. Its preparation and its clean-up are clients' work too, so they count. */
-export async function measure(rig: Rig, { run }: Case): Promise<Result> {
-  const { isSmall } = rig.options;
+/** Runs a case beside the stage's bystander. Its preparation and its clean-up are clients' work too, so they count. */
+export async function measure(stage: Stage, { run }: Case): Promise<Result> {
+  const { isSmall } = stage.options;
   const steps: Result['steps'][number][] = [];
   const failures: string[] = [];
   const cleanUps: (() => unknown)[] = [];
   let stepName = 'start';
   let peakCountedBytes = 0;
   const sample = async (): Promise<number> => {
-    const bytes = await rig.metric('memory_used_bytes');
+    const bytes = await stage.metric('memory_used_bytes');
     peakCountedBytes = Math.max(peakCountedBytes, bytes);
     return bytes;
   };
   const attempt = async (work: () => unknown): Promise<void> => {
     try {
-      await rig.broker.whileAlive(Promise.race([work(), failLate()]));
+      await stage.broker.whileAlive(Promise.race([work(), failLate()]));
     } catch (error) {
       failures.push(`${stepName}: ${error instanceof Error ? error.message : JSON.stringify(error)}`);
     }
   };
   const scene: Scene = {
-    port: (listener) => rig.port(listener),
+    port: stage.broker.port,
     size: (full, small) => (isSmall ? small : full),
     step: async (name) => {
-      steps.push({ ...(await rig.askProbe()), name: stepName });
+      steps.push({ ...(await stage.askProbe()), name: stepName });
       stepName = name;
     },
     repeat: (loops, action) => repeat(isSmall, loops, action),
     defer: (cleanUp) => void cleanUps.unshift(cleanUp),
-    metric: (name) => rig.metric(name),
+    metric: (name) => stage.metric(name),
   };
 
   if (!isSmall) await sleep(WARM_UP_MS);
   const before = await sample();
-  await rig.askProbe();
-  if (!isSmall) await rig.askBystander();
+  await stage.askProbe();
+  if (!isSmall) await stage.askBystander();
   const sampler = setInterval(() => void attempt(sample), SAMPLE_MS);
   await attempt(() => run(scene));
   clearInterval(sampler);
   await attempt(sample);
   await scene.step('clean-up');
   for (const cleanUp of cleanUps) await attempt(cleanUp);
-  const bystander = await rig.askBystander();
+  const bystander = await stage.askBystander();
   const end = performance.now() + RELEASE_MS_MAX;
   let keptBytes;
   while ((keptBytes = (await sample()) - before) > KEPT_BYTES_MAX && performance.now() < end)

@@ -4,7 +4,7 @@ import { CASES } from './cases/index.js';
 import { MIB, TURN_MS_MAX } from './limits.js';
 import { measure, missedLimits, type Result } from './measure.js';
 import { formatCallTree } from './profile.js';
-import { Rig, type RigOptions } from './rig.js';
+import { Stage, type StageOptions } from './stage.js';
 
 const HELP = `npm run bench:isolation -- [options]
 
@@ -50,18 +50,21 @@ function printResult(name: string, { bystander, steps, peakCountedBytes }: Resul
 }
 
 /** Returns the limits that the case missed. */
-async function runCase(each: Case, options: Omit<RigOptions, 'bystanders'>): Promise<string[]> {
-  const rig = new Rig({ ...options, bystanders: [each.protocol, each.protocol === 'aws' ? 'amqp' : 'aws'] });
+async function runCase(each: Case, options: Omit<StageOptions, 'bystanders'>): Promise<string[]> {
+  const stage = new Stage({
+    ...options,
+    bystanders: [each.protocol, each.protocol === 'aws' ? 'amqp' : 'aws'],
+  });
   try {
-    await rig.start();
-    const result = await measure(rig, each);
+    await stage.start();
+    const result = await measure(stage, each);
     printResult(caseName(each), result);
     return missedLimits(result, options.isSmall);
   } catch (error) {
     console.log(caseName(each));
     return [String(error)];
   } finally {
-    await rig.stop();
+    await stage.stop();
   }
 }
 

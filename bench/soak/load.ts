@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Tracker } from './tracker.js';
+import type { Endpoint } from '../../test/rig/clients/client.js';
+import { Flow } from './flow.js';
 
 const TICK_MS = 20;
 /** A task skips its turn while this many of its calls are unanswered. */
@@ -17,7 +18,8 @@ interface Task {
 
 /** The mixed load. Each protocol adds its flows, periodic tasks and consumers. An error is counted and the load goes on. */
 export class Load {
-  readonly flows = new Map<string, Tracker>();
+  readonly endpoint: Endpoint;
+  readonly flows = new Map<string, Flow>();
   readonly errors = { count: 0, first: [] as string[] };
   /** Calls that were not made because the broker had not answered earlier ones. */
   skipped = 0;
@@ -25,10 +27,14 @@ export class Load {
   #start: number | undefined;
   #isEnded = false;
 
-  flow(name: string): Tracker {
-    const tracker = new Tracker();
-    this.flows.set(name, tracker);
-    return tracker;
+  constructor(endpoint: Endpoint) {
+    this.endpoint = endpoint;
+  }
+
+  flow(name: string): Flow {
+    const flow = new Flow(name);
+    this.flows.set(name, flow);
+    return flow;
   }
 
   /** Calls `run` at a fixed rate, whether or not earlier calls have ended. */
@@ -74,16 +80,20 @@ export class Load {
     }
   }
 
-  /** Waits until every call is answered and every confirmed message has arrived. An unanswered call is an error. */
+  /** Waits until every call is answered and every confirmed message has arrived. An unanswered call or a wrong body is an error. */
   async drain(secondsMax: number): Promise<void> {
     const end = performance.now() + secondsMax * 1000;
     const unanswered = () => this.#tasks.filter(({ open }) => open > 0);
     while ((unanswered().length > 0 || this.missing() > 0) && performance.now() < end) await sleep(TICK_MS);
     for (const { name, open } of unanswered()) this.fail(name, `${open} calls were never answered`);
+    for (const [name, { history }] of this.flows) {
+      const wrong = history.verdicts.altered + history.verdicts.unexpected;
+      if (wrong > 0) this.fail(name, `${wrong} messages were altered or never sent`);
+    }
   }
 
   missing(): number {
-    return [...this.flows.values()].reduce((sum, tracker) => sum + tracker.missing(), 0);
+    return [...this.flows.values()].reduce((sum, { history }) => sum + history.missing.length, 0);
   }
 
   #call(task: Task, turn: number): void {

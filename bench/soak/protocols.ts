@@ -1,34 +1,17 @@
-import { addAmqp } from './amqp.js';
-import { addAmqp10 } from './amqp10.js';
-import { addAws } from './aws.js';
-import { addCloudEvents } from './cloudevents.js';
-import { addEventBridge } from './eventbridge.js';
-import { addKafka } from './kafka.js';
 import type { Load } from './load.js';
-import { addMqtt } from './mqtt.js';
-import { addNative, addRest } from './native.js';
-import { addPubSub } from './pubsub.js';
-import { addRoutes } from './routes.js';
-import { addServiceBus } from './service-bus.js';
-import { addStomp } from './stomp.js';
 
-type Add = (load: Load, port: (listener: string) => number) => Promise<void>;
-
-/** The parts of the load, by the names that `--only` takes. */
-export const PROTOCOLS: Readonly<Record<string, Add>> = {
-  aws: (load, port) => addAws(load, port('aws')),
-  pubsub: (load, port) => addPubSub(load, port('gcp')),
-  amqp: (load, port) => addAmqp(load, port('amqp')),
-  native: async (load, port) => {
-    await addNative(load, port('native-grpc'));
-    addRest(load, port('native-rest'));
-  },
-  kafka: (load, port) => addKafka(load, port('kafka')),
-  'service-bus': (load, port) => addServiceBus(load, port('service-bus')),
-  eventbridge: (load, port) => addEventBridge(load, port('aws')),
-  mqtt: (load, port) => addMqtt(load, port('mqtt')),
-  amqp10: (load, port) => addAmqp10(load, port('amqp')),
-  stomp: (load, port) => addStomp(load, port('stomp-websocket')),
-  cloudevents: (load, port) => addCloudEvents(load, port('native-rest')),
-  routes: addRoutes,
+/** The parts of the load, by the names that `--only` takes. Each loads its client library only when it is used. */
+export const PROTOCOLS: Readonly<Record<string, (load: Load) => Promise<void>>> = {
+  aws: async (load) => (await import('./parts/aws.js')).addAws(load),
+  pubsub: async (load) => (await import('./parts/pubsub.js')).addPubSub(load),
+  amqp: async (load) => (await import('./parts/amqp.js')).addAmqp(load),
+  native: async (load) => (await import('./parts/native.js')).addNative(load),
+  kafka: async (load) => (await import('./parts/kafka.js')).addKafka(load),
+  'service-bus': async (load) => (await import('./parts/service-bus.js')).addServiceBus(load),
+  eventbridge: async (load) => (await import('./parts/aws.js')).addEventBridge(load),
+  mqtt: async (load) => (await import('./parts/mqtt.js')).addMqtt(load),
+  amqp10: async (load) => (await import('./parts/amqp.js')).addAmqp10(load),
+  stomp: async (load) => (await import('./parts/amqp.js')).addStomp(load),
+  cloudevents: async (load) => (await import('./parts/cloudevents.js')).addCloudEvents(load),
+  routes: async (load) => (await import('./parts/mqtt.js')).addRoute(load),
 };

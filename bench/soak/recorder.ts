@@ -63,7 +63,7 @@ export class Recorder {
     const minute: Minute = {
       memoryMiB: Math.max(...samples.map(({ memoryMiB }) => memoryMiB)),
       diskMiB: Math.max(...samples.map(({ diskMiB }) => diskMiB)),
-      p99Ms: Object.fromEntries(flows.map(([name, tracker]) => [name, tracker.takeP99Ms()])),
+      p99Ms: Object.fromEntries(flows.map(([name, { history }]) => [name, history.takeP99Ms()])),
       brokerCores: (now.broker - before.broker) / (now.at - before.at),
       generatorCores: (now.generator - before.generator) / (now.at - before.at),
       received: flows.reduce((sum, [, { counts }]) => sum + counts.received, 0),

@@ -1,12 +1,13 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { productMain, RESULTS } from '../harness/paths.js';
+import { SingleProcess } from '../../test/rig/deployments/single-process.js';
+import { callHttp } from '../client/call-http.js';
+import { listenersOf, requireLoopback } from '../harness/loopback.js';
+import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.js';
 import { reserveCoreForEventLoop } from '../harness/process.js';
-import { DURABLE, polymqLaunch, readyPorts, SERVE_ALL } from '../server/polymq.js';
-import { launch, type Ports, type Server } from '../server/server.js';
 import { Load } from './load.js';
 import { PROTOCOLS } from './protocols.js';
 import { Recorder } from './recorder.js';
@@ -28,7 +29,7 @@ const SCRAPE_SECONDS = 15;
 const DRAIN_SECONDS_MAX = 90;
 const REST_SECONDS = 60;
 /** By default, an Events Store channel keeps every event, and a Pub/Sub topic keeps acknowledged messages for 7 days. */
-const SETTINGS = { ...DURABLE, STORE_MAX_RETENTION: '2', CONNECTORS_PUB_SUB_KEEP_ACKED: 'false' };
+const SETTINGS = { STORE_SYNC: 'always', STORE_MAX_RETENTION: '2', CONNECTORS_PUB_SUB_KEEP_ACKED: 'false' };
 
 interface Options {
   readonly minutes: number;
@@ -61,27 +62,21 @@ function readOptions(): Options | undefined {
     : { minutes: positive('minutes'), rate: positive('rate'), only, build: values.build };
 }
 
-async function addProtocols(load: Load, ports: Ports, only: readonly string[]): Promise<void> {
-  const port = (name: string): number => {
-    if (ports[name] === undefined)
-      throw new Error(`The broker has no ${name} port: ${JSON.stringify(ports)}`);
-    return ports[name];
-  };
-  for (const [name, add] of Object.entries(PROTOCOLS)) if (only.includes(name)) await add(load, port);
-  load.every('metrics scrape', 1 / SCRAPE_SECONDS, async () => {
-    const response = await fetch(`http://127.0.0.1:${port('api')}/metrics`);
-    await response.arrayBuffer();
-    if (!response.ok) throw new Error(`HTTP ${response.status}`);
-  });
+async function addProtocols(load: Load, only: readonly string[]): Promise<void> {
+  for (const [name, add] of Object.entries(PROTOCOLS)) if (only.includes(name)) await add(load);
+  load.every('metrics scrape', 1 / SCRAPE_SECONDS, () =>
+    callHttp(load.endpoint.port('api'), 'GET', '/metrics'),
+  );
 }
 
 /** Returns whether no check failed. */
 async function soak(
-  broker: Server & { readonly store: string },
+  broker: { readonly pid: number; readonly store: string },
   load: Load,
   options: Options,
 ): Promise<boolean> {
-  await addProtocols(load, broker.ports, options.only);
+  requireLoopback('polymq', listenersOf(broker.pid));
+  await addProtocols(load, options.only);
   const recorder = new Recorder(broker.pid, broker.store, load);
   const at = new Date().toISOString();
   const path = join(RESULTS, `soak-${at.replaceAll(/[:.]/g, '-')}.json`);
@@ -123,28 +118,23 @@ async function main(): Promise<boolean> {
   }
   let abort: (error: Error) => void = () => undefined;
   const interrupted = new Promise<never>((_, reject) => (abort = reject));
-  const how = polymqLaunch(productMain(options.build), SERVE_ALL, SETTINGS);
-  const broker = await launch({
-    ...how,
-    core: undefined,
-    ready: async (child) => {
-      const ports = await readyPorts(child);
-      child.process.once('exit', () => abort(new Error(`The broker exited: ${child.output}`)));
-      return ports;
-    },
+  const store = workFolder('soak');
+  const deployment = new SingleProcess({
+    program: [...PRODUCT_FLAGS, productMain(options.build)],
+    environment: { ...SETTINGS, STORE_PATH: store },
   });
+  const { node } = deployment;
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => abort(new Error(`Stopped by ${signal}`)));
   process.on('uncaughtException', abort);
-  const load = new Load();
+  const load = new Load(node);
   try {
-    return await Promise.race([
-      soak({ ...broker, store: join(how.cwd, 'store') }, load, options),
-      interrupted,
-    ]);
+    await deployment.start();
+    return await node.whileAlive(Promise.race([soak({ pid: node.pid!, store }, load, options), interrupted]));
   } finally {
     load.end();
-    await broker.stop();
+    await deployment.close();
+    rmSync(store, { recursive: true, force: true });
   }
 }
 

@@ -4,11 +4,12 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import rhea, { type EventContext } from 'rhea';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { callHttp } from '../../bench/client/call-http.js';
 import { manageEntity } from '../../bench/client/service-bus.js';
-import { callHttp } from '../../bench/isolation/clients.js';
-import { Aws } from '../../bench/soak/aws-client.js';
 import { channelName } from '../../src/core/channel-name.js';
 import { createMemoryJournal } from '../../src/journal/memory/index.js';
+import { sns } from '../rig/clients/sns.js';
+import { sqs } from '../rig/clients/sqs.js';
 import { useServer } from '../support/broker/server.js';
 import { RawStomp } from '../support/clients/raw-stomp.js';
 
@@ -124,49 +125,37 @@ describe.each(['disk', 'memory'] as const)('during a %s alarm', (alarm) => {
   });
 
   it('SQS deletes and purges', async () => {
-    const aws = new Aws(port('aws'));
-    const QueueUrl = await aws.createQueue('jobs');
-    await aws.send(QueueUrl, ['a', 'b']);
+    const client = await sqs.connect({ port });
+    onTestFinished(() => client.close());
+    await client.create('jobs');
+    await client.send('jobs', [{ body: 'a' }, { body: 'b' }]);
     await raise();
-    const { Messages } = await aws.sqs<{ Messages: [{ ReceiptHandle: string }] }>('ReceiveMessage', {
-      QueueUrl: await aws.createQueue('jobs'),
-    });
-    await aws.sqs('DeleteMessage', { QueueUrl, ReceiptHandle: Messages[0].ReceiptHandle });
+    await client.create('jobs');
+    const consumer = await client.consume('jobs');
+    await consumer.ack(await consumer.take(1, 0));
     expect(countAcknowledged('jobs')).toBe(1);
-    await aws.sqs('PurgeQueue', { QueueUrl });
-    await aws.sqs('DeleteQueue', { QueueUrl });
+    await client.sqs.purgeQueue({ QueueUrl: client.urlOf('jobs') });
+    await client.remove('jobs');
   });
 
   it('a route empties its queue into an SNS FIFO topic', async () => {
-    const aws = new Aws(port('aws'));
-    const source = await aws.createQueue('source.fifo', {
-      FifoQueue: 'true',
-      ContentBasedDeduplication: 'true',
-    });
-    await aws.sns(
-      {
-        Action: 'CreateTopic',
-        Name: 'ordered.fifo',
-        'Attributes.entry.1.key': 'FifoTopic',
-        'Attributes.entry.1.value': 'true',
-      },
-      'TopicArn',
-    );
-    await aws.send(source, ['a'], 'group');
-    const { Messages } = await aws.sqs<{ Messages: [{ ReceiptHandle: string }] }>('ReceiveMessage', {
-      QueueUrl: source,
-    });
+    const queues = await sqs.connect({ port });
+    const topics = await sns.connect({ port });
+    onTestFinished(() => queues.close());
+    onTestFinished(() => topics.close());
+    await queues.create('source.fifo');
+    await topics.sns.createTopic({ Name: 'ordered.fifo', Attributes: { FifoTopic: 'true' } });
+    await queues.send('source.fifo', [{ body: 'a', key: 'group' }]);
+    const consumer = await queues.consume('source.fifo');
+    const held = await consumer.take(1, 0);
+    expect(held).toHaveLength(1);
     await callHttp(port('api'), 'POST', '/api/v1/resources/route', {
       name: 'drain',
       from: 'sqs.source.fifo',
       to: 'sns.ordered.fifo',
     });
     await raise();
-    await aws.sqs('ChangeMessageVisibility', {
-      QueueUrl: source,
-      ReceiptHandle: Messages[0].ReceiptHandle,
-      VisibilityTimeout: 0,
-    });
+    await consumer.release(held);
     await expect.poll(() => countAcknowledged('source.fifo'), PATIENT).toBe(1);
   });
 

@@ -1,7 +1,8 @@
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { callHttp, inParallel } from '../../bench/isolation/clients.js';
+import { callHttp } from '../../bench/client/call-http.js';
+import { inParallel } from '../../bench/isolation/clients.js';
 import type { RunningBroker } from '../../src/app/index.js';
 import { channelName } from '../../src/core/channel-name.js';
 import type { Json } from '../../src/ops/api/responses/json.js';

@@ -1,7 +1,7 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { connect as connectMqtt } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { callHttp } from '../../bench/isolation/clients.js';
+import { callHttp } from '../../bench/client/call-http.js';
 import type { RunningBroker } from '../../src/app/index.js';
 import { channelName } from '../../src/core/channel-name.js';
 import type { Json } from '../../src/ops/api/responses/json.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Tracker } from '../../bench/soak/tracker.js';
+import { Flow } from '../../bench/soak/flow.js';
 import { MINUTES_MIN, TOLERANCES, trend } from '../../bench/soak/verdict.js';
 
 const hour = (figure: (minute: number) => number): number[] =>
@@ -38,13 +38,13 @@ describe("the soak test's verdict", () => {
   });
 
   it('counts a message as lost only if it was confirmed and did not arrive', async () => {
-    const tracker = new Tracker();
-    await tracker.send(3, async ([first = '']) => {
-      tracker.receive(first);
-      tracker.receive(Buffer.from(first));
+    const flow = new Flow('orders');
+    await flow.send(3, async ([first]) => {
+      flow.history.consume(first!);
+      flow.history.consume({ body: Buffer.from(first!.body) });
     });
-    await expect(tracker.send(5, () => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
-    expect(tracker.missing()).toBe(2);
-    expect(tracker.counts).toMatchObject({ sent: 8, received: 1, duplicated: 1 });
+    await expect(flow.send(5, () => Promise.reject(new Error('refused')))).rejects.toThrow('refused');
+    expect(flow.history.missing).toEqual([1, 2]);
+    expect(flow.counts).toMatchObject({ sent: 8, received: 1, duplicated: 1 });
   });
 });

@@ -1,26 +1,22 @@
-import { once } from 'node:events';
-import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
+import { amqp } from '../../../test/rig/clients/amqp.js';
+import { amqp10 } from '../../../test/rig/clients/amqp10.js';
+import type { Protocol as RigProtocol } from '../../../test/rig/clients/client.js';
+import { eventBridge } from '../../../test/rig/clients/eventbridge.js';
+import { kafka } from '../../../test/rig/clients/kafka.js';
+import { MqttConnection } from '../../../test/rig/clients/mqtt-connection.js';
+import { native } from '../../../test/rig/clients/native.js';
+import { pubSub } from '../../../test/rig/clients/pubsub.js';
+import { sns } from '../../../test/rig/clients/sns.js';
 import { manageEntity } from '../../client/service-bus.js';
-import { Aws } from '../../soak/aws-client.js';
 import type { Case, Protocol, Scene } from '../case.js';
-import {
-  callHttp,
-  callStomp,
-  closeAmqp10,
-  openAmqp,
-  openAmqp10,
-  openMqtt,
-  openStomp,
-  requireKafkaSuccess,
-  times,
-} from '../clients.js';
+import { callStomp, open, openStomp, times } from '../clients.js';
 
 type Cycle = (name: string) => Promise<unknown>;
 
-/** `open` makes one client, which then creates and deletes resources with ever new names. */
-function churns(protocol: Protocol, open: (scene: Scene) => Cycle | Promise<Cycle>): Case {
+/** `connect` makes one client, which then creates and deletes resources with ever new names. */
+function churns(protocol: Protocol, connect: (scene: Scene) => Cycle | Promise<Cycle>): Case {
   const runClient = async (scene: Scene, client: number): Promise<void> => {
-    const cycle = await open(scene);
+    const cycle = await connect(scene);
     await scene.repeat(1, (serial) => cycle(`churn-${protocol}-${client}-${serial}`));
   };
   return {
@@ -30,46 +26,34 @@ function churns(protocol: Protocol, open: (scene: Scene) => Cycle | Promise<Cycl
   };
 }
 
+function usesOnce(protocol: RigProtocol): (scene: Scene) => Promise<Cycle> {
+  return async (scene) => {
+    const client = await open(scene, protocol);
+    return async (name) => {
+      await client.create(name);
+      await client.send(name, [{ body: name }]);
+      await client.remove(name);
+    };
+  };
+}
+
 export const CHURNS: readonly Case[] = [
-  churns('aws', ({ port }) => {
-    const aws = new Aws(port('aws'));
+  churns('aws', usesOnce(sns)),
+  churns('eventbridge', async (scene) => {
+    const { events } = await open(scene, eventBridge);
     return async (Name) => {
-      const QueueUrl = await aws.createQueue(Name);
-      const TopicArn = await aws.sns({ Action: 'CreateTopic', Name }, 'TopicArn');
-      await aws.sns(
-        { Action: 'Subscribe', TopicArn, Protocol: 'sqs', Endpoint: await aws.arnOf(QueueUrl) },
-        'SubscriptionArn',
-      );
-      await aws.sns({ Action: 'Publish', TopicArn, Message: Name }, 'MessageId');
-      await aws.sns({ Action: 'DeleteTopic', TopicArn }, 'RequestId');
-      await aws.sqs('DeleteQueue', { QueueUrl });
+      await events.putRule({ Name, EventPattern: JSON.stringify({ source: [Name] }) });
+      await events.deleteRule({ Name });
     };
   }),
-  churns('eventbridge', ({ port }) => {
-    const aws = new Aws(port('aws'));
-    return async (Name) => {
-      await aws.events('PutRule', { Name, EventPattern: JSON.stringify({ source: [Name] }) });
-      await aws.events('DeleteRule', { Name });
-    };
-  }),
-  churns('pubsub', ({ port }) => async (name) => {
-    const topic = `projects/p/topics/${name}`;
-    const subscription = `/v1/projects/p/subscriptions/${name}`;
-    await callHttp(port('gcp'), 'PUT', `/v1/${topic}`, {});
-    await callHttp(port('gcp'), 'PUT', subscription, { topic });
-    await callHttp(port('gcp'), 'POST', `/v1/${topic}:publish`, { messages: [{ data: btoa(name) }] });
-    await callHttp(port('gcp'), 'DELETE', subscription);
-    await callHttp(port('gcp'), 'DELETE', `/v1/${topic}`);
-  }),
+  churns('pubsub', usesOnce(pubSub)),
   churns('service-bus', ({ port }) => async (name) => {
     await manageEntity(port('service-bus'), 'PUT', name, { kind: 'Topic' });
     await manageEntity(port('service-bus'), 'PUT', `${name}/subscriptions/all`, { kind: 'Subscription' });
     await manageEntity(port('service-bus'), 'DELETE', name);
   }),
   churns('amqp', async (scene) => {
-    const connection = await openAmqp(scene);
-    scene.defer(() => connection.close());
-    const channel = await connection.createChannel();
+    const { channel } = await open(scene, amqp);
     return async (name) => {
       await channel.assertExchange(name, 'topic');
       await channel.assertQueue(name);
@@ -80,13 +64,12 @@ export const CHURNS: readonly Case[] = [
     };
   }),
   churns('amqp10', async (scene) => {
-    const connection = await openAmqp10(scene);
-    scene.defer(() => closeAmqp10(connection));
+    const { peer } = await open(scene, amqp10);
     return async () => {
-      const receiver = connection.open_receiver({ source: { address: '', dynamic: true } });
-      await once(receiver, 'receiver_open');
+      const receiver = peer.connection.open_receiver({ source: { address: '', dynamic: true } });
+      await peer.next(receiver, 'receiver_open');
       receiver.close();
-      await once(receiver, 'receiver_close');
+      await peer.next(receiver, 'receiver_close');
       if (receiver.error) throw new Error(JSON.stringify(receiver.error));
     };
   }),
@@ -98,17 +81,12 @@ export const CHURNS: readonly Case[] = [
       await callStomp(client, 'UNSUBSCRIBE', [`id:${name}`]);
     };
   }),
-  churns('kafka', async ({ port, defer }) => {
-    const client = await KafkaWireClient.connect(port('kafka'));
-    defer(() => client.close());
-    return async (name) => {
-      const topics = [{ name, numPartitions: 10, replicationFactor: 1 }];
-      requireKafkaSuccess((await client.call('CreateTopics', 5, { topics })).topics);
-      requireKafkaSuccess((await client.call('DeleteTopics', 4, { topicNames: [name] })).responses);
-    };
+  churns('kafka', async (scene) => {
+    const client = await open(scene, kafka);
+    return (name) => client.create(name, { partitions: 10 }).then(() => client.remove(name));
   }),
   churns('mqtt', (scene) => async (name) => {
-    const client = await openMqtt(scene, {
+    const { mqtt: client } = await MqttConnection.open(scene, {
       clientId: name,
       clean: false,
       properties: { sessionExpiryInterval: 60 },
@@ -118,12 +96,5 @@ export const CHURNS: readonly Case[] = [
     await client.publishAsync(name, '', { qos: 1, retain: true });
     await client.endAsync(false, { properties: { sessionExpiryInterval: 0 } });
   }),
-  churns('native', ({ port }) => async (name) => {
-    await callHttp(port('native-rest'), 'POST', '/queue/send', {
-      ClientID: 'c',
-      Channel: name,
-      Body: btoa(name),
-    });
-    await callHttp(port('api'), 'DELETE', `/api/v1/queues/${name}?force=true`);
-  }),
+  churns('native', usesOnce(native)),
 ];

@@ -1,12 +1,15 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
+import { amqp } from '../../../test/rig/clients/amqp.js';
+import { Peer } from '../../../test/rig/clients/amqp10-peer.js';
+import { MqttConnection } from '../../../test/rig/clients/mqtt-connection.js';
 import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
 import { NativeConnection } from '../../client/native.js';
 import { ProtoWriter } from '../../client/proto.js';
 import { PubSubConnection } from '../../client/pubsub.js';
 import { SqsConnection } from '../../client/sqs.js';
 import type { Case, Protocol, Scene } from '../case.js';
-import { callStomp, closeAmqp10, openAmqp, openAmqp10, openMqtt, openStomp } from '../clients.js';
+import { callStomp, openStomp } from '../clients.js';
 
 function reconnects(protocol: Protocol, visit: (scene: Scene) => Promise<unknown>): Case {
   return {
@@ -16,7 +19,7 @@ function reconnects(protocol: Protocol, visit: (scene: Scene) => Promise<unknown
   };
 }
 
-/** Clients that connect, do one thing and leave, without a pause. */
+/** Clients that connect, do one thing and leave, without a pause. The SDKs take too long to start for that. */
 export const RECONNECTS: readonly Case[] = [
   reconnects('aws', async ({ port }) => {
     const connection = await SqsConnection.open(port('aws'));
@@ -37,19 +40,19 @@ export const RECONNECTS: readonly Case[] = [
     connection.close();
   }),
   reconnects('service-bus', async (scene) => {
-    const connection = await openAmqp10(scene, 'service-bus');
-    await once(connection.open_sender('$cbs'), 'sendable');
-    await closeAmqp10(connection);
+    const peer = await Peer.open(scene, { listener: 'service-bus' });
+    await peer.sender('$cbs');
+    await peer.close();
   }),
   reconnects('amqp', async (scene) => {
-    const connection = await openAmqp(scene);
-    await (await connection.createChannel()).assertQueue('', { exclusive: true });
+    const { connection, channel } = await amqp.connect(scene);
+    await channel.assertQueue('', { exclusive: true });
     await connection.close();
   }),
   reconnects('amqp10', async (scene) => {
-    const connection = await openAmqp10(scene);
-    await once(connection.open_sender('/exchanges/amq.topic/reconnects'), 'sendable');
-    await closeAmqp10(connection);
+    const peer = await Peer.open(scene, amqp);
+    await peer.sender('/exchanges/amq.topic/reconnects');
+    await peer.close();
   }),
   reconnects('stomp', async (scene) => {
     const client = await openStomp(scene);
@@ -62,9 +65,11 @@ export const RECONNECTS: readonly Case[] = [
     await client.close();
   }),
   reconnects('mqtt', async (scene) => {
-    const client = await openMqtt(scene, { will: { topic: 'wills', payload: Buffer.from('gone'), qos: 1 } });
-    await client.subscribeAsync('reconnects/#', { qos: 1 });
-    await client.endAsync(true);
+    const client = await MqttConnection.open(scene, {
+      will: { topic: 'wills', payload: Buffer.from('gone'), qos: 1 },
+    });
+    await client.subscribe('reconnects/#');
+    client.lifetime.cut();
   }),
   reconnects('native', async ({ port }) => {
     const connection = await NativeConnection.open(port('native-grpc'));

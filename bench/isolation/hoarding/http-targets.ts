@@ -1,15 +1,18 @@
-// The protocols on HTTP/1.1, gRPC, WebSocket and server-sent events.
+// The protocols on HTTP/1.1, gRPC, WebSocket and server-sent events. The consumers are raw, because libraries limit what they ask for.
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
+import { eventBridge } from '../../../test/rig/clients/eventbridge.js';
+import { native } from '../../../test/rig/clients/native.js';
+import { pubSub, subscriptionOf } from '../../../test/rig/clients/pubsub.js';
+import { sqs } from '../../../test/rig/clients/sqs.js';
+import { callHttp } from '../../client/call-http.js';
 import { NativeConnection } from '../../client/native.js';
-import { ProtoWriter } from '../../client/proto.js';
 import { PubSubConnection } from '../../client/pubsub.js';
 import { SqsConnection } from '../../client/sqs.js';
-import { Aws } from '../../soak/aws-client.js';
 import type { Scene } from '../case.js';
-import { callHttp, times } from '../clients.js';
-import { BODY, ignore, TEXT, type Send, type Target } from './target.js';
+import { open, times } from '../clients.js';
+import { creates, ignore, sends, TEXT, type Send, type Target } from './target.js';
 
 /** Writes requests without waiting for their responses, which it discards. */
 function pipeline(port: number, requests: string): Socket {
@@ -20,23 +23,7 @@ function pipeline(port: number, requests: string): Socket {
 
 const queueUrl = (name: string): string => `http://127.0.0.1/000000000000/${name}`;
 
-const nativeQueue = {
-  protocol: 'native',
-  async create({ port, defer }: Scene, name: string): Promise<void> {
-    await callHttp(port('native-rest'), 'POST', '/queue/send', {
-      ClientID: 'hoarder',
-      Channel: name,
-      Body: btoa(name),
-    });
-    defer(() => callHttp(port('api'), 'DELETE', `/api/v1/queues/${name}?force=true`));
-  },
-  async openSender({ port, defer }: Scene, name: string): Promise<Send> {
-    const connection = await NativeConnection.open(port('native-grpc'));
-    const message = new ProtoWriter().text(2, 'hoarder').text(3, name).bytes(5, BODY).finish();
-    defer(() => connection.close());
-    return () => connection.sendQueueMessage(message);
-  },
-} as const;
+const nativeQueue = { protocol: 'native', create: creates(native), openSender: sends(native) } as const;
 
 const nativeEvents = {
   listener: 'native-rest',
@@ -51,15 +38,8 @@ export const HTTP_TARGETS: readonly Target[] = [
   {
     protocol: 'aws',
     listener: 'aws',
-    async create({ port, defer }, name) {
-      const aws = new Aws(port('aws'));
-      const QueueUrl = await aws.createQueue(name);
-      defer(() => aws.sqs('DeleteQueue', { QueueUrl }));
-    },
-    openSender({ port }, name) {
-      const aws = new Aws(port('aws'));
-      return () => aws.sqs('SendMessage', { QueueUrl: queueUrl(name), MessageBody: TEXT });
-    },
+    create: creates(sqs),
+    openSender: sends(sqs),
     async consume({ port }, name) {
       const connection = await SqsConnection.open(port('aws'));
       const input = JSON.stringify({ QueueUrl: queueUrl(name), MaxNumberOfMessages: 10 });
@@ -69,34 +49,19 @@ export const HTTP_TARGETS: readonly Target[] = [
   {
     protocol: 'eventbridge',
     listener: 'aws',
-    openSender({ port }, Source) {
-      const aws = new Aws(port('aws'));
-      return () =>
-        aws.events('PutEvents', { Entries: [{ Source, DetailType: 'large', Detail: `{"text":"${TEXT}"}` }] });
+    async openSender(scene) {
+      const client = await open(scene, eventBridge);
+      return () => client.send('default', [{ body: TEXT }]);
     },
   },
   {
     protocol: 'pubsub',
     listener: 'gcp',
-    async create({ port, defer }, name) {
-      const topic = `projects/p/topics/${name}`;
-      for (const [path, body] of [
-        [topic, {}],
-        [`projects/p/subscriptions/${name}`, { topic }],
-      ] as const) {
-        await callHttp(port('gcp'), 'PUT', `/v1/${path}`, body);
-        defer(() => callHttp(port('gcp'), 'DELETE', `/v1/${path}`));
-      }
-    },
-    async openSender({ port }, name) {
-      const connection = await PubSubConnection.open(port('gcp'));
-      const message = new ProtoWriter().bytes(1, BODY).finish();
-      const request = new ProtoWriter().text(1, `projects/p/topics/${name}`).bytes(2, message).finish();
-      return () => connection.publish(request);
-    },
+    create: creates(pubSub),
+    openSender: sends(pubSub),
     async consume({ port }, name) {
       const connection = await PubSubConnection.open(port('gcp'));
-      const subscription = `projects/p/subscriptions/${name}`;
+      const subscription = subscriptionOf(name);
       times(4, () => connection.streamingPull({ subscription, onMessages: ignore, onEnd: ignore }));
     },
   },

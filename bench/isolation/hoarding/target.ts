@@ -1,4 +1,10 @@
+import type {
+  Client,
+  Protocol as RigProtocol,
+  TransactionalClient,
+} from '../../../test/rig/clients/client.js';
 import type { Protocol, Scene } from '../case.js';
+import { open } from '../clients.js';
 
 /** Large, and within the limits of every protocol. */
 export const TEXT = 'x'.repeat(200 * 1024);
@@ -24,3 +30,34 @@ export interface Target {
 }
 
 export const ignore = (): void => undefined;
+
+/** Connects a client that is cut after the case, because the broker may have stopped reading from it. */
+async function openHoarder<C extends Client>(scene: Scene, protocol: RigProtocol<C>): Promise<C> {
+  // Kafka's metadata would lead a client past the relay.
+  const endpoint = { port: scene.port, isPinned: true };
+  const client = await protocol.connect(endpoint);
+  scene.defer(() => client.cut());
+  return client;
+}
+
+export function creates<C extends Client>(protocol: RigProtocol<C>, options?: Parameters<C['create']>[1]) {
+  return async (scene: Scene, name: string): Promise<void> => {
+    const client = await open(scene, protocol);
+    await client.create(name, options);
+    scene.defer(() => client.remove(name));
+  };
+}
+
+export function sends(protocol: RigProtocol) {
+  return async (scene: Scene, name: string): Promise<Send> => {
+    const client = await openHoarder(scene, protocol);
+    return () => client.send(name, [{ body: BODY }]);
+  };
+}
+
+export function sendsInTransaction(protocol: RigProtocol<TransactionalClient>) {
+  return async (scene: Scene, name: string): Promise<Send> => {
+    const transaction = await (await openHoarder(scene, protocol)).begin();
+    return () => transaction.send(name, [{ body: BODY }]);
+  };
+}

@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfirmChannel, Options } from 'amqplib';
+import { amqp } from '../../../../test/rig/clients/amqp.js';
 import { frame } from '../../../../test/support/clients/raw-stomp.js';
+import { callHttp } from '../../../client/call-http.js';
 import type { Scene } from '../../case.js';
-import { callHttp, callStomp, inParallel, openAmqp, openStomp, times } from '../../clients.js';
+import { callStomp, inParallel, open, openStomp, times } from '../../clients.js';
 import { costly } from './costly.js';
 
 const BODY = Buffer.from('m');
@@ -10,9 +12,7 @@ const UNCONFIRMED_MAX = 5000;
 const POLL_MS = 50;
 
 async function openChannel(scene: Scene): Promise<ConfirmChannel> {
-  const connection = await openAmqp(scene);
-  scene.defer(() => connection.close());
-  return (await connection.createConfirmChannel()).on('error', () => undefined);
+  return (await open(scene, amqp)).publisher;
 }
 
 export async function declareQueue(
@@ -44,8 +44,7 @@ async function untilLength(channel: ConfirmChannel, queue: string, count: number
 
 /** Binds exclusive queues to `amq.topic`. They all go when their connection closes. */
 async function bindQueues(scene: Scene, count: number, keyOf: (index: number) => string): Promise<void> {
-  const connection = await openAmqp(scene);
-  scene.defer(() => connection.close());
+  const { connection } = await open(scene, amqp);
   await inParallel(count, 50, async (index) => {
     const channel = await connection.createChannel();
     const { queue } = await channel.assertQueue('', { exclusive: true, durable: false });
@@ -85,7 +84,7 @@ export const COSTLY_AMQP = costly('amqp', {
   async consumers(scene) {
     const count = scene.size(100_000, 1000);
     const channel = await declareQueue(scene, 'crowded');
-    const connection = await openAmqp(scene);
+    const { connection } = await amqp.connect(scene);
     await inParallel(count / 1000, 100, async () => {
       const consuming = await connection.createChannel();
       await inParallel(scene.size(100, 10), 1, () => consuming.consume('crowded', () => undefined));

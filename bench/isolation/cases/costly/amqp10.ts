@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import rhea, { type Connection, type EventContext, type Message, type Sender } from 'rhea';
+import { Peer } from '../../../../test/rig/clients/amqp10-peer.js';
 import { manageEntity } from '../../../client/service-bus.js';
 import type { Scene } from '../../case.js';
-import { closeAmqp10, inParallel, openAmqp10, times } from '../../clients.js';
+import { inParallel, times } from '../../clients.js';
 import { declareQueue, fill } from './amqp.js';
 import { costly, COSTLY_LIKE, LIKE_TEXT } from './costly.js';
 
@@ -10,10 +11,10 @@ const BATCH_FORMAT = 0x8001_3700;
 const MISSED: Message = { body: 'm', application_properties: { text: LIKE_TEXT } };
 const WANTED: Message = { body: 'm', application_properties: { text: `${LIKE_TEXT}b` } };
 
-async function connect(scene: Scene, listener?: 'service-bus'): Promise<Connection> {
-  const connection = await openAmqp10(scene, listener);
-  scene.defer(() => closeAmqp10(connection));
-  return connection;
+async function connect(scene: Scene, listener = 'amqp'): Promise<Connection> {
+  const peer = await Peer.open(scene, { listener });
+  scene.defer(() => peer.close());
+  return peer.connection;
 }
 
 /** Opens a link, on which `send` makes `count` transfers at once. Resolves when all are accepted. */

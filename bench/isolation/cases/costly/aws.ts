@@ -1,95 +1,95 @@
-import { Aws } from '../../../soak/aws-client.js';
+import { arnOf } from '../../../../test/rig/clients/aws.js';
+import type { Client } from '../../../../test/rig/clients/client.js';
+import { eventBridge } from '../../../../test/rig/clients/eventbridge.js';
+import { sns } from '../../../../test/rig/clients/sns.js';
+import { sqs } from '../../../../test/rig/clients/sqs.js';
+import { SqsConnection } from '../../../client/sqs.js';
 import type { Scene } from '../../case.js';
-import { inParallel, times } from '../../clients.js';
+import { inParallel, open, times } from '../../clients.js';
 import { costly } from './costly.js';
 
-async function createQueues({ defer }: Scene, aws: Aws, prefix: string, count: number): Promise<string[]> {
-  const urls: string[] = [];
-  const arns: string[] = [];
-  defer(() => inParallel(urls.length, 20, (index) => aws.sqs('DeleteQueue', { QueueUrl: urls[index] })));
-  await inParallel(count, 20, async (index) => {
-    const url = await aws.createQueue(`${prefix}-${index}`);
-    urls.push(url);
-    arns.push(await aws.arnOf(url));
-  });
-  return arns;
+/** Returns their ARNs. */
+async function createQueues(scene: Scene, prefix: string, count: number): Promise<string[]> {
+  const client = await open(scene, sqs);
+  const names = times(count, (index) => `${prefix}-${index}`);
+  scene.defer(() => inParallel(count, 20, (index) => client.remove(names[index]!)));
+  await inParallel(count, 20, (index) => client.create(names[index]!));
+  return names.map((name) => arnOf('sqs', name));
 }
 
-async function createTopic(scene: Scene, Name: string, queues: number, attributes = {}): Promise<string> {
-  const aws = new Aws(scene.port('aws'));
-  const arns = await createQueues(scene, aws, Name, queues);
-  const TopicArn = await aws.sns({ Action: 'CreateTopic', Name }, 'TopicArn');
-  scene.defer(() => aws.sns({ Action: 'DeleteTopic', TopicArn }, 'RequestId'));
+async function createTopic(
+  scene: Scene,
+  Name: string,
+  queues: number,
+  Attributes?: Record<string, string>,
+): Promise<Client> {
+  const client = await open(scene, sns);
+  const arns = await createQueues(scene, Name, queues);
+  const { TopicArn } = await client.sns.createTopic({ Name });
+  scene.defer(() => client.sns.deleteTopic({ TopicArn }));
   await inParallel(queues, 20, (index) =>
-    aws.sns(
-      { Action: 'Subscribe', TopicArn, Protocol: 'sqs', Endpoint: arns[index] ?? '', ...attributes },
-      'SubscriptionArn',
-    ),
+    client.sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: arns[index], Attributes }),
   );
   await scene.step('publish');
-  return TopicArn;
+  return client;
 }
 
 export const COSTLY_AWS = costly('aws', {
   async 'fan-out'(scene) {
-    const TopicArn = await createTopic(scene, 'wide', scene.size(3000, 10));
-    const entries = times(10, (index) =>
-      ['Id', 'Message'].map(
-        (field) => [`PublishBatchRequestEntries.member.${index + 1}.${field}`, `m${index}`] as const,
-      ),
-    );
-    await new Aws(scene.port('aws')).sns(
-      { Action: 'PublishBatch', TopicArn, ...Object.fromEntries(entries.flat()) },
-      'MessageId',
+    const client = await createTopic(scene, 'wide', scene.size(3000, 10));
+    await client.send(
+      'wide',
+      times(10, (index) => ({ body: `m${index}` })),
     );
   },
   async filters(scene) {
-    const TopicArn = await createTopic(scene, 'filtered', scene.size(20, 2), {
-      'Attributes.entry.1.key': 'FilterPolicyScope',
-      'Attributes.entry.1.value': 'MessageBody',
-      'Attributes.entry.2.key': 'FilterPolicy',
-      'Attributes.entry.2.value': JSON.stringify({ values: [{ suffix: 'x' }] }),
+    const client = await createTopic(scene, 'filtered', scene.size(20, 2), {
+      FilterPolicyScope: 'MessageBody',
+      FilterPolicy: JSON.stringify({ values: [{ suffix: 'x' }] }),
     });
-    const Message = JSON.stringify({ values: times(scene.size(25_000, 100), String) });
-    const aws = new Aws(scene.port('aws'));
-    await scene.repeat(scene.size(20, 2), () =>
-      aws.sns({ Action: 'Publish', TopicArn, Message }, 'MessageId'),
-    );
+    const body = JSON.stringify({ values: times(scene.size(25_000, 100), String) });
+    await scene.repeat(scene.size(20, 2), () => client.send('filtered', [{ body }]));
   },
-  async escapes({ port, size, defer }) {
-    const aws = new Aws(port('aws'));
-    const QueueUrl = await aws.createQueue('escapes');
-    defer(() => aws.sqs('DeleteQueue', { QueueUrl }));
-    const MessageBody = '<'.repeat(size(2 ** 20, 1000));
-    const Version = '2012-11-05';
-    await inParallel(10, 10, () =>
-      aws.sns({ Action: 'SendMessage', Version, QueueUrl, MessageBody }, 'MessageId'),
-    );
-    await aws.sns({ Action: 'ReceiveMessage', Version, QueueUrl, MaxNumberOfMessages: '10' }, 'MessageId');
+  async escapes(scene) {
+    const client = await open(scene, sqs);
+    await client.create('escapes');
+    scene.defer(() => client.remove('escapes'));
+    // The SDK no longer speaks the query protocol, whose answers are XML.
+    const query = async (input: Record<string, string>): Promise<void> => {
+      const connection = await SqsConnection.open(scene.port('aws'));
+      scene.defer(() => connection.close());
+      await connection.callSns(
+        { Version: '2012-11-05', QueueUrl: client.urlOf('escapes'), ...input },
+        'MessageId',
+      );
+    };
+    const MessageBody = '<'.repeat(scene.size(2 ** 20, 1000));
+    await inParallel(10, 10, () => query({ Action: 'SendMessage', MessageBody }));
+    await query({ Action: 'ReceiveMessage', MaxNumberOfMessages: '10' });
   },
 });
 
 export const COSTLY_EVENTBRIDGE = costly('eventbridge', {
   async 'fan-out'(scene) {
-    const aws = new Aws(scene.port('aws'));
+    const { events } = await open(scene, eventBridge);
     const EventBusName = 'wide';
-    const Targets = (await createQueues(scene, aws, 'target', 5)).map((Arn, index) => ({
+    const Targets = (await createQueues(scene, 'target', 5)).map((Arn, index) => ({
       Id: `t${index}`,
       Arn,
     }));
-    await aws.events('CreateEventBus', { Name: EventBusName });
-    scene.defer(() => aws.events('DeleteEventBus', { Name: EventBusName }));
+    await events.createEventBus({ Name: EventBusName });
+    scene.defer(() => events.deleteEventBus({ Name: EventBusName }));
     await inParallel(scene.size(2000, 5), 10, async (index) => {
-      await aws.events('PutRule', {
+      await events.putRule({
         EventBusName,
         Name: `r${index}`,
         EventPattern: '{"source":[{"wildcard":"*i*"}]}',
       });
-      await aws.events('PutTargets', { EventBusName, Rule: `r${index}`, Targets });
+      await events.putTargets({ EventBusName, Rule: `r${index}`, Targets });
     });
     await scene.step('put events');
     const Entries = times(10, () => ({ EventBusName, Source: 'wide', DetailType: 't', Detail: '{}' }));
-    const answer = await aws.events<{ FailedEntryCount: number }>('PutEvents', { Entries });
-    if (answer.FailedEntryCount > 0) throw new Error(`PutEvents failed: ${JSON.stringify(answer)}`);
+    const answer = await events.putEvents({ Entries });
+    if (answer.FailedEntryCount !== 0) throw new Error(`PutEvents failed: ${JSON.stringify(answer)}`);
   },
 });

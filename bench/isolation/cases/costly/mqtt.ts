@@ -1,16 +1,10 @@
 import { once } from 'node:events';
-import type { MqttClient } from 'mqtt';
 import { generate } from 'mqtt-packet';
+import { mqtt } from '../../../../test/rig/clients/mqtt.js';
 import { connectMqtt } from '../../../client/mqtt.js';
 import type { Scene } from '../../case.js';
-import { inParallel, openMqtt, times } from '../../clients.js';
+import { inParallel, open, times } from '../../clients.js';
 import { costly } from './costly.js';
-
-async function connect(scene: Scene): Promise<MqttClient> {
-  const client = await openMqtt(scene);
-  scene.defer(() => client.endAsync(true));
-  return client;
-}
 
 async function connectRaw({ port, defer }: Scene, clientId: string): ReturnType<typeof connectMqtt> {
   const client = await connectMqtt(port('mqtt'), { clientId, clean: true });
@@ -32,12 +26,12 @@ export const COSTLY_MQTT = costly('mqtt', {
     await inParallel(scene.size(800, 6), 20, async (index) =>
       (await connectRaw(scene, `wide-${index}`)).subscribe('wide/#', index % 8 === 0 ? 1 : 0),
     );
-    const client = await connect(scene);
+    const client = (await open(scene, mqtt)).connection.mqtt;
     await scene.step('publish');
     await Promise.all(times(scene.size(1000, 20), () => client.publishAsync('wide/t', 'm', { qos: 1 })));
   },
   async retained(scene) {
-    const client = await connect(scene);
+    const client = (await open(scene, mqtt)).connection.mqtt;
     const retain = (body: string): Promise<void> =>
       inParallel(scene.size(50_000, 100), 500, (index) =>
         client.publishAsync(`kept/${index}/v`, body, { qos: 1, retain: true }),

@@ -1,3 +1,4 @@
+import { callHttp } from '../../../client/call-http.js';
 import {
   eventTemplate,
   NativeConnection,
@@ -5,7 +6,7 @@ import {
   upstreamRequest,
 } from '../../../client/native.js';
 import type { Scene } from '../../case.js';
-import { callHttp, inParallel, times } from '../../clients.js';
+import { inParallel, times } from '../../clients.js';
 import { costly } from './costly.js';
 
 async function connect({ port, defer }: Scene): Promise<NativeConnection> {

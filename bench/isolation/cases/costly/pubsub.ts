@@ -1,5 +1,6 @@
+import { callHttp } from '../../../client/call-http.js';
 import type { Scene } from '../../case.js';
-import { callHttp, inParallel, times } from '../../clients.js';
+import { inParallel, times } from '../../clients.js';
 import { costly } from './costly.js';
 
 function call({ port }: Scene, method: string, path: string, body?: object): Promise<string> {
