@@ -1,51 +1,95 @@
-import { polymq, startBroker } from '../conformance/support/brokers.js';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { spawnBroker } from '../support/broker/process.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { readConfig } from '../../src/app/read-config.js';
+import { startPolymq } from '../../src/app/start.js';
+import { Cluster, clusterMissing } from '../rig/deployments/cluster.js';
+import { SingleProcess } from '../rig/deployments/single-process.js';
+import { loopbackEnvironment } from '../support/broker/process.js';
 import { temporaryFolder } from '../support/harness/folder.js';
-import { RouteLedger } from '../support/routes/ledger.js';
-
-const folder = temporaryFolder();
-const pathOf = (name: string): string => join(folder.path, name);
-const [ledger, backedUp] = [new RouteLedger(), new RouteLedger()];
-
-beforeAll(async () => {
-  const spawned = await spawnBroker({ folder: pathOf('killed'), readyTimeoutMs: 110_000 });
-  const broker = { address: (name: string) => spawned.addresses.get(name) } as RunningBroker;
-  try {
-    await ledger.createRoutes(broker);
-    await ledger.send(broker, 20);
-    await polymq({ POLYMQ_API: `http://127.0.0.1:${spawned.port('api')}` }, 'backup', pathOf('backup'));
-    backedUp.copy(ledger);
-    // The routes now work off their backlogs while more arrives, and are killed in the middle of that.
-    await ledger.createTargets(broker);
-    const sending = ledger.send(broker, Infinity);
-    await vi.waitUntil(() => ledger.confirmed > 400, { timeout: 100_000, interval: 5 });
-    await spawned.kill('SIGKILL');
-    await sending;
-  } finally {
-    await spawned.kill('SIGKILL');
-  }
-  cpSync(pathOf('killed'), pathOf('copy'), { recursive: true, filter: (path) => !path.endsWith('.socket') });
-  await polymq({ STORE_PATH: pathOf('copy') }, 'store', 'export', pathOf('export'));
-  await polymq({ STORE_PATH: pathOf('imported') }, 'store', 'import', pathOf('export'));
-  await polymq({ STORE_PATH: pathOf('restored') }, 'store', 'import', pathOf('backup'));
-}, 240_000);
-afterAll(() => folder.remove());
+import { backUp, transfer } from './ledgers/copies.js';
+import { createRoutes, createTargets, deleteRoutes, RouteLedger } from './ledgers/routes.js';
 
 describe('Routes deliver every confirmed message once, in the order of its key', () => {
-  it.each([
-    ['SIGKILL', 'killed', ledger],
-    ['an export and an import', 'imported', ledger],
-    ['a backup and a restore', 'restored', backedUp],
-  ])('after %s', async (_, store, sent) => {
-    const broker = await startBroker({ STORE_ENGINE: 'disk', STORE_PATH: pathOf(store) });
-    if (sent === backedUp) await sent.createTargets(broker);
-    const continued = new RouteLedger().copy(sent);
-    await continued.send(broker, 2);
-    expect(continued.confirmed).toBe(sent.confirmed + 18);
-    await continued.expectAll(broker);
+  const folder = temporaryFolder();
+  const pathOf = (name: string): string => join(folder.path, name);
+  const ledger = new RouteLedger();
+  let backedUp: RouteLedger;
+
+  beforeAll(async () => {
+    const deployment = new SingleProcess();
+    const { node } = deployment;
+    try {
+      await deployment.start();
+      await createRoutes(node);
+      expect(await ledger.send(node, 20)).toEqual([]);
+      await backUp(deployment, pathOf('backup'));
+      backedUp = ledger.fork();
+      // The routes now work off their backlogs while more arrives, and are killed in the middle of that.
+      await createTargets(node);
+      const sending = ledger.send(node, Infinity);
+      await deployment.until('more sends', () => ledger.confirmed > 400);
+      await deployment.stop('SIGKILL');
+      await sending;
+      cpSync(deployment.folder.path, pathOf('store'), {
+        recursive: true,
+        filter: (path) => !path.endsWith('.socket'),
+      });
+      await transfer(deployment, 'export', pathOf('export'));
+    } finally {
+      await deployment.close();
+    }
   });
+  afterAll(() => folder.remove());
+
+  it.each([
+    ['SIGKILL', 'store'],
+    ['an export and an import', 'export'],
+    ['a backup and a restore', 'backup'],
+  ])('after %s', async (_, copy) => {
+    const deployment = new SingleProcess();
+    onTestFinished(() => deployment.close());
+    if (copy === 'store') cpSync(pathOf(copy), deployment.folder.path, { recursive: true });
+    else await transfer(deployment, 'import', pathOf(copy));
+    await deployment.start();
+    if (copy === 'backup') await createTargets(deployment.node);
+    const continued = (copy === 'backup' ? backedUp : ledger).fork();
+    expect(await continued.send(deployment.node, 2)).toEqual([]);
+    await continued.expectAll(deployment.node);
+  });
+});
+
+describe.skipIf(clusterMissing !== undefined)('Routes in a cluster', () => {
+  it('are managed through any node, and lose nothing when the node that runs them is killed', async () => {
+    const cluster = new Cluster({ partitions: 3, servers: 1 });
+    onTestFinished(() => cluster.close());
+    const environment = { ...loopbackEnvironment(cluster.folder.path), ...(await cluster.store()) };
+    cluster.nodes[0]!.start();
+    const controller = await cluster.leader();
+    // The second node runs in this process, where the test can see its internal queues.
+    const { config } = await readConfig({ flags: new Map(), environment, all: true });
+    const running = await startPolymq({ config });
+    onTestFinished(() => running.stop(0));
+    const other = { port: (listener: string) => running.address(listener).port };
+    const ledger = new RouteLedger();
+    await createRoutes(other);
+    await ledger.send(other, 10);
+    await createTargets(other);
+
+    const sendUntilKilled = async (): Promise<void> => {
+      while (controller.pid !== undefined) await ledger.send(other, 30);
+    };
+    const sending = sendUntilKilled();
+    await cluster.until('more sends', () => ledger.confirmed > 200);
+    await controller.end('SIGKILL');
+    await sending;
+    await cluster.until(
+      'every source to take messages',
+      async () => (await ledger.send(other, 1)).length === 0,
+    );
+    await ledger.expectAll(other);
+
+    await deleteRoutes(other);
+    expect(running.broker.queues('').filter((name) => name.includes('polymq-route'))).toEqual([]);
+  }, 240_000);
 });

@@ -1,22 +1,18 @@
 import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
+import { Refusal } from '../../rig/clients/kafka-requests.js';
 import type { Random } from '../../support/harness/random.js';
-import { PARTITIONS, Refusal, TOPIC, type Client } from './client.js';
-import { Register, type History, type Sent, type Transaction } from './history.js';
+import { Outcome } from '../ledgers/sends.js';
+import { recordId, Register, type Books } from './books.js';
+import { PARTITIONS, TOPIC, type Topic } from './topic.js';
 
 /** As many as Kafka allows an idempotent producer. */
 const IN_FLIGHT_MAX = 5;
 
-export interface Actor {
-  readonly client: Client;
-  /** Does one round of work, through any number of failures. */
-  step(): Promise<void>;
-}
-
 export interface ActorParts {
   readonly name: string;
-  readonly client: Client;
-  readonly history: History;
+  readonly topic: Topic;
+  readonly books: Books;
   readonly random: Random;
 }
 
@@ -32,25 +28,24 @@ class Session {
   }
 
   /** Pipelines a few batches, and after a failure sends those that were not confirmed again. */
-  async write(partition: number, transaction?: Transaction): Promise<void> {
-    const { name, client, history, random } = this.#parts;
+  async write(partition: number, transaction?: Outcome): Promise<void> {
+    const { name, topic, books, random } = this.#parts;
     const batches = Array.from({ length: 1 + random.below(IN_FLIGHT_MAX) }, () => {
-      const records = Array.from({ length: 1 + random.below(3) }, (_, i): Sent => {
-        return { producer: name, partition, transaction, value: `${name} ${history.sent.length + i}` };
-      });
-      history.sent.push(...records);
+      const records = Array.from({ length: 1 + random.below(3) }, () =>
+        books.records.add(`${name} ${partition}`, transaction),
+      );
       const baseSequence = this.#sequences[partition]!;
       this.#sequences[partition] = baseSequence + records.length;
       const options = { ...this.producer, baseSequence, isTransactional: transaction !== undefined };
       return {
         records,
         bytes: buildBatch(
-          records.map(({ value }) => ({ value: Buffer.from(value) })),
+          records.map(({ body }) => ({ value: Buffer.from(body) })),
           options,
         ),
       };
     });
-    await client.at(partition, async (send) => {
+    await topic.at(partition, async (send) => {
       const answers = batches.map(({ bytes }) => {
         const topicData = [{ name: TOPIC, partitionData: [{ index: partition, records: bytes }] }];
         return send('Produce', 11, {
@@ -63,30 +58,26 @@ class Session {
       for (const answer of await Promise.allSettled(answers)) {
         if (answer.status === 'rejected') throw answer.reason;
         const { baseOffset } = answer.value.responses[0]!.partitionResponses[0]!;
-        for (const [i, record] of batches.shift()!.records.entries()) record.offset = baseOffset + i;
+        for (const [i, record] of batches.shift()!.records.entries()) {
+          record.id = recordId(partition, baseOffset + i);
+          if (transaction === undefined) record.outcome.set('confirmed');
+        }
       }
     });
   }
 }
 
 async function newSession(parts: ActorParts, transactionalId: string | null): Promise<Session> {
-  const request = { transactionalId, transactionTimeoutMs: 600_000 };
-  return new Session(
-    parts,
-    await parts.client.at('coordinator', (send) => send('InitProducerId', 4, request)),
-  );
+  return new Session(parts, await parts.topic.initProducer(transactionalId));
 }
 
 /** It often takes a new id, so that failures also meet a producer's first batches. */
-export function idempotentProducer(parts: ActorParts): Actor {
-  const { client, random } = parts;
+export function idempotentProducer(parts: ActorParts): () => Promise<void> {
+  const { random } = parts;
   let session: Session | undefined;
-  return {
-    client,
-    async step() {
-      if (session === undefined || random.chance(0.2)) session = await newSession(parts, null);
-      await session.write(random.below(PARTITIONS.length));
-    },
+  return async () => {
+    if (session === undefined || random.chance(0.2)) session = await newSession(parts, null);
+    await session.write(random.below(PARTITIONS.length));
   };
 }
 
@@ -99,19 +90,20 @@ const FENCED: ReadonlySet<number> = new Set([
 ]);
 
 /** Each transaction writes to two partitions and commits its own number as a group's offset. Some are aborted, and some abandoned. */
-export function transactionalProducer(parts: ActorParts): Actor {
-  const { name, client, history, random } = parts;
+export function transactionalProducer(parts: ActorParts): () => Promise<void> {
+  const { name, topic, random } = parts;
   const register = new Register(`the offset of ${name}`);
   let session: Session | undefined;
   let count = 0;
 
   const transact = async (current: Session): Promise<void> => {
-    const transaction: Transaction = { name: `${name} #${++count}`, outcome: 'aborted' };
+    const transaction = new Outcome('aborted');
+    count++;
     const first = random.below(PARTITIONS.length);
     const partitions = [first, (first + 1) % PARTITIONS.length];
     const { producerId, producerEpoch } = current.producer;
     const ids = { transactionalId: name, producerId, producerEpoch };
-    await client.at('coordinator', async (send) => {
+    await topic.at('coordinator', async (send) => {
       await send('AddPartitionsToTxn', 3, {
         v3AndBelowTransactionalId: name,
         v3AndBelowProducerId: producerId,
@@ -128,32 +120,23 @@ export function transactionalProducer(parts: ActorParts): Actor {
       return;
     }
     const committed = random.chance(0.7);
-    if (committed) transaction.outcome = 'unknown';
+    if (committed) transaction.set('unknown');
     const confirm = committed ? register.committing(count) : undefined;
-    await client.at('coordinator', (send) => send('EndTxn', 3, { ...ids, committed }));
-    if (committed) transaction.outcome = 'committed';
+    await topic.at('coordinator', (send) => send('EndTxn', 3, { ...ids, committed }));
+    if (committed) transaction.set('confirmed');
     confirm?.();
   };
 
-  return {
-    client,
-    async step() {
-      const retries = client.retries;
-      try {
-        await transact((session ??= await newSession(parts, name)));
-      } catch (error) {
-        if (!(error instanceof Refusal && FENCED.has(error.code)) || client.retries === 0) throw error;
-        session = await newSession(parts, name);
-      }
-      history.fetchedOffsets.push(await register.observe(() => fetchOffset(client, name, 0)));
-      // A request that is still on its way must not reach the next transaction. In this version of the protocol, only a new epoch ensures that.
-      if (client.retries > retries) session = await newSession(parts, name);
-    },
+  return async () => {
+    const retries = topic.retries;
+    try {
+      await transact((session ??= await newSession(parts, name)));
+    } catch (error) {
+      if (!(error instanceof Refusal && FENCED.has(error.code)) || topic.retries === 0) throw error;
+      session = await newSession(parts, name);
+    }
+    await register.observe(() => topic.fetchOffset(name, 0));
+    // A request that is still on its way must not reach the next transaction. In this version of the protocol, only a new epoch ensures that.
+    if (topic.retries > retries) session = await newSession(parts, name);
   };
-}
-
-export async function fetchOffset(client: Client, groupId: string, partition: number): Promise<number> {
-  const request = { groupId, topics: [{ name: TOPIC, partitionIndexes: [partition] }], requireStable: true };
-  const { topics } = await client.at('coordinator', (send) => send('OffsetFetch', 7, request));
-  return topics[0]!.partitions[0]!.committedOffset;
 }

@@ -1,8 +1,17 @@
 // Runs the Kafka ledger for any number of faults: `npm run fault -- kafka --faults 100 --seed 7 --partitions 4`.
 import { parseArgs } from 'node:util';
+import type { Fault } from '../../rig/deployments/faults.js';
 import { randomFrom } from '../../support/harness/random.js';
-import { CLUSTER_FAULTS, type Fault } from '../nodes.js';
-import { runLedger } from './ledger.js';
+import { runLedgers } from '../ledgers/ledger.js';
+import { kafkaLedger } from './ledger.js';
+
+const CLUSTER_FAULTS: Fault[] = [
+  'kill-owner',
+  'kill-standby',
+  'freeze-owner',
+  'freeze-standby',
+  'stop-owner',
+];
 
 const { values } = parseArgs({
   options: {
@@ -13,12 +22,16 @@ const { values } = parseArgs({
   },
 });
 const seed = Number(values.seed);
-const natsPartitions = values.partitions === undefined ? undefined : Number(values.partitions);
+const shape = values.partitions === undefined ? 'single' : Number(values.partitions);
 const random = randomFrom(seed);
-const kinds: readonly Fault[] = natsPartitions === undefined ? ['kill-controller'] : CLUSTER_FAULTS;
+const kinds: readonly Fault[] = shape === 'single' ? ['kill-owner'] : CLUSTER_FAULTS;
 const faults = Array.from({ length: Number(values.faults) }, () => kinds[random.below(kinds.length)]!);
-const { problems, summary } = await runLedger({ natsPartitions, faults, seed, log: console.log });
-console.log(
-  [...problems, `Seed ${seed}: ${faults.length} faults, ${summary}, ${problems.length} problems`].join('\n'),
-);
+const problems = await runLedgers({
+  ledgers: [kafkaLedger],
+  shape,
+  faults,
+  copies: { backup: 'single' },
+  seed,
+});
+console.log([...problems, `Seed ${seed}: ${faults.length} faults, ${problems.length} problems`].join('\n'));
 process.exitCode = problems.length === 0 ? 0 : 1;

@@ -1,7 +1,8 @@
-/**
- * Producers number the orders of each session. A teller handles an order in one transaction, which settles it, updates the session's
+/*
+ * A teller handles an order in one transaction, which settles it, updates the session's
  * state and issues a receipt. So at any moment each order is in exactly one place: waiting, deferred or receipted.
  */
+import { Sends, type Sent } from '../ledgers/sends.js';
 
 export const SESSIONS = ['a', 'b', 'c', 'd', 'e', 'f'];
 export const ORDERS = 'orders';
@@ -13,94 +14,92 @@ export const RECEIPT_TOPIC = 'events';
 export interface SessionState {
   /** Grows with each transaction. */
   readonly version: number;
-  /** The number of the first order that no teller has handled. */
+  /** The index of the session's first order that no teller has handled. */
   readonly next: number;
-  /** The sequence number of each deferred order, by its name. */
+  /** The sequence number of each deferred order, by its body. */
   readonly deferred: Readonly<Record<string, number>>;
 }
 
 export const FIRST_STATE: SessionState = { version: 0, next: 0, deferred: {} };
 
-/** What the broker has confirmed to the clients. */
-interface Confirmed {
-  /** By session. */
-  readonly orderCounts: Record<string, number>;
-  readonly versions: Record<string, number>;
-  /** The committed transactions that have issued a receipt. */
-  readonly receipts: Set<string>;
-  readonly scheduled: Set<string>;
-  readonly cancelled: Set<string>;
-}
-
-export interface History {
-  readonly confirmed: Confirmed;
-  /** The transactions that a teller has asked to commit, and the reminders that it has asked to cancel, whatever the answer. */
-  readonly requested: Set<string>;
-  readonly problems: string[];
-}
-
 export interface Held {
-  readonly name: string;
+  readonly body: string;
   readonly sequence: number;
   readonly state: 'active' | 'deferred' | 'scheduled';
-  /** The transaction that has sent, deferred or dead-lettered it. */
-  readonly transaction: string | undefined;
+  readonly stamp: string;
 }
 
-/** What a broker holds. */
-export interface Books {
+/** What a broker holds. A receipt has the body of its order. */
+export interface Holdings {
   readonly states: Readonly<Record<string, SessionState>>;
   readonly orders: readonly Held[];
   readonly receipts: readonly Held[];
   readonly reminders: readonly Held[];
 }
 
-export const orderName = (session: string, number: number): string => `${session}:${number}`;
+/** What the clients have seen. */
+export class Books {
+  readonly orders = new Sends('orders');
+  /** Each transaction leaves its stamp on the message that it sends, defers or dead-letters. */
+  readonly stamps = new Sends('stamps');
+  readonly reminders = new Sends('reminders');
+  readonly problems: string[] = [];
+  /** The bodies of each session's orders, and when each version of its state was confirmed. */
+  readonly #sessions = new Map(
+    SESSIONS.map((name) => [name, { bodies: [] as string[], versions: new Map<number, number>() }]),
+  );
 
-export function problemsIn(
-  books: Books,
-  { confirmed, requested }: Pick<History, 'confirmed' | 'requested'>,
-): string[] {
-  const problems = SESSIONS.flatMap((session) => problemsOfSession(session, books, confirmed));
-  const issuers = new Set(books.receipts.map(({ transaction }) => transaction));
-  for (const transaction of confirmed.receipts)
-    if (!issuers.has(transaction)) problems.push(`the receipt of the committed ${transaction} is missing`);
-  for (const { name, transaction = 'nothing' } of [
-    ...books.receipts,
-    ...books.orders.filter(({ state }) => state === 'deferred'),
-  ])
-    if (!requested.has(transaction))
-      problems.push(`${name} was written by ${transaction}, which was not committed`);
-  const reminders = new Map(books.reminders.map(({ name, state }) => [name, state]));
-  for (const name of confirmed.scheduled)
-    if (!requested.has(name) && reminders.get(name) !== 'scheduled')
-      problems.push(`${name} is no longer scheduled`);
-  for (const name of confirmed.cancelled)
-    if (reminders.has(name)) problems.push(`${name} was cancelled, and is back`);
-  return problems;
-}
-
-function problemsOfSession(session: string, books: Books, confirmed: Confirmed): string[] {
-  const { version, next, deferred } = books.states[session] ?? FIRST_STATE;
-  const problems: string[] = [];
-  if (version < (confirmed.versions[session] ?? 0))
-    problems.push(`the state of ${session} went back to version ${version}`);
-  const places = new Map<string, string[]>();
-  const note = (name: string, place: string): void => {
-    if (name.startsWith(`${session}:`)) places.set(name, [...(places.get(name) ?? []), place]);
-  };
-  for (const { name, state, sequence } of books.orders)
-    note(name, state === 'deferred' ? `deferred as ${sequence}` : state);
-  for (const { name } of books.receipts) note(name, 'receipted');
-  const count = Math.max(next, places.size, confirmed.orderCounts[session] ?? 0);
-  for (let number = 0; number < count; number++) {
-    const name = orderName(session, number);
-    const handled = deferred[name] === undefined ? 'receipted' : `deferred as ${deferred[name]}`;
-    const [expected, found] = [
-      number < next ? handled : 'active',
-      places.get(name)?.join(' and ') ?? 'missing',
-    ];
-    if (found !== expected) problems.push(`${name} should be ${expected}, but is ${found}`);
+  addOrder(session: string): Sent {
+    const order = this.orders.add(session);
+    this.#sessions.get(session)!.bodies.push(order.body);
+    return order;
   }
-  return problems;
+
+  orderAt(session: string, index: number): string {
+    return this.#sessions.get(session)!.bodies[index] ?? 'an order that nobody sent';
+  }
+
+  committed(session: string, version: number): void {
+    const { versions } = this.#sessions.get(session)!;
+    if (versions.has(version))
+      this.problems.push(`two tellers have committed version ${version} of ${session}`);
+    versions.set(version, performance.now());
+  }
+
+  problemsIn(holdings: Holdings, asOf: number): string[] {
+    const { orders, receipts, reminders } = holdings;
+    const stamped = [...receipts, ...orders.filter(({ state }) => state === 'deferred')];
+    return [
+      ...this.orders.problemsIn([...orders, ...receipts], asOf),
+      ...this.stamps.problemsIn(
+        stamped.map(({ stamp }) => ({ body: stamp })),
+        asOf,
+      ),
+      ...this.reminders.problemsIn(reminders, asOf),
+      ...reminders
+        .filter(({ state }) => state !== 'scheduled')
+        .map(({ body }) => `${body} is no longer scheduled`),
+      ...this.#stateProblems(holdings, asOf),
+    ];
+  }
+
+  /** Each order is where its session's state says. */
+  *#stateProblems({ states, orders, receipts }: Holdings, asOf: number): Iterable<string> {
+    const places = new Map(receipts.map(({ body }) => [body, 'receipted']));
+    for (const { body, state, sequence } of orders)
+      places.set(body, state === 'deferred' ? `deferred as ${sequence}` : state);
+    for (const [session, { bodies, versions }] of this.#sessions) {
+      const { version, next, deferred } = states[session] ?? FIRST_STATE;
+      if ([...versions].some(([confirmed, time]) => confirmed > version && time <= asOf))
+        yield `the state of ${session} went back to version ${version}`;
+      const count = Math.max(next, bodies.findLastIndex((body) => places.has(body)) + 1);
+      for (let index = 0; index < count; index++) {
+        const body = this.orderAt(session, index);
+        const handled = deferred[body] === undefined ? 'receipted' : `deferred as ${deferred[body]}`;
+        const expected = index < next ? handled : 'active';
+        const found = places.get(body) ?? 'missing';
+        if (found !== expected) yield `${body} should be ${expected}, but is ${found}`;
+      }
+    }
+  }
 }

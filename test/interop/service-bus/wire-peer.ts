@@ -36,6 +36,7 @@ export function decode(bytes: Buffer) {
   const sections = splitMessage(bytes);
   const body = readBody(sections);
   return {
+    body,
     value: body?.kind === 'value' ? body.value : undefined,
     text: body?.kind === 'value' ? as.text(body.value) : undefined,
     deliveryCount: readHeader(sections.header).deliveryCount,

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
-import kafkajs, { type Cluster, type Kafka, type KafkaMessage } from 'kafkajs';
+import kafkajs, { type Broker, type Cluster, type Kafka, type KafkaMessage } from 'kafkajs';
 import type { Delivery, Endpoint } from './client.js';
 import { addressOf, Lifetime, mapValues, openSocket } from './parts.js';
 
@@ -118,12 +118,20 @@ export class KafkaCluster {
     });
   }
 
+  /** The leader of one of the topic's partitions, or the coordinator of all groups and transactions. */
+  findNode(topic: string, target: number | 'coordinator'): Promise<Broker> {
+    return this.lifetime.run(async () => {
+      await this.brokers.addTargetTopic(topic);
+      if (target === 'coordinator') return this.brokers.findControllerBroker();
+      const [nodeId = ''] = Object.keys(this.brokers.findLeaderForPartitions(topic, [target]));
+      return this.brokers.findBroker({ nodeId });
+    });
+  }
+
   /** One `read_committed` Fetch. */
   fetch(topic: string, partition: number, from: number, waitMs = 0): Promise<Fetched> {
     return this.lifetime.run(async () => {
-      await this.brokers.addTargetTopic(topic);
-      const [nodeId = ''] = Object.keys(this.brokers.findLeaderForPartitions(topic, [partition]));
-      const leader = await this.brokers.findBroker({ nodeId });
+      const leader = await this.findNode(topic, partition);
       const { responses } = await leader.fetch({
         isolationLevel: READ_COMMITTED,
         maxWaitTime: waitMs,

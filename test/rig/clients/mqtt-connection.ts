@@ -32,6 +32,7 @@ export class MqttConnection {
   readonly mqtt: MqttClient;
   readonly lifetime: Lifetime;
   readonly inbox: Inbox<MqttDelivery>;
+  isSessionPresent = false;
   readonly #socket: Socket;
   readonly #webSocket: WebSocket | undefined;
   /** What waits for a PUBREL, by packet identifier. */
@@ -118,9 +119,11 @@ export class MqttConnection {
   }
 
   #receive(packet: Packet): void {
-    // The library would refuse a large message itself.
-    if (packet.cmd === 'connack') delete packet.properties?.maximumPacketSize;
-    else if (packet.cmd === 'publish') this.inbox.add(decode(packet));
+    if (packet.cmd === 'connack') {
+      this.isSessionPresent = packet.sessionPresent;
+      // The library would refuse a large message itself.
+      delete packet.properties?.maximumPacketSize;
+    } else if (packet.cmd === 'publish') this.inbox.add(decode(packet));
     else if (packet.cmd === 'pubrel') {
       this.#releases.get(packet.messageId!)?.();
       this.#releases.delete(packet.messageId!);
@@ -129,6 +132,28 @@ export class MqttConnection {
       this.lifetime.end(Object.assign(error, { code: packet.reasonCode }));
     }
   }
+}
+
+/** A persistent session whose side of QoS 1 and 2 the library keeps. When a node fails or falls silent, it resumes at the next. */
+export function resumingSession(
+  nextNode: () => Endpoint,
+  { silenceMs, ...options }: IClientOptions & { readonly silenceMs: number },
+  signal: AbortSignal,
+): MqttClient {
+  const connect = (): Socket => {
+    const lifetime = new Lifetime(signal);
+    return openSocket(nextNode(), TCP, lifetime).setTimeout(silenceMs, lifetime.cut);
+  };
+  const client = new MqttClient(connect, {
+    clean: false,
+    keepalive: 0,
+    resubscribe: false,
+    reconnectPeriod: 30,
+    reconnectOnConnackError: true,
+    ...options,
+  });
+  signal.addEventListener('abort', () => client.end(true));
+  return client.on('error', () => undefined);
 }
 
 /** The result also serves as a will. */

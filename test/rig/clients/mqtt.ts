@@ -29,7 +29,7 @@ const RETRYABLE_CODES = Object.values({
 
 const sharedFilter = (name: string): string => `$share/${name}/${name}`;
 
-function persistent(clientId: string, receiveMaximum = 1): MqttOptions {
+export function persistent(clientId: string, receiveMaximum = 1): MqttOptions {
   return { clientId, clean: false, properties: { sessionExpiryInterval: NEVER_EXPIRES, receiveMaximum } };
 }
 
