@@ -38,6 +38,10 @@ export class MqttConnection {
   /** What waits for a PUBREL, by packet identifier. */
   readonly #releases = new Map<number, () => void>();
 
+  get isWebSocket(): boolean {
+    return this.#webSocket !== undefined;
+  }
+
   static async open(endpoint: Endpoint, options: MqttOptions, signal?: AbortSignal): Promise<MqttConnection> {
     const connection = new MqttConnection(endpoint, options, new Lifetime(signal));
     await connection.lifetime.run(() => new Promise((resolve) => connection.mqtt.once('connect', resolve)));
@@ -62,7 +66,7 @@ export class MqttConnection {
     this.mqtt = new MqttClient(() => stream, {
       ...VERSION,
       clientId: randomUUID(),
-      keepalive: 0,
+      keepalive: 600,
       reconnectPeriod: 0,
       customHandleAcks: (_topic, _payload, _packet, done) => done(NOT_YET),
       ...(login && { username: login.user, password: login.token }),

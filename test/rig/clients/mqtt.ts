@@ -11,6 +11,7 @@ import {
 import {
   MqttConnection,
   TCP,
+  WEB_SOCKET,
   type MqttDelivery,
   type MqttMessage,
   type MqttOptions,
@@ -50,7 +51,11 @@ class SessionClient implements Client {
 
   /** A further connection, which ends with the client at the latest. */
   async open(options: MqttOptions = {}): Promise<MqttConnection> {
-    const connection = await MqttConnection.open(this.#endpoint, options, this.#ended.signal);
+    const connection = await MqttConnection.open(
+      this.#endpoint,
+      { isWebSocket: this.connection.isWebSocket, ...options },
+      this.#ended.signal,
+    );
     this.#others.add(connection);
     connection.lifetime.onEnd(() => this.#others.delete(connection));
     return connection;
@@ -71,9 +76,21 @@ class SessionClient implements Client {
     );
   }
 
+  consume(name: string, { prefetch = PREFETCH }: ConsumeOptions = {}): Promise<Consumer<MqttDelivery>> {
+    return this.#consumeOn(() => this.open(persistent(name, Math.max(prefetch, 1))));
+  }
+
+  /** Consumes in a session that ends with its connection. */
+  subscribe(filter: string): Promise<Consumer<MqttDelivery>> {
+    return this.#consumeOn(async () => {
+      const session = await this.open();
+      await session.subscribe(filter);
+      return session;
+    });
+  }
+
   /** Only the end of a connection returns a message, so `release` returns all that are unsettled. */
-  async consume(name: string, { prefetch = PREFETCH }: ConsumeOptions = {}): Promise<Consumer<MqttDelivery>> {
-    const resume = () => this.open(persistent(name, Math.max(prefetch, 1)));
+  async #consumeOn(resume: () => Promise<MqttConnection>): Promise<Consumer<MqttDelivery>> {
     let session = await resume();
     return {
       take: (max, waitMs) => session.inbox.take(max, waitMs),
@@ -155,6 +172,15 @@ export const mqtt: Protocol<SessionClient> = {
     const { code } = error as { code?: unknown };
     return typeof code !== 'number' || RETRYABLE_CODES.includes(code);
   },
+};
+
+export const mqttWs: Protocol<SessionClient> = {
+  ...mqtt,
+  name: `${mqtt.name}-ws`,
+  listener: WEB_SOCKET.listener,
+  tlsListener: WEB_SOCKET.listener,
+  connect: async (endpoint, signal) =>
+    new SessionClient(endpoint, await MqttConnection.open(endpoint, { isWebSocket: true }, signal)),
 };
 
 export const mqttShared: Protocol<SessionClient> = {

@@ -53,14 +53,16 @@ export async function openStomp(endpoint: Endpoint, protocol: Protocol, signal?:
   };
   let count = 0;
   const newId = (): string => String(++count);
+  const write = (command: string, headers: Headers, binaryBody?: Buffer): void =>
+    handler._transmit({ command, headers: defined(headers), binaryBody });
   const call = (command: string, headers: Headers, binaryBody?: Buffer): Promise<void> =>
     lifetime.run(
       () =>
         new Promise((resolve) => {
           const receipt = newId();
           client.watchForReceipt(receipt, () => resolve());
-          handler._transmit({ command, headers: defined({ ...headers, receipt }), binaryBody });
+          write(command, { ...headers, receipt }, binaryBody);
         }),
     );
-  return { client, lifetime, newId, call };
+  return { client, lifetime, newId, write, call };
 }

@@ -56,7 +56,7 @@ function decode({ headers, binaryBody }: IMessage): Delivery {
   };
 }
 
-function createClient({ client, lifetime, newId, call }: StompSession): StompClient {
+function createClient({ client, lifetime, newId, write, call }: StompSession): StompClient {
   const inboxes = new Map<string | undefined, Inbox<Delivery>>();
   client.onUnhandledMessage = (message) => inboxes.get(message.headers['subscription'])?.add(decode(message));
 
@@ -88,15 +88,16 @@ function createClient({ client, lifetime, newId, call }: StompSession): StompCli
     await Promise.all(messages.map((one) => call('SEND', encode(name, one), toBuffer(one.body))));
   }
 
+  const roundTrip = async (): Promise<void> => (await begin()).rollback();
+
   async function begin(): Promise<Required<Transaction>> {
     const transaction = newId();
     await call('BEGIN', { transaction });
     return {
-      async send(name, messages) {
-        // The receipts come only with the commit, so other frames show that the broker has read the messages.
-        for (const one of messages)
-          call('SEND', { ...encode(name, one), transaction }, toBuffer(one.body)).catch(() => undefined);
-        await (await begin()).rollback();
+      // Their own receipts would come only with the commit.
+      send(name, messages) {
+        for (const one of messages) write('SEND', { ...encode(name, one), transaction }, toBuffer(one.body));
+        return roundTrip();
       },
       ack: settling('ACK', { transaction }),
       commit: () => call('COMMIT', { transaction }),
@@ -112,8 +113,8 @@ function createClient({ client, lifetime, newId, call }: StompSession): StompCli
     return {
       async take(_max, waitMs) {
         const id = await subscribe(destination, {}, inbox);
-        // These round trips give a ready message the time to arrive.
-        await (await begin()).rollback();
+        // This gives a ready message the time to arrive.
+        await roundTrip();
         const taken = inbox.untaken();
         return taken.length > 0 ? taken : unsubscribe(id).then(() => sleep(waitMs, []));
       },
@@ -170,4 +171,14 @@ export const stompWs: Protocol<StompClient> = {
   listener: WEBSOCKET_LISTENER,
   tlsListener: WEBSOCKET_LISTENER,
   connect: async (endpoint, signal) => createClient(await openStomp(endpoint, stompWs, signal)),
+};
+
+/** Sends to `/queue/NAME`, which declares the queue. */
+export const stompDeclaring: Protocol<StompClient> = {
+  ...stomp,
+  name: 'stomp-declaring',
+  async connect(endpoint, signal) {
+    const client = await stomp.connect(endpoint, signal);
+    return { ...client, send: (name, messages) => client.send(`/queue/${name}`, messages) };
+  },
 };

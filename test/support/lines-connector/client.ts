@@ -13,7 +13,7 @@ export class LinesClient {
   /** Takes a port on loopback, or a socket with TLS. */
   constructor(to: number | Socket) {
     this.#socket = typeof to === 'number' ? connect(to, '127.0.0.1') : to;
-    const lines = createInterface({ input: this.#socket });
+    const lines = createInterface({ input: this.#socket }).on('error', () => undefined);
     this.#answers = lines[Symbol.asyncIterator]();
     this.closed = once(this.#socket, 'close').catch(() => undefined);
   }
