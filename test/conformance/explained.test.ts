@@ -205,7 +205,7 @@ describe.each(EACH_QUEUE_DRIVER)('Explained: %s', (_, driver) => {
   else
     it('says why a message did not reach a queue', async () => {
       const [client, name] = [await connect(driver, broker()), newName()];
-      await client.createForRed!(name);
+      await client.createForRed(name);
       await client.send(name, 'hello', 'blue');
       await expectEvent(driver.entryOf!(name), unmatchedEvent, /colour|binding/);
       await client.send(name, 'hello', 'red');

@@ -15,12 +15,12 @@ const WITHOUT_IDLE_METRICS = DESCRIPTORS.filter(({ code }) => code.unrecordedKin
 const ALWAYS_LOADED =
   /\/(descriptor|config|schema|queue-attribute-table|header-types|(topics|entities)\/names|topics\/rights|entities\/definitions|presentation|network\/listeners)\.ts$/;
 
-/** Runs a broker with these connectors. `codeOf` lists the files of a connector that the process has loaded. */
-async function spawnRecording(enabled: typeof DESCRIPTORS) {
+/** Runs a broker with every connector. `codeOf` lists the files of a connector that the process has loaded. */
+async function spawnRecording() {
   const folder = folderWith({ modules: '' });
-  const flags = enabled
-    .flatMap(({ switches, partSwitches = [] }) => [...switches, ...partSwitches])
-    .map((key) => key.replace(/\.|(?=[A-Z])/g, '-'));
+  const flags = DESCRIPTORS.flatMap(({ switches, partSwitches = [] }) => [...switches, ...partSwitches]).map(
+    (key) => key.replace(/\.|(?=[A-Z])/g, '-'),
+  );
   const broker = await spawnWithExample({
     folder: join(folder, 'store'),
     args: flags.map((flag) => `--${flag.toLowerCase()}`),
@@ -41,8 +41,8 @@ async function spawnRecording(enabled: typeof DESCRIPTORS) {
 }
 
 describe('Free when unused', () => {
-  it('a process loads each connector at its first connection', async () => {
-    const { broker, codeOf } = await spawnRecording(DESCRIPTORS);
+  it('a process loads each connector, and STOMP, at its first connection', async () => {
+    const { broker, codeOf } = await spawnRecording();
     for (const { name } of DESCRIPTORS) expect.soft(codeOf(name), name).toEqual([]);
     for (const { name } of DESCRIPTORS) {
       expect(codeOf(name), name).toEqual([]);
@@ -52,6 +52,9 @@ describe('Free when unused', () => {
       );
       expect(codeOf(name), name).not.toEqual([]);
     }
+    expect(codeOf('amqp/stomp')).toEqual([]);
+    await openQueue(stompDriver, broker);
+    expect(codeOf('amqp/stomp')).toContainEqual(expect.stringMatching(/session\.ts$/));
   });
 
   it.for(['aws', 'gcp', 'amqp'])(
@@ -78,17 +81,6 @@ describe('Free when unused', () => {
     const text = await (await fetch(`http://127.0.0.1:${broker.address('api').port}/metrics`)).text();
     for (const name of ['kubemq_pubsub_topics 0', 'waiting_receives', 'open_streams', 'returned_messages'])
       expect(text).toContain(name);
-  });
-
-  it('a process loads nothing of STOMP before its first connection', async () => {
-    const { broker, codeOf } = await spawnRecording(DESCRIPTORS.filter(({ name }) => name === 'amqp'));
-    await openQueue(
-      DRIVERS.find(({ connector }) => connector === 'amqp')!,
-      broker,
-    );
-    expect(codeOf('amqp/stomp')).toEqual([]);
-    await openQueue(stompDriver, broker);
-    expect(codeOf('amqp/stomp')).toContainEqual(expect.stringMatching(/session\.ts$/));
   });
 
   it('time, probes and scrapes do not load a connector without idle metrics', async () => {

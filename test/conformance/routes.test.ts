@@ -2,9 +2,10 @@ import { useBroker } from './support/brokers.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { USED_KIND } from '../../src/connectors/kit/hosting/protocol-use.js';
 import { AdminApi, pathOf } from '../support/clients/admin-api.js';
+import { scaled } from '../support/harness/switches.js';
 import type { Client, Driver } from './drivers/driver.js';
 import { DRIVERS } from './drivers/index.js';
-import { EACH_DRIVER, take } from './support/clients.js';
+import { EACH_DRIVER, partnersOf, take } from './support/clients.js';
 
 const BODY = '{"text":"grüße✓"}';
 
@@ -35,7 +36,9 @@ async function leftovers(api: AdminApi): Promise<readonly string[]> {
 }
 
 describe.each(EACH_DRIVER)('Routes: from %s', (_, source) => {
-  it.each(EACH_DRIVER)('to %s, with the body, the attributes and one trace', async (__, target) => {
+  const targets = partnersOf(source, EACH_DRIVER).slice(0, scaled(EACH_DRIVER.length));
+
+  it.each(targets)('to %s, with the body, the attributes and one trace', async (__, target) => {
     const api = new AdminApi(broker());
     const [from, to] = [entryOf(source, nameOf('from', source)), entryOf(target, nameOf('to', target))];
     const { id } = await api.create('route', { from, to });

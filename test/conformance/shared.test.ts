@@ -1,8 +1,17 @@
 import { useBroker } from './support/brokers.js';
 import { describe, expect, it } from 'vitest';
 import { AdminApi } from '../support/clients/admin-api.js';
+import { scaled } from '../support/harness/switches.js';
 import { isException, type Driver, type Received } from './drivers/driver.js';
-import { connect, depthOf, EACH_QUEUE_DRIVER, newName, openQueue, take } from './support/clients.js';
+import {
+  connect,
+  depthOf,
+  EACH_QUEUE_DRIVER,
+  newName,
+  openQueue,
+  partnersOf,
+  take,
+} from './support/clients.js';
 
 const BODY = '{"text":"grüße✓"}';
 
@@ -21,7 +30,9 @@ function expectFrom({ tagOf = (colour) => ['colour', colour] }: Driver, received
 }
 
 describe.each(EACH_QUEUE_DRIVER)('Shared: a queue of %s', (_, driver) => {
-  const others = EACH_QUEUE_DRIVER.filter(([, other]) => other.connector !== driver.connector);
+  const others = partnersOf(driver, EACH_QUEUE_DRIVER)
+    .slice(0, scaled(EACH_QUEUE_DRIVER.length))
+    .filter(([, other]) => other.connector !== driver.connector);
 
   it.each(others)('is read and written by %s through an alias', async (__, other) => {
     const { client, name, channel } = await openQueue(driver, broker());

@@ -61,6 +61,8 @@ describe.each(EACH_DRIVER)('Testable: %s', (_, driver) => {
     const after = await connect(driver, broker());
     expect(await takeAll(after, name, 1)).toEqual(['after red']);
 
+    // A full reset keeps a log that a connected client reads.
+    if (driver.isLog) await after.close();
     await post('reset', {});
     expect(depthOf(broker(), channel)).toBeUndefined();
     expect(await api().names(`search=${name}`)).toEqual([]);

@@ -1,60 +1,15 @@
-import { Agent } from 'node:https';
-import { SNS } from '@aws-sdk/client-sns';
-import { SQS } from '@aws-sdk/client-sqs';
-import type { Client, Driver, Target } from './driver.js';
+import { sns } from '../../rig/clients/sns.js';
+import { sqs } from '../../rig/clients/sqs.js';
+import { LEASE_MS, using } from './client.js';
+import type { Driver } from './driver.js';
 import { answerTo, LARGE_BYTES, postNested } from './raw.js';
 
-const ACCOUNT = '000000000000';
-const LEASE_SECONDS = 600;
-
-const arnOf = (service: string, name: string): string => `arn:aws:${service}:us-east-1:${ACCOUNT}:${name}`;
-const attributesOf = (colour: string) => ({ colour: { DataType: 'String', StringValue: colour } });
-
-function optionsOf({ port, authority: ca, login }: Target) {
-  return {
-    endpoint: `${ca === undefined ? 'http' : 'https'}://127.0.0.1:${port}`,
-    region: 'us-east-1',
-    credentials: { accessKeyId: login?.user ?? 'test', secretAccessKey: login?.token ?? 'test' },
-    maxAttempts: 1,
-    ...(ca !== undefined && { requestHandler: { httpsAgent: new Agent({ ca }) } }),
-  };
-}
-
-function connectSqs(target: Target): Client {
-  const options = optionsOf(target);
-  const sqs = new SQS(options);
-  const at = (name: string) => ({ QueueUrl: `${options.endpoint}/${ACCOUNT}/${name}` });
-  return {
-    create: (QueueName) => sqs.createQueue({ QueueName }),
-    remove: (name) => sqs.deleteQueue(at(name)),
-    send: (name, MessageBody, colour) =>
-      sqs.sendMessage({ ...at(name), MessageBody, MessageAttributes: attributesOf(colour) }),
-    async receive(name) {
-      const request = { ...at(name), VisibilityTimeout: LEASE_SECONDS, MessageAttributeNames: ['All'] };
-      const [message] = (await sqs.receiveMessage(request)).Messages ?? [];
-      if (message === undefined) return undefined;
-      const { Body = '', MessageAttributes = {}, ReceiptHandle } = message;
-      return {
-        body: Body,
-        attributes: Object.fromEntries(
-          Object.entries(MessageAttributes).map(([key, { StringValue }]) => [key, StringValue]),
-        ),
-        ack: () => sqs.deleteMessage({ ...at(name), ReceiptHandle }),
-        release: () => sqs.changeMessageVisibility({ ...at(name), ReceiptHandle, VisibilityTimeout: 0 }),
-      };
-    },
-    close: () => sqs.destroy(),
-  };
-}
-
 export const sqsDriver: Driver = {
+  ...using(sqs),
   name: 'SQS',
   connector: 'aws',
-  listener: 'aws',
   kind: 'sqs-queue',
   type: 'SQS queue',
-  channelOf: (name) => `sqs.${name}`,
-  connect: connectSqs,
   declare: (name) => ({ connectors: { aws: { queues: [name] } } }),
   loginSettings: (logins) => ({
     CONNECTORS_AWS_CREDENTIALS: logins.map(({ user, token }) => `${user}=${token}`).join(),
@@ -86,42 +41,18 @@ export const sqsDriver: Driver = {
   },
   connectionsVariable: 'CONNECTORS_AWS_CONNECTIONS_MAX',
   addressVariable: 'AWS_ENDPOINT_URL',
-  leaseMs: LEASE_SECONDS * 1000,
+  leaseMs: LEASE_MS,
   tagOf: (colour) => ['sqs_attr_colour', `String|${colour}`],
 };
 
-/** Publishes to a topic, and receives from a queue of the same name that is subscribed with raw delivery. */
 export const snsDriver: Driver = {
   ...sqsDriver,
+  ...using(sns),
   name: 'SNS to SQS',
   entryOf: (name) => `sns.${name}`,
   unmatchedEvent: 'filtered',
   declare: (name) => {
     const subscriptions = [{ queue: name, attributes: { RawMessageDelivery: true } }];
     return { connectors: { aws: { queues: [name], topics: [{ name, subscriptions }] } } };
-  },
-  connect(target) {
-    const [queues, sns] = [connectSqs(target), new SNS(optionsOf(target))];
-    const create = async (name: string, filter = {}): Promise<void> => {
-      await queues.create(name);
-      const { TopicArn } = await sns.createTopic({ Name: name });
-      const Attributes = { RawMessageDelivery: 'true', ...filter };
-      await sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: arnOf('sqs', name), Attributes });
-    };
-    return {
-      ...queues,
-      create: (name) => create(name),
-      createForRed: (name) => create(name, { FilterPolicy: '{"colour":["red"]}' }),
-      async remove(name) {
-        await sns.deleteTopic({ TopicArn: arnOf('sns', name) });
-        await queues.remove(name);
-      },
-      send: (name, Message, colour) =>
-        sns.publish({ TopicArn: arnOf('sns', name), Message, MessageAttributes: attributesOf(colour) }),
-      close() {
-        sns.destroy();
-        queues.close();
-      },
-    };
   },
 };

@@ -8,6 +8,7 @@ import { configFrom, readConfig } from '../../../src/app/read-config.js';
 import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
 import { startPolymq, type RunningBroker, type StartOptions } from '../../../src/app/start.js';
 import { SystemClock } from '../../../src/base/clock.js';
+import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
 import { spawnBroker, type BrokerProcess, type ProcessOptions } from '../../support/broker/process.js';
 import type { Variables } from '../drivers/driver.js';
 import { DRIVERS } from '../drivers/index.js';
@@ -58,10 +59,16 @@ export function useBroker(
   options: StartOptions = {},
 ): () => RunningBroker {
   let running: RunningBroker;
+  const { getWaitMsMin } = NATIVE_LIMITS;
   beforeAll(async () => {
+    // A native receive from an empty queue would wait for a second, and no setting changes that.
+    Object.assign(NATIVE_LIMITS, { getWaitMsMin: 100 });
     running = await start(typeof variables === 'function' ? await variables() : variables, options);
   });
-  afterAll(() => running.stop(0));
+  afterAll(() => {
+    Object.assign(NATIVE_LIMITS, { getWaitMsMin });
+    return running.stop(0);
+  });
   return () => running;
 }
 

@@ -13,6 +13,15 @@ export const EACH_DRIVER = DRIVERS.map((driver) => [driver.name, driver] as cons
 export const EACH_QUEUE_DRIVER = EACH_DRIVER.filter(([, { isLog }]) => isLog !== true);
 export const EACH_LOG_DRIVER = EACH_DRIVER.filter(([, { isLog }]) => isLog === true);
 
+/**
+ * A driver's partners in a test of pairs, beginning at the opposite side of the list. A sample of the first few therefore
+ * has every driver on both sides of a pair with another connector.
+ */
+export function partnersOf(driver: Driver, among: typeof EACH_DRIVER): typeof EACH_DRIVER {
+  const first = (among.findIndex(([, one]) => one === driver) + Math.floor(among.length / 2)) % among.length;
+  return [...among.slice(first), ...among.slice(0, first)];
+}
+
 /** A client for the length of the test. */
 export async function connect(
   driver: Driver,
