@@ -1,29 +1,12 @@
 /* Compares what a client has received with what the model expects. */
+import { Violation as RigViolation, type Verdict as MessageVerdict } from '../rig/history/violation.js';
 import type { Envelope, Expected } from './model/copy.js';
 import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.js';
 
 export type Verdict =
-  | 'lost'
-  | 'altered'
-  | 'reordered'
-  | 'repeated'
-  | 'unexpected'
-  | 'surplus'
-  | 'refused'
-  | 'accepted'
-  | 'restless'
-  | 'stuck'
-  | 'misreported'
-  | 'error';
+  MessageVerdict | 'surplus' | 'refused' | 'accepted' | 'restless' | 'stuck' | 'misreported' | 'error';
 
-export class Violation extends Error {
-  readonly verdict: Verdict;
-
-  constructor(verdict: Verdict, message: string) {
-    super(message);
-    this.verdict = verdict;
-  }
-}
+export class Violation extends RigViolation<Verdict> {}
 
 /** A message that a client has got. It has the field `key` only if the client can see keys. */
 export type Received = Message;

@@ -134,7 +134,7 @@ export class Explorer {
       }
       world.readLogs.clear();
       await awaitInvariants(world);
-      await world.closeClients();
+      world.cutClients();
       await deleteEverything(world);
     };
     try {
@@ -153,7 +153,7 @@ export class Explorer {
         log,
       };
     } finally {
-      void world.close();
+      world.close();
     }
   }
 }

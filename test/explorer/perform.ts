@@ -84,7 +84,7 @@ const ACTIONS: {
     await awaitShovels(world);
   },
   async restart(world, { declare }) {
-    await world.closeClients();
+    world.cutClients();
     world.connectProxies(false);
     await world.broker.stop('SIGTERM');
     await startAgain(world, declare && declaration(world, declare));
@@ -94,8 +94,7 @@ const ACTIONS: {
     if (after) await send(world, after, prediction);
     world.connectProxies(false);
     await world.broker.killLeader();
-    // Some clients wait for a minute before they give up on a clean close.
-    void world.closeClients();
+    world.cutClients();
     await startAgain(world);
   },
 };

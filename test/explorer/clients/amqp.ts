@@ -1,115 +1,58 @@
-import type { Socket } from 'node:net';
-import { connect, type Channel, type Message as AmqpMessage } from 'amqplib';
+/* AMQP 0-9-1, AMQP 1.0 and STOMP, which reach the same queues and exchanges. */
+import rhea from 'rhea';
+import { amqp, type AmqpDelivery } from '../../rig/clients/amqp.js';
+import type { Peer } from '../../rig/clients/amqp10-peer.js';
+import { amqp10 } from '../../rig/clients/amqp10.js';
+import type { Delivery, Client as RigClient } from '../../rig/clients/client.js';
+import { stomp } from '../../rig/clients/stomp.js';
 import type { Received } from '../compare.js';
 import { bridgeKey } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';
-import { fromBytes, outcomeOf, toBytes, type Message } from '../script.js';
-import type { World } from '../world/world.js';
-import { defined, fromTable, oneByOne, together, toMs, toTable, toValue, type Client } from './client.js';
+import type { Message, Resource } from '../script.js';
+import type { Client } from './client.js';
+import { decode, encode, fromRheaValue } from './messages.js';
+import { ALL, takeFromLog, translate } from './translate.js';
 
-const TX_CLASS = 90;
-const TX_METHODS = { select: 10, commit: 20, rollback: 30 };
+const ADDRESSES = {
+  nameOf(name: string): string {
+    if (kindName(name) === 'mqtt-topic') return '/exchanges/amq.topic';
+    return kindName(name) === 'amqp-exchange' ? `/exchanges/${name}` : name;
+  },
+  encode: (message: Message, { name }: Resource) =>
+    encode(kindName(name) === 'mqtt-topic' ? { ...message, key: bridgeKey(name) } : message),
+};
 
-async function open(world: World) {
-  const connection = await connect(`amqp://127.0.0.1:${world.broker.port('amqp')}`, { noDelay: true });
-  connection.on('error', () => {});
-  const cut = () => (connection.connection as unknown as { stream: Socket }).stream.destroy(new Error('cut'));
-  world.onClose(cut);
-  const channel = (await connection.createChannel()).on('error', () => {});
-  return { connection, channel, cut };
-}
+const consume = (client: RigClient, name: string) => client.consume(name, { prefetch: ALL });
 
-/** amqplib can encode the methods of transactions, but has no functions for them. */
-async function transact(channel: Channel, method: keyof typeof TX_METHODS): Promise<void> {
-  const id = (TX_CLASS << 16) + TX_METHODS[method];
-  await (channel as unknown as { rpc(id: number, fields: object, answer: number): Promise<unknown> }).rpc(
-    id,
-    {},
-    id + 1,
-  );
-}
-
-export function amqpAddress(to: string, { key = '' }: Message): [exchange: string, key: string] {
-  if (kindName(to) === 'mqtt-topic') return ['amq.topic', bridgeKey(to)];
-  return kindName(to) === 'amqp-exchange' ? [to, key] : ['', to];
-}
-
-function publish(channel: Channel, to: string, message: Message): void {
-  const { id: messageId, contentType, correlationId } = message;
-  const headers = defined({ ...toTable(message, toValue), 'x-delay': toMs(message.delayMinutes) });
-  const options = defined({
-    persistent: true,
-    messageId,
-    contentType,
-    correlationId,
-    headers,
-    expiration: toMs(message.ttlMinutes),
-  });
-  channel.publish(...amqpAddress(to, message), toBytes(message.body), options);
-}
-
-function decode({ content, fields, properties }: AmqpMessage): Received {
-  const { messageId: id, contentType, correlationId, headers } = properties;
-  const key = kindName(fields.exchange) === 'amqp-exchange' && {
-    key: headers?.['polymq-key'] ?? fields.routingKey,
-  };
-  return { body: fromBytes(content), id, contentType, correlationId, attributes: fromTable(headers), ...key };
+/** Only a message that came through one of the script's exchanges shows its key. */
+function decodeAmqp(delivery: Delivery): Received {
+  const { fields, properties } = (delivery as AmqpDelivery).raw;
+  const key = properties.headers?.['polymq-key'] ?? delivery.key;
+  return { ...decode(delivery), ...(kindName(fields.exchange) === 'amqp-exchange' && { key }) };
 }
 
 export const amqpClient: Client = {
-  async send(world, send) {
-    const { to, messages, ending } = send;
-    if (ending === undefined) {
-      const { connection } = await world.shared(open);
-      return oneByOne(messages, async (message) => {
-        const channel = (await connection.createConfirmChannel()).on('error', () => {});
-        publish(channel, to, message);
-        await channel.waitForConfirms();
-      });
-    }
-    const { channel, cut } = await open(world);
-    await transact(channel, 'select');
-    return together(send, async () => {
-      for (const message of messages) publish(channel, to, message);
-      // Selecting again changes nothing, and shows that the broker has read the messages.
-      await transact(channel, ending === 'commit' || ending === 'rollback' ? ending : 'select');
-      cut();
-    });
-  },
+  ...translate({ ...ADDRESSES, protocol: amqp, consume, decode: decodeAmqp }),
+  read: (world, { name }) =>
+    world.use(amqp, async (client) => {
+      const { messageCount } = await client.channel.checkQueue(name);
+      return (await takeFromLog(world, client, name, messageCount)).map(decodeAmqp);
+    }),
+};
 
-  async receive(world, { from, outcomes, count, received }) {
-    const { connection, channel, cut } = await open(world);
-    const ending = (['commit', 'rollback'] as const).find((one) => outcomes.includes(`ack-${one}`));
-    if (ending) await transact(channel, 'select');
-    const held: AmqpMessage[] = [];
-    const { consumerTag } = await channel.consume(from.name, (message) => {
-      if (message === null) return;
-      held.push(message);
-      received.push(decode(message));
-    });
-    await world.until('messages', () => received.length >= count);
-    await channel.cancel(consumerTag);
-    for (const [i, message] of held.entries()) {
-      const outcome = outcomeOf(outcomes, received[i]!);
-      if (outcome.startsWith('ack')) channel.ack(message);
-      if (outcome === 'release' || outcome === 'reject') channel.nack(message, false, outcome === 'release');
-    }
-    // Settlements have no answer, so a request that has one follows them.
-    await (ending ? transact(channel, ending) : channel.checkQueue(from.name));
-    if (outcomes.includes('cut')) cut();
-    else await connection.close();
-  },
+export const stompClient = translate({ ...ADDRESSES, protocol: stomp, consume });
 
-  async read(world, { name }) {
-    const channel = await (await world.shared(open)).connection.createChannel();
-    const received: Received[] = [];
-    const { messageCount } = await channel.on('error', () => {}).checkQueue(name);
-    await channel.prefetch(10_000);
-    await channel.consume(name, (message) => message && received.push(decode(message)), {
-      arguments: { 'x-stream-offset': 'first' },
-    });
-    await world.until(`the messages of ${name}`, () => received.length >= messageCount);
-    await channel.close();
-    return received;
-  },
+export async function selectNothing(peer: Peer, address: string): Promise<Received[]> {
+  try {
+    const consumer = await peer.consume({ address, filter: rhea.filter.selector("colour = 'none'") }, 0);
+    return (await consumer.take(ALL, 0)).map((delivery) => decode(delivery));
+  } catch (error) {
+    if (!/selector|filter/i.test(String(error))) throw error;
+    return [];
+  }
+}
+
+export const amqp10Client: Client = {
+  ...translate({ ...ADDRESSES, protocol: amqp10, decode: (delivery) => decode(delivery, fromRheaValue) }),
+  select: (world, { name }) => world.use(amqp10, ({ peer }) => selectNothing(peer, `/queues/${name}`)),
 };

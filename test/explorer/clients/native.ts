@@ -1,86 +1,43 @@
-import { randomUUID } from 'node:crypto';
-import { NativeClient } from '../../support/clients/native-client.js';
-import { Downstream, type ReceivedEvent } from '../../support/clients/native-shapes.js';
+import type { Delivery } from '../../rig/clients/client.js';
+import { eventsStore, native } from '../../rig/clients/native.js';
+import { mapValues } from '../../rig/clients/parts.js';
 import type { Received } from '../compare.js';
-import { fromBytes, outcomeOf, toBytes } from '../script.js';
-import type { World } from '../world/world.js';
-import { fromTable, oneByOne, toTable, toText, type Client } from './client.js';
-
-function open(world: World): NativeClient {
-  const client = new NativeClient(`127.0.0.1:${world.broker.port('native-grpc')}`);
-  world.onClose(() => client.close());
-  return client;
-}
-
-/** The native API reports most errors inside a successful answer. */
-async function checked<T extends { readonly Error: string }>(call: Promise<T>): Promise<T> {
-  const result = await call;
-  if (result.Error !== '') throw new Error(result.Error);
-  return result;
-}
+import { fromBytes, toBytes } from '../script.js';
+import { oneByOne, type Client } from './client.js';
+import { decode, encode } from './messages.js';
+import { takeFromLog, translate } from './translate.js';
 
 /** Through an alias, the headers of an AMQP message are in its metadata. */
-function decode({ Body, Tags, Metadata }: Pick<ReceivedEvent, 'Body' | 'Tags' | 'Metadata'>): Received {
-  const headers = Metadata.startsWith('{"amqp_headers":') ? JSON.parse(Metadata).amqp_headers : {};
-  const texts = Object.entries(headers).map(([name, value]) => [name, String(value)]);
-  return { body: fromBytes(Body), attributes: fromTable({ ...Tags, ...Object.fromEntries(texts) }) };
+function decodeNative({ body, attributes, metadata = '' }: Delivery): Received {
+  const headers = metadata.startsWith('{"amqp_headers":') ? JSON.parse(metadata).amqp_headers : {};
+  return decode({ body, attributes: { ...attributes, ...mapValues(headers, String) } });
 }
 
+const logs = translate({ protocol: eventsStore, nameOf: (name, model) => model.channel(name) });
+const queues = translate({
+  protocol: native,
+  nameOf: (name, model) => model.channel(name),
+  encode: (message, { deadLetter: name = '', maxDeliveries = 0 }) => ({
+    ...encode(message),
+    deadLetter: { name, maxDeliveries },
+  }),
+  decode: decodeNative,
+});
+
 export const nativeClient: Client = {
-  send: (world, { to, messages }) =>
-    oneByOne(messages, (message) => {
-      const client = world.shared(open);
-      const content = {
-        Channel: world.model.channel(to),
-        Body: toBytes(message.body),
-        Tags: toTable(message, toText),
-      };
-      if (world.model.kind(to).role === 'log') return checked(client.sendEvent({ ...content, Store: true }));
-      const { maxDeliveries = 0, deadLetter = '' } = world.model.get(to);
-      const Policy = {
-        MaxReceiveCount: maxDeliveries,
-        MaxReceiveQueue: deadLetter,
-        DelaySeconds: (message.delayMinutes ?? 0) * 60,
-        ExpirationSeconds: (message.ttlMinutes ?? 0) * 60,
-      };
-      return checked(client.send({ ...content, Policy }));
-    }),
-
-  async receive(world, { from, outcomes, count, received }) {
-    const stream = world.shared(open).downstream();
-    world.onClose(() => stream.cancel());
-    const held: [transaction: string, sequence: string][] = [];
-    await world.until('messages', async () => {
-      const { Messages, TransactionId } = await checked(
-        stream.get(world.model.channel(from.name), { MaxItems: count, WaitTimeout: 1 }),
-      );
-      for (const message of Messages) {
-        held.push([TransactionId, message.Attributes.Sequence]);
-        received.push(decode(message));
-      }
-      return received.length >= count;
-    });
-    for (const [i, [transaction, sequence]] of held.entries()) {
-      const outcome = outcomeOf(outcomes, received[i]!);
-      const type = outcome === 'ack' ? Downstream.ackRange : Downstream.nackRange;
-      if (outcome !== 'cut') await checked(stream.settle(type, transaction, { SequenceRange: [sequence] }));
-    }
-    stream.cancel();
-  },
-
+  ...queues,
+  send: (world, send) => (world.model.kind(send.to).role === 'log' ? logs : queues).send(world, send),
   async read(world, { name }) {
-    const { logs } = await world.broker.api<{ logs: { channel: string; events: number }[] }>(
+    const listed = await world.broker.api<{ logs: { channel: string; events: number }[] }>(
       'GET',
       `/logs?prefix=${name}`,
     );
-    const count = logs.find(({ channel }) => channel === name)?.events ?? 0;
+    const count = listed.logs.find(({ channel }) => channel === name)?.events ?? 0;
     // A subscription that reached the broker late would create a log that the next step has deleted.
     if (count === 0) return [];
-    const subscription = world.shared(open).subscribe({ Channel: name, ClientID: randomUUID() });
-    await world
-      .until(`the events of ${name}`, () => subscription.events.length >= count)
-      .finally(() => subscription.cancel());
-    return subscription.events.map(decode);
+    return world.use(eventsStore, async (client) =>
+      (await takeFromLog(world, client, name, count)).map(decodeNative),
+    );
   },
 };
 
@@ -94,7 +51,7 @@ export const adminClient: Client = {
       const encoded = {
         body: toBytes(message.body).toString('base64'),
         bodyEncoding: 'base64',
-        tags: toTable(message, toText),
+        tags: encode(message).attributes,
       };
       return broker.api('POST', path, { messages: [encoded] });
     }),

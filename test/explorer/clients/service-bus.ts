@@ -1,79 +1,53 @@
-import { ServiceBusClient, type ServiceBusReceivedMessage } from '@azure/service-bus';
-import type { Received } from '../compare.js';
-import { fromBytes, outcomeOf, toBytes } from '../script.js';
-import type { World } from '../world/world.js';
-import { decodeValue, entityPath } from './amqp10.js';
-import { defined, fromTable, oneByOne, toMs, toTable, toValue, type Client } from './client.js';
+import type { Delivery } from '../../rig/clients/client.js';
+import { connectJms } from '../../rig/clients/jms.js';
+import { serviceBus, toDelivery, type ServiceBusClient } from '../../rig/clients/service-bus.js';
+import { Violation } from '../compare.js';
+import type { Model } from '../model/model.js';
+import { selectNothing } from './amqp.js';
+import type { Client } from './client.js';
+import { decodeWithKey, fromRheaValue } from './messages.js';
+import { translate } from './translate.js';
 
-/** The SDK's own tokens last an hour, and the broker's clock can be further ahead. */
-const SIGNATURE = 'SharedAccessSignature sr=sb%3A%2F%2F127.0.0.1&sig=any&se=9999999999&skn=explorer';
+const jms = { connect: connectJms };
 
-function open(world: World): ServiceBusClient {
-  const text = `Endpoint=sb://127.0.0.1:${world.broker.port('service-bus')};SharedAccessSignature=${SIGNATURE};UseDevelopmentEmulator=true`;
-  const client = new ServiceBusClient(text, { retryOptions: { maxRetries: 0 } });
-  world.onClose(() => client.close());
-  return client;
-}
+const nameOf = (name: string, model: Model): string => model.channel(name).replace('servicebus.', '');
+const decode = (delivery: Delivery) => decodeWithKey(delivery, fromRheaValue);
 
-function decode(message: ServiceBusReceivedMessage): Received {
-  return {
-    body: fromBytes(message.body ?? ''),
-    key: message.sessionId,
-    id: message.messageId?.toString(),
-    contentType: message.contentType,
-    correlationId: message.correlationId?.toString(),
-    attributes: fromTable(message._rawAmqpMessage.applicationProperties, decodeValue),
-  };
-}
-
-export const serviceBusClient: Client = {
-  send: (world, { to, messages }) =>
-    oneByOne(messages, async (message) => {
-      const sender = world.shared(open).createSender(to);
-      const encoded = defined({
-        body: toBytes(message.body),
-        messageId: message.id,
-        sessionId: message.key,
-        partitionKey: message.key,
-        contentType: message.contentType,
-        correlationId: message.correlationId,
-        timeToLive: toMs(message.ttlMinutes),
-        scheduledEnqueueTimeUtc: message.delayMinutes
-          ? new Date(world.broker.now() + toMs(message.delayMinutes)!)
-          : undefined,
-        applicationProperties: toTable(message, toValue) as Record<string, string | number | boolean>,
-      });
-      await sender.sendMessages(encoded).finally(() => sender.close());
-    }),
-
-  async receive(world, { from, outcomes, count, received }) {
-    const options = {
-      skipParsingBodyAsJson: true,
-      skipConvertingDate: true,
-      maxAutoLockRenewalDurationInMs: 0,
+export const serviceBusClient = translate({
+  protocol: serviceBus,
+  nameOf,
+  decode,
+  async consume(client, path, { count, received }, { rules }) {
+    const consumer = await client.consume(path, { prefetch: 0 });
+    return {
+      ...consumer,
+      // The SDK drops its link if the drain after a partial batch is slow, so it asks for the exact number and waits.
+      async take() {
+        const taken = await consumer.take(count - received.length, rules.patienceMs);
+        if (taken.length === 0) throw new Violation('stuck', 'Waited in vain for messages');
+        return taken;
+      },
     };
-    const receiver = world.shared(open).createReceiver(entityPath(world, from.name), options);
-    const held: ServiceBusReceivedMessage[] = [];
-    while (held.length < count) {
-      const batch = await receiver.receiveMessages(count - held.length, {
-        maxWaitTimeInMs: world.rules.patienceMs,
-      });
-      if (batch.length === 0) return;
-      held.push(...batch);
-      received.push(...batch.map(decode));
-    }
-    for (const [i, message] of held.entries()) {
-      const outcome = outcomeOf(outcomes, received[i]!);
-      if (outcome === 'ack') await receiver.completeMessage(message);
-      if (outcome === 'release') await receiver.abandonMessage(message);
-      if (outcome === 'reject') await receiver.deadLetterMessage(message);
-      if (outcome !== 'defer') continue;
-      await receiver.deferMessage(message);
-      const [deferred] = await receiver.receiveDeferredMessages(message.sequenceNumber!);
-      // Here the SDK turns binary properties into plain objects.
-      received[i] = { ...decode(deferred!), attributes: received[i]!.attributes };
-      await receiver.completeMessage(deferred!);
-    }
-    await receiver.close();
   },
+  async defer(
+    { receiver }: Awaited<ReturnType<ServiceBusClient['consume']>>,
+    { message, attributes }: ReturnType<typeof toDelivery>,
+  ) {
+    await receiver.deferMessage(message);
+    const [deferred] = await receiver.receiveDeferredMessages(message.sequenceNumber!);
+    await receiver.completeMessage(deferred!);
+    // Here the SDK turns binary properties into plain objects.
+    return { ...toDelivery(deferred!), attributes };
+  },
+});
+
+export const serviceBusJmsClient: Client = {
+  ...translate({
+    protocol: jms,
+    nameOf,
+    decode,
+    consume: async (client, path, { from }) =>
+      from.isGrouped ? client.consumeSessions(path) : client.consume(path),
+  }),
+  select: (world, { name }) => world.use(jms, ({ peer }) => selectNothing(peer, nameOf(name, world.model))),
 };

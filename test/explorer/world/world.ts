@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, Endpoint, Guarantees } from '../../rig/clients/client.js';
 import { Violation } from '../compare.js';
 import type { KnownFault } from '../known-faults.js';
 import { KINDS } from '../model/kinds/index.js';
@@ -14,6 +15,14 @@ export interface Rules {
   readonly patienceMs: number;
 }
 
+/** A protocol of the rig, or something else that connects like one. */
+export interface Connector<C> {
+  readonly connect: (endpoint: Endpoint) => Promise<C>;
+  readonly guarantees?: Guarantees;
+}
+
+type Connected = Pick<Client, 'cut'>;
+
 /** What one run of a script works with. */
 export class World {
   readonly broker: Broker;
@@ -23,8 +32,8 @@ export class World {
   readonly proxies = { source: new TcpProxy(), target: new TcpProxy() };
   /** The model's content of each log when a client last read it. */
   readonly readLogs = new Map<string, string>();
-  readonly #clients = new Map<unknown, unknown>();
-  readonly #closers: (() => unknown)[] = [];
+  readonly #clients: Connected[] = [];
+  readonly #shared = new Map<unknown, Connected>();
   #isClosed = false;
 
   constructor(broker: Broker, rules: Rules) {
@@ -33,19 +42,26 @@ export class World {
     this.model = new Model(KINDS, broker.setup);
   }
 
-  /** The result of `open`, which is kept until the clients are closed. */
-  shared<T>(open: (world: World) => T): T {
-    if (!this.#clients.has(open)) this.#clients.set(open, open(this));
-    return this.#clients.get(open) as T;
+  /** The steps share a client whose connection holds no state. Any other client is a new one. */
+  async connect<C extends Connected>(protocol: Connector<C>): Promise<C> {
+    if (this.#shared.has(protocol)) return this.#shared.get(protocol) as C;
+    const client = await protocol.connect(this.broker);
+    this.#clients.push(client);
+    if (protocol.guarantees?.settlesAnywhere) this.#shared.set(protocol, client);
+    return client;
   }
 
-  onClose(close: () => unknown): void {
-    this.#closers.push(close);
+  /** Cuts the client after the work, unless it is shared. */
+  async use<C extends Connected, T>(protocol: Connector<C>, work: (client: C) => Promise<T>): Promise<T> {
+    const client = await this.connect(protocol);
+    return work(client).finally(() => {
+      if (!this.#shared.has(protocol)) client.cut();
+    });
   }
 
-  async closeClients(): Promise<void> {
-    this.#clients.clear();
-    await Promise.allSettled(this.#closers.splice(0).map(async (close) => close()));
+  cutClients(): void {
+    this.#shared.clear();
+    for (const client of this.#clients.splice(0)) client.cut();
   }
 
   /** Points the proxies at the running broker, unless it is about to stop. */
@@ -55,10 +71,10 @@ export class World {
     this.proxies.target.port = this.model.isTargetDown ? undefined : port;
   }
 
-  async close(): Promise<void> {
+  close(): void {
     this.#isClosed = true;
     for (const server of [this.webhooks, ...Object.values(this.proxies)]) server.close();
-    await this.closeClients();
+    this.cutClients();
   }
 
   /** Waits until `find` finds no violation. Only the pauses count as waiting, so a slow machine gets more time. */

@@ -70,7 +70,7 @@ export const PUBSUB_KINDS: Readonly<Record<string, Kind>> = {
       enableExactlyOnceDelivery: self.type === 'exactly-once',
       messageRetentionDuration: self.ttlMinutes && `${self.ttlMinutes * 60}s`,
       deadLetterPolicy: self.deadLetter && {
-        deadLetterTopic: `projects/explorer/topics/${self.deadLetter}`,
+        deadLetterTopic: `projects/polymq/topics/${self.deadLetter}`,
         maxDeliveryAttempts: self.maxDeliveries,
       },
     }),
