@@ -54,7 +54,15 @@ describe.each([...PROTOCOLS, stompWs])('The client $name', (protocol) => {
     controller.abort();
     await expect(pending).rejects.toSatisfy(protocol.isRetryable);
     await expect(client.send(name, [{ body: 'late' }])).rejects.toSatisfy(protocol.isRetryable);
-    await (await connect()).remove(name);
+  });
+
+  it('removes what it has created', async () => {
+    const client = await connect();
+    const name = newName();
+    await client.create(name);
+    await client.send(name, [{ body: 'hello' }]);
+    await expect.poll(() => depthOf(broker(), protocol.channelOf(name))).toBe(1);
+    await client.remove(name);
     await expect.poll(() => depthOf(broker(), protocol.channelOf(name))).toBeUndefined();
   });
 
