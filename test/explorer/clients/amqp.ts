@@ -44,7 +44,9 @@ export const stompClient = translate({ ...ADDRESSES, protocol: stomp, consume })
 
 export async function selectNothing(peer: Peer, address: string): Promise<Received[]> {
   try {
-    const consumer = await peer.consume({ address, filter: rhea.filter.selector("colour = 'none'") }, 0);
+    const filter = rhea.filter.selector("colour = 'none'");
+    // Nothing is settled, so no round trip is needed.
+    const consumer = await peer.consume({ address, filter }, 0, () => Promise.resolve());
     return (await consumer.take(ALL, 0)).map((delivery) => decode(delivery));
   } catch (error) {
     if (!/selector|filter/i.test(String(error))) throw error;

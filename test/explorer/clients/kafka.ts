@@ -82,6 +82,7 @@ export async function commitOffsets(
 ): Promise<number> {
   const groupId = `${topic}-${world.model.step}`;
   const client = await world.connect(kafka);
+  await client.cluster.brokers.addTargetTopic(topic);
   const coordinator = await client.cluster.brokers.findGroupCoordinator({ groupId });
   const transaction = await client.begin(topic);
   for (const [i, place] of commits.entries()) {
