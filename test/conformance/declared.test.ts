@@ -26,7 +26,10 @@ describe('Declared', () => {
       await first.stop(0);
 
       const second = await startBroker(variables);
-      expect(await takeAll(await connect(driver, second), NAME, 1)).toEqual(['kept red']);
+      const reader = await connect(driver, second);
+      expect(await takeAll(reader, NAME, 1)).toEqual(['kept red']);
+      // A reset would keep even an undeclared log for a connected reader.
+      await reader.close();
       await new AdminApi(second).call('POST', 'test/reset', {});
       expect(await new AdminApi(second).names(`kind=${driver.kind}`)).toEqual([
         driver.nameOf?.(NAME) ?? NAME,
