@@ -37,7 +37,7 @@ export interface KafkaDelivery extends Delivery {
   readonly record: KafkaMessage;
 }
 
-export interface Fetched {
+interface Fetched {
   /** The committed records below the offset `next`. */
   readonly deliveries: KafkaDelivery[];
   readonly next: number;
