@@ -1,10 +1,10 @@
-// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 20]`: upgrades a cluster under load from the
+// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 250]`: upgrades a cluster under load from the
 // current release, or from the built release in FOLDER, to this checkout. Each number of partitions counts as one test.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { upgrade } from '../test/fault/cluster/upgrade.js';
-import { natsMissing } from '../test/support/cluster/nats-server.js';
+import { clusterMissing } from '../test/rig/deployments/cluster.js';
 import { buildRelease, RELEASE } from './build-release.js';
 import { report, skipSuite, type Counts } from './counts.js';
 import { buildForTests } from './vitest.js';
@@ -18,7 +18,7 @@ const { values } = parseArgs({
   options: {
     from: { type: 'string' },
     partitions: { type: 'string', default: '1,16' },
-    'between-sends-ms': { type: 'string', default: '20' },
+    'between-sends-ms': { type: 'string', default: '250' },
   },
 });
 const partitionCounts = values.partitions.split(',').map(Number);
@@ -26,8 +26,7 @@ const betweenSendsMs = Number(values['between-sends-ms']);
 if (!partitionCounts.every((count) => Number.isInteger(count) && count > 0))
   refuse('--partitions must be a list of positive whole numbers, such as 1,16');
 if (!(betweenSendsMs >= 0)) refuse('--between-sends-ms must be a number that is not negative');
-if (process.platform !== 'linux') skipSuite('the upgrade needs Linux, where all of 127.0.0.0/8 is loopback');
-if (natsMissing !== undefined) skipSuite(natsMissing);
+if (clusterMissing !== undefined) skipSuite(clusterMissing);
 
 const folder =
   values.from ??

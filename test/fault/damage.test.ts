@@ -2,35 +2,32 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NativeConnection } from '../../bench/client/native.js';
-import { readSequence } from '../../bench/client/body.js';
+import { native } from '../rig/clients/native.js';
+import { Probe } from '../rig/workload/probe.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { programArguments, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
-import { queueMessage } from './exercises/native.js';
-import { NativePoller } from './native-poller.js';
 
-const CHANNEL = 'fault.damage';
 const MESSAGES = 300;
 
 describe('a store that was damaged while the broker was down', () => {
   let folder: ReturnType<typeof temporaryFolder>;
   let store = '';
+  let probe: Probe;
   let broker: BrokerProcess | undefined;
 
   beforeEach(async () => {
     folder = temporaryFolder();
     store = join(folder.path, 'store');
     const filled = await spawnBroker({ folder: store });
-    const connection = await NativeConnection.open(filled.port('native-grpc'));
+    probe = new Probe(native);
+    await probe.connect(filled);
     // The sends are sequential, so that each is its own entry, in this order.
-    for (let sequence = 0; sequence < MESSAGES; sequence++) {
-      await connection.sendQueueMessage(queueMessage(CHANNEL, sequence));
-    }
-    connection.close();
+    for (let i = 0; i < MESSAGES; i++) await probe.send();
     await filled.kill();
   });
 
   afterEach(async () => {
+    probe.cut();
     await broker?.kill();
     folder.remove();
   });
@@ -40,7 +37,8 @@ describe('a store that was damaged while the broker was down', () => {
     bytes.fill(0, end - 300);
     writeFileSync(path, bytes);
     broker = await spawnBroker({ folder: store });
-    const sequences = await drain(broker);
+    await probe.connect(broker);
+    const sequences = await drain(probe);
     expect(sequences).toEqual(Array.from({ length: sequences.length }, (_, index) => index));
     expect(sequences.length).toBeGreaterThanOrEqual(MESSAGES - 2);
     expect(sequences.length).toBeLessThan(MESSAGES);
@@ -74,16 +72,15 @@ describe('a store that was damaged while the broker was down', () => {
 
     expect(polymq('store', 'repair', '--apply', store)).toMatchObject({ ok: true });
     broker = await spawnBroker({ folder: store });
-    const sequences = await drain(broker);
+    await probe.connect(broker);
+    const sequences = await drain(probe);
     // The messages before the damage are there, in order. The plan listed what was dropped.
     expect(sequences.length).toBeGreaterThan(MESSAGES / 4);
     expect(sequences).toEqual([...new Set(sequences)].sort((a, b) => a - b));
     expect(sequences[0]).toBe(0);
 
-    const connection = await NativeConnection.open(broker.port('native-grpc'));
-    await connection.sendQueueMessage(queueMessage(CHANNEL, MESSAGES));
-    connection.close();
-    expect(await drain(broker)).toEqual([MESSAGES]);
+    await probe.send();
+    expect(await drain(probe)).toEqual([MESSAGES]);
   });
 });
 
@@ -92,18 +89,9 @@ function polymq(...args: readonly string[]): { readonly ok: boolean; readonly ou
   return { ok: run.status === 0, output: run.stdout + run.stderr };
 }
 
-async function drain(broker: BrokerProcess): Promise<readonly number[]> {
-  const connection = await NativeConnection.open(broker.port('native-grpc'));
-  const poller = new NativePoller(connection);
-  const sequences: number[] = [];
-  for (;;) {
-    const poll = await poller.get(CHANNEL, MESSAGES, 1000);
-    if (poll.messages.length === 0) break;
-    sequences.push(...poll.messages.map(({ body }) => readSequence(body, 0)));
-    poller.ackAll(poll);
-  }
-  connection.close();
-  return sequences;
+async function drain(probe: Probe): Promise<readonly number[]> {
+  const numbers = await probe.receive(MESSAGES);
+  return numbers.length === 0 ? [] : [...numbers, ...(await drain(probe))];
 }
 
 /** Finds the segment with the last entries, and where its used bytes end. A segment is zero-filled beyond them. */

@@ -1,5 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { status, type ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectClients, subscriptionName, topicName, type Clients } from '../interop/gcp/clients.js';
@@ -7,7 +8,7 @@ import { temporaryFolder } from '../support/harness/folder.js';
 import { spawnBroker } from '../support/broker/process.js';
 import { randomFrom } from '../support/harness/random.js';
 import { scaled, seedOr } from '../support/harness/switches.js';
-import { Patience, sleep } from './exercise.js';
+import { Patience } from '../rig/patience.js';
 
 const KILLS = scaled(2);
 const KEYS = 5;

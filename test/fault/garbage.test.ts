@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AmqpConnection } from '../../bench/client/amqp.js';
 import { PubSubConnection } from '../../bench/client/pubsub.js';
@@ -8,8 +9,8 @@ import { SeededIds } from '../../src/base/ids.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
 import { seedOr } from '../support/harness/switches.js';
-import { sleep } from './exercise.js';
-import { openWires, type Wire } from './wires.js';
+import { PROTOCOLS } from '../rig/clients/index.js';
+import { Probe } from '../rig/workload/probe.js';
 
 const SEED = seedOr(Math.floor(Date.now() / 86_400_000));
 const ROUNDS = 60;
@@ -70,16 +71,17 @@ describe(`bad input (seed ${SEED})`, () => {
   it('garbage, half frames and oversize requests on every port leave good clients alone', async () => {
     const random = new SeededIds(SEED);
     expect(broker.addresses.size).toBeGreaterThanOrEqual(9);
-    const wires = await openWires(broker, 'garbage', { waits: true });
+    const probes = PROTOCOLS.map((protocol) => new Probe(protocol));
+    for (const probe of probes) await probe.connect(broker);
     let attacking = true;
-    const good = wires.map((wire) => exchange(wire, () => attacking));
+    const good = probes.map((probe) => exchange(probe, () => attacking));
     for (let round = 0; round < ROUNDS; round++) {
       const ports = [...broker.addresses.values()].map(({ port }) => port);
       await Promise.all(ports.map((port) => attack(port, input(random), random)));
     }
     attacking = false;
     for (const exchanged of await Promise.all(good)) expect(exchanged).toBeGreaterThan(0);
-    for (const wire of wires) wire.close();
+    for (const probe of probes) probe.cut();
 
     expect(memoryMib(broker.pid)).toBeLessThan(MEMORY_MIB_MAX);
     const errors = broker.lines.filter((line) => line['level'] === 'error' || line['level'] === 'fatal');
@@ -164,16 +166,12 @@ function attack(port: number, bytes: Buffer, random: SeededIds): Promise<void> {
 }
 
 /** A well-behaved client, whose messages must come back in order. Returns how many it exchanged. */
-async function exchange(wire: Wire, goOn: () => boolean): Promise<number> {
-  let sequence = 0;
+async function exchange(probe: Probe, goOn: () => boolean): Promise<number> {
   while (goOn()) {
-    expect(await wire.send(sequence), wire.name).toBe('stored');
-    let received: number | undefined;
-    while (received === undefined) received = await wire.receive();
-    expect(received, wire.name).toBe(sequence);
-    sequence++;
+    await probe.send();
+    await probe.receiveAll();
   }
-  return sequence;
+  return probe.history.counts.received;
 }
 
 /** Returns all that the server answers to `bytes`, until it closes or is silent for half a second. */

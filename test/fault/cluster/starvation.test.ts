@@ -1,27 +1,25 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
-import { natsMissing } from '../../support/cluster/nats-server.js';
 import { scaled, scaledTimeout } from '../../support/harness/switches.js';
-import { sleep } from '../exercise.js';
-import { Machines, PORTS } from './machines.js';
-import { Network, networkMissing } from '../../rig/deployments/network.js';
-import { starve } from './starve.js';
+import { Cluster, clusterMissing } from '../../rig/deployments/cluster.js';
+import type { BrokerNode } from '../../rig/deployments/deployment.js';
+import { suffer } from '../../rig/deployments/faults.js';
 
 const ROUNDS = scaled(4);
 const STARVED_MS = 7_000;
-const SERVICE_BUS_PORT = 5300;
 /** The SDK gives up on an unanswered attach only after a minute. */
 const PATIENTLY = { timeout: 150_000, interval: 250 };
 
 /** Whether the node has accepted the request. */
-function post(host: string, path: string, body: object): Promise<boolean> {
+function post(node: BrokerNode, path: string, body: object): Promise<boolean> {
   const request = {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),
   };
-  return fetch(`http://${host}:${PORTS.api}/api/v1/${path}`, request).then(
+  return fetch(`${node.apiUrl}/api/v1/${path}`, request).then(
     // A conflict means that an earlier attempt has created the resource.
     ({ ok, status }) => ok || status === 409,
     () => false,
@@ -29,10 +27,10 @@ function post(host: string, path: string, body: object): Promise<boolean> {
 }
 
 /** A subscriber that leaves all recovery to the SDK. `send` resolves with whether the message was confirmed. */
-async function subscribe(host: string, name: string) {
+async function subscribe(node: BrokerNode, name: string) {
   const queue = { name, lockDuration: 'PT5S', maxDeliveryCount: 1000 };
-  await expect.poll(() => post(host, 'resources/servicebus-queue', queue), PATIENTLY).toBe(true);
-  const connectionString = emulatorConnectionString(SERVICE_BUS_PORT).replace('127.0.0.1', host);
+  await expect.poll(() => post(node, 'resources/servicebus-queue', queue), PATIENTLY).toBe(true);
+  const connectionString = emulatorConnectionString(node.port('service-bus')).replace('127.0.0.1', node.host);
   const client = new ServiceBusClient(connectionString, { retryOptions: { retryDelayInMs: 200 } });
   onTestFinished(() => client.close());
   const received = new Set<unknown>();
@@ -46,33 +44,32 @@ async function subscribe(host: string, name: string) {
     missing: () => confirmed.filter((number) => !received.has(number)),
     async send() {
       const number = ++sent;
-      const isConfirmed = await post(host, `queues/servicebus.${name}/publish`, { body: String(number) });
+      const isConfirmed = await post(node, `queues/servicebus.${name}/publish`, { body: String(number) });
       if (isConfirmed) confirmed.push(number);
       return isConfirmed;
     },
   };
 }
 
-describe.skipIf((networkMissing ?? natsMissing) !== undefined)('a cluster that is starved of CPU', () => {
+describe.skipIf(clusterMissing !== undefined)('a cluster that is starved of CPU', () => {
   it('lets the Service Bus subscriber of each node resume', { timeout: scaledTimeout(600_000) }, async () => {
-    const machines = new Machines((names) => new Network(names), 4);
-    onTestFinished(() => machines.stop());
-    await machines.start();
-    const subscribers = await Promise.all(machines.hosts.map((host, i) => subscribe(host, `queue-${i}`)));
+    const cluster = new Cluster({ partitions: 4 });
+    onTestFinished(() => cluster.close());
+    await cluster.start();
+    const subscribers = await Promise.all(cluster.nodes.map((node, i) => subscribe(node, `queue-${i}`)));
     for (let round = 0; round < ROUNDS; round++) {
-      const everything = [...machines.nodes, ...machines.servers];
-      const end = starve(round % 2 === 0 ? everything : [await machines.controllerLeader()]);
       const sends: Promise<boolean>[] = [];
-      for (let ms = 0; ms < STARVED_MS; ms += 100) {
-        sends.push(...subscribers.map((one) => one.send()));
-        await sleep(100);
-      }
-      await Promise.all([end(), ...sends]);
+      await suffer(cluster, round % 2 === 0 ? 'starve-all' : 'starve-owner', async () => {
+        for (let ms = 0; ms < STARVED_MS; ms += 100) {
+          sends.push(...subscribers.map((one) => one.send()));
+          await sleep(100);
+        }
+      });
+      await Promise.all(sends);
       for (const one of subscribers) {
         await expect.poll(() => one.send(), PATIENTLY).toBe(true);
         await expect.poll(one.missing, PATIENTLY).toEqual([]);
       }
-      await machines.settled();
     }
   });
 });

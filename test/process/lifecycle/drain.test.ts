@@ -1,14 +1,14 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { AmqpConnection } from '../../../bench/client/amqp.js';
-import { NativeConnection } from '../../../bench/client/native.js';
 import { PubSubConnection } from '../../../bench/client/pubsub.js';
 import { SqsConnection, type SqsReceived } from '../../../bench/client/sqs.js';
-import { NativePoller } from '../../fault/native-poller.js';
-import { openWires, type Wire } from '../../fault/wires.js';
+import { PROTOCOLS } from '../../rig/clients/index.js';
+import { native } from '../../rig/clients/native.js';
+import { until } from '../../rig/patience.js';
+import { Probe } from '../../rig/workload/probe.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 
-const NAME = 'drained';
 /** The sends that each protocol completes before the signal. */
 const SENT_MIN = 20;
 
@@ -28,15 +28,17 @@ describe('SIGTERM while clients of every protocol are at work', () => {
     broker = await spawnBroker({ folder: store.path, environment: { SHUTDOWN_GRACE_MS: '600000' } });
     const before = broker.lines.length;
     const waits = await waitOnEveryWire(broker, (close) => closing.push(close));
-    const wires = await openWires(broker, NAME);
-    closing.push(() => wires.forEach((wire) => wire.close()));
-    const stored = new Map<string, Set<number>>(wires.map(({ name }) => [name, new Set()]));
-    const senders = wires.map((wire) => sendUntilRefused(wire, stored.get(wire.name) ?? new Set()));
-    while ([...stored.values()].some(({ size }) => size < SENT_MIN)) await turn();
+    const probes = PROTOCOLS.map((protocol) => new Probe(protocol));
+    closing.push(() => probes.forEach((probe) => probe.cut()));
+    for (const probe of probes) await probe.connect(broker);
+    const senders = Promise.allSettled(probes.map(sendUntilRefused));
+    await until('sends of every protocol', () =>
+      probes.every(({ history }) => history.counts.confirmed >= SENT_MIN),
+    );
 
     expect(await broker.kill('SIGTERM')).toEqual({ code: 0, signal: null });
 
-    await Promise.all(senders);
+    await senders;
     expect(await waits.ended).toEqual({
       sqs: [],
       amqp: expect.stringMatching(/320.*CONNECTION_FORCED/),
@@ -48,18 +50,10 @@ describe('SIGTERM while clients of every protocol are at work', () => {
       [],
     );
 
-    for (const wire of wires) for (const taken of wire.close()) stored.get(wire.name)?.delete(taken);
     broker = await spawnBroker({ folder: store.path });
-    const again = await openWires(broker, NAME);
-    closing.push(() => again.forEach((wire) => wire.close()));
-    for (const wire of again) {
-      const left = stored.get(wire.name) ?? new Set();
-      for (let empty = 0; left.size > 0 && empty < 15;) {
-        const sequence = await wire.receive();
-        if (sequence === undefined) empty++;
-        else left.delete(sequence);
-      }
-      expect([...left], `${wire.name}: confirmed and lost`).toEqual([]);
+    for (const probe of probes) {
+      await probe.connect(broker);
+      await probe.receiveAll();
     }
   });
 });
@@ -91,16 +85,16 @@ async function waitOnEveryWire(broker: BrokerProcess, onOpen: (close: () => void
     onEnd: ({ status, message }) => pullEnded.end(`${status} ${message}`),
   });
 
-  const native = await NativeConnection.open(broker.port('native-grpc'));
-  onOpen(() => native.close());
-  const got = new NativePoller(native).get('idle', 1, 600_000);
+  const client = await native.connect(broker);
+  onOpen(() => client.cut());
+  const got = client.native.downstream().get('idle', { MaxItems: 1, WaitTimeout: 600_000 });
 
   const ended = Promise.all([polled, amqpClosed.text, pullEnded.text, got]).then(
     ([{ Messages = [] }, amqpText, pubsubText, poll]) => ({
       sqs: Messages,
       amqp: amqpText,
       pubsub: pubsubText,
-      native: poll.messages.length,
+      native: poll.Messages.length,
     }),
   );
   ended.catch(() => undefined);
@@ -114,15 +108,6 @@ function deferredText(): { readonly text: Promise<string>; readonly end: (text: 
   return { text, end: (reason) => end(reason) };
 }
 
-/** Sends one message after another until a send fails. */
-async function sendUntilRefused(wire: Wire, stored: Set<number>): Promise<void> {
-  for (let sequence = 0; ; sequence++) {
-    const fate = await wire.send(sequence).catch((error: unknown) => ({ wrong: String(error) }));
-    if (fate !== 'stored') return;
-    stored.add(sequence);
-  }
-}
-
-function turn(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, 5));
+async function sendUntilRefused(probe: Probe): Promise<never> {
+  for (;;) await probe.send();
 }

@@ -13,6 +13,8 @@ export interface DeploymentOptions {
   readonly program?: readonly string[] | undefined;
 }
 
+type QueueCounts = { channel: string } & Record<'ready' | 'delayed' | 'inFlight' | 'bytes', number>;
+
 /** A Polymq process, and where clients find it. */
 export class BrokerNode extends Program implements Endpoint {
   readonly host: string;
@@ -79,6 +81,15 @@ export abstract class Deployment {
     return [...this.nodes, ...this.servers];
   }
 
+  get isCluster(): boolean {
+    return this.nodes.length > 1;
+  }
+
+  /** Whether every node has ended, or has been told to. */
+  get isDown(): boolean {
+    return this.nodes.every(({ pid }) => pid === undefined);
+  }
+
   get internalErrors(): string[] {
     return this.nodes.flatMap((node) => node.internalErrors);
   }
@@ -97,6 +108,15 @@ export abstract class Deployment {
   async close(): Promise<void> {
     await Promise.all(this.programs.map((program) => program.end()));
     this.folder.remove();
+  }
+
+  /** Whether the queue exists, and holds no message in any state. */
+  async isEmpty(channel: string): Promise<boolean> {
+    const path = `/api/v1/queues?prefix=${encodeURIComponent(channel)}`;
+    const answer = await this.nodes[0]!.get<{ queues: QueueCounts[] }>(path);
+    const queue = answer?.queues.find((one) => one.channel === channel);
+    // The bytes also count messages that are being read from the disk for a receiver.
+    return queue !== undefined && queue.ready + queue.delayed + queue.inFlight + queue.bytes === 0;
   }
 
   /** Like `until`, but fails as soon as a program has ended by itself. */

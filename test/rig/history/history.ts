@@ -60,6 +60,11 @@ export class History {
     return text.startsWith(this.#prefix) ? parseInt(text.slice(this.#prefix.length), 10) : NaN;
   }
 
+  /** Undefined once the message is gone for good. */
+  sentAt(number: number): number | undefined {
+    return this.#fates.get(number)?.sentAt;
+  }
+
   /** The broker has confirmed the send, or the commit of its transaction. The message must arrive. */
   confirm(number: number, id?: Arrival['id']): void {
     if (!this.#wasSent(number)) throw new RangeError(`${this.name}: ${number} was never sent`);
@@ -68,7 +73,8 @@ export class History {
     const fate = this.#fates.get(number);
     if (fate === undefined) return;
     fate.outcome = 'confirmed';
-    this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
+    // AMQP may confirm a message without storing it, once a consumer has acknowledged it.
+    if (!fate.isAcking) this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
     this.identify(number, id);
   }
 
@@ -143,8 +149,9 @@ export class History {
     this.#fates.delete(number);
   }
 
-  /** The consumer has a new connection. */
+  /** The consumer has a new connection. Leases without a time limit have ended with the old one. */
   reconnected(): void {
+    for (const { lease } of this.#fates.values()) if (lease?.until === Infinity) lease.until = -Infinity;
     if (this.#order === 'connection') for (const group of this.#groups.values()) group.lastDelivered = -1;
   }
 

@@ -43,7 +43,7 @@ export interface Fate {
   /** Whether an acknowledgement was sent. The message may then be gone, or may return. */
   isAcking?: true;
   /** Its last delivery since the broker's restart, and when the broker had read the acknowledgement within the lease. */
-  lease?: { readonly until: number; ackedAt?: number } | undefined;
+  lease?: { until: number; ackedAt?: number } | undefined;
 }
 
 export interface Group {

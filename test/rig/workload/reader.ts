@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Consumer, Delivery } from '../clients/client.js';
+import type { History } from '../history/history.js';
+import { Violation } from '../history/violation.js';
+import type { Seals } from './seals.js';
+import { Worker, type Connection, type WorkerContext } from './worker.js';
+
+const TAKE_MAX = 100;
+const TAKE_MS = 1_000;
+/** The broker rounds its times, and reads another clock. */
+const CLOCK_SLACK_MS = 50;
+const GRPC_INTERNAL_ERRORS = [2, 13, 15];
+
+export interface ReaderContext extends WorkerContext {
+  readonly seals: Seals;
+  readonly leaseMs: number;
+  readonly pauseMs: number;
+}
+
+interface Taken {
+  readonly number: number;
+  /** The earliest end of its lease. */
+  readonly heldUntil: number;
+}
+
+/** Consumes one queue or log, and tells its history what arrives and which acknowledgements are certain. */
+export class Reader {
+  readonly history: History;
+  readonly channel: string;
+  readonly #context: ReaderContext;
+  #workers: Worker[] = [];
+  #nextPosition: number | undefined;
+  /** What a broken connection has left unacknowledged. */
+  #leftovers: Delivery[] = [];
+
+  /** The history has the name of the queue. */
+  constructor(context: ReaderContext, history: History) {
+    this.#context = context;
+    this.history = history;
+    this.channel = context.protocol.channelOf(history.name);
+  }
+
+  get isRunning(): boolean {
+    return this.#workers.length > 0;
+  }
+
+  start(firstNode: number): void {
+    if (this.isRunning) return;
+    const { protocol, deployment } = this.#context;
+    const { isLog, order, settlesAnywhere } = protocol.guarantees;
+    const competes = !deployment.isCluster && order === 'none' && settlesAnywhere;
+    this.#workers = Array.from({ length: competes ? 2 : 1 }, () => {
+      let connections = 0;
+      return new Worker(this.#context, firstNode, (connection) =>
+        isLog ? this.#readLog(connection) : this.#readQueue(connection, connections++ === 0),
+      );
+    });
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#workers.splice(0).map((worker) => worker.stop()));
+  }
+
+  /** A log has each message once, and no gap in its positions. */
+  async #readLog({ client, answered }: Connection): Promise<never> {
+    const { name } = this.history;
+    const consumer = await client.consume(name, { from: this.#nextPosition ?? 0 });
+    for (; ; await sleep(this.#context.pauseMs)) {
+      answered();
+      for (const { body, position = NaN } of await consumer.take(TAKE_MAX, TAKE_MS)) {
+        const due = this.#nextPosition ?? position;
+        if (position !== due)
+          this.#context.troubles.failure ??= new Violation(
+            'altered',
+            `${name}: position ${position} came where ${due} was due`,
+          );
+        this.#nextPosition = position + 1;
+        this.history.consume({ body });
+      }
+    }
+  }
+
+  async #readQueue(connection: Connection, isFirst: boolean): Promise<never> {
+    const { protocol, deployment, seals, pauseMs } = this.#context;
+    const { ack, hasLease, settlesAnywhere } = protocol.guarantees;
+    const { isCluster } = deployment;
+    // A new leader may accept the acknowledgement of a lease that it does not know, so a lease needs a seal too.
+    const seal =
+      isCluster && (ack !== 'durable' || hasLease) ? await seals.open(this.channel, connection) : undefined;
+    const openedAt = performance.now();
+    const consumer = await connection.client.consume(
+      this.history.name,
+      isCluster ? {} : { prefetch: TAKE_MAX },
+    );
+    const isPushed = consumer.untaken !== undefined;
+    let deliveries: Delivery[] = [];
+    this.history.reconnected();
+    try {
+      // As the SDKs do, acknowledge them through the next node. Otherwise their group would wait for their leases to end.
+      if (this.#leftovers.length > 0) await this.#acknowledge(consumer, this.#leftovers, -Infinity);
+      this.#leftovers = [];
+      for (; ; await sleep(pauseMs)) {
+        connection.answered();
+        const since = isPushed ? openedAt : performance.now();
+        deliveries = await consumer.take(TAKE_MAX, TAKE_MS);
+        // After a stall, the other consumer may already have had these messages.
+        const isStale = this.#workers.length > 1 && !isPushed && performance.now() > this.#leaseEnd(since);
+        if (deliveries.length === 0 || isStale) continue;
+        // A restarted process has requeued everything before its first consumer comes.
+        const taken = deliveries.map((one) => this.#record(one, since, isCluster || !isFirst));
+        connection.answered();
+        const isAccepted = await this.#acknowledge(
+          consumer,
+          deliveries,
+          Math.min(...taken.map((one) => one.heldUntil)),
+        );
+        deliveries = [];
+        if (!isAccepted) continue;
+        const mayBeLate = ack === 'durable' && !isPushed && !isCluster;
+        const certain = taken.filter(({ heldUntil }) => mayBeLate || performance.now() < heldUntil);
+        await seal?.();
+        for (const { number } of certain) {
+          if (isCluster || ack === 'durable') this.history.removed(number);
+          else this.history.acked(number);
+        }
+      }
+    } finally {
+      if (isCluster && settlesAnywhere) {
+        const untaken = consumer.untaken?.() ?? [];
+        for (const one of untaken) this.#record(one, openedAt, true);
+        this.#leftovers.push(...deliveries, ...untaken);
+      }
+    }
+  }
+
+  #leaseEnd(dispatchedAt: number): number {
+    const { protocol, leaseMs } = this.#context;
+    return protocol.guarantees.hasLease ? dispatchedAt + leaseMs - CLOCK_SLACK_MS : Infinity;
+  }
+
+  /** The message was not dispatched before `since`. */
+  #record({ body, id, isRedelivered }: Delivery, since: number, mayBeRequeued: boolean): Taken {
+    const { history } = this;
+    const number = history.numberOf(body);
+    const heldUntil = this.#leaseEnd(Math.max(since, history.sentAt(number) ?? since));
+    history.deliver({
+      body,
+      id,
+      redelivered: mayBeRequeued && isRedelivered,
+      // A failover, which a client need not notice, may end a lease early.
+      heldUntil: this.#context.deployment.isCluster ? undefined : heldUntil,
+    });
+    history.acking(number);
+    return { number, heldUntil };
+  }
+
+  /** Returns false if the broker refuses when a lease may have ended. */
+  async #acknowledge(
+    consumer: Consumer,
+    deliveries: readonly Delivery[],
+    heldUntil: number,
+  ): Promise<boolean> {
+    try {
+      await consumer.ack(deliveries);
+      return true;
+    } catch (error) {
+      const { deployment, protocol } = this.#context;
+      const needsAnotherNode = deployment.isCluster && protocol.isRetryable(error);
+      if (performance.now() < heldUntil || needsAnotherNode || isInternal(error)) throw error;
+      return false;
+    }
+  }
+}
+
+function isInternal(error: unknown): boolean {
+  const { code = 0, $fault } = error as { code?: number; $fault?: string };
+  return $fault === 'server' || GRPC_INTERNAL_ERRORS.includes(code);
+}

@@ -1,0 +1,97 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client, Protocol } from '../clients/client.js';
+import type { BrokerNode, Deployment } from '../deployments/deployment.js';
+import { Violation } from '../history/violation.js';
+
+/** Longer than a node holds a request while there is no leader. */
+const ANSWER_MS = 6_000;
+const AFTER_FAILURE_MS = 250;
+
+export interface Connection<C extends Client = Client> {
+  readonly client: C;
+  readonly node: BrokerNode;
+  /** It is aborted when the connection is given up. */
+  readonly signal: AbortSignal;
+  /** Restarts the time within which the node must answer. */
+  readonly answered: () => void;
+}
+
+/** What has gone wrong for the workers of one protocol. */
+export class Troubles {
+  /** How often they tried again after each error, by its text. */
+  readonly retried = new Map<string, number>();
+  /** The first error after which an application would not try again. */
+  failure: Error | undefined;
+
+  toString(): string {
+    return [...this.retried].map(([text, count]) => `${count} × ${text}`).join('; ');
+  }
+}
+
+export interface WorkerContext<C extends Client = Client> {
+  readonly deployment: Deployment;
+  readonly protocol: Protocol<C>;
+  readonly troubles: Troubles;
+}
+
+/**
+ * Does its work on one connection. After a retryable error, or if a node of a cluster does not answer, it starts again
+ * on the next node. It ends with its work, or when no node runs.
+ */
+export class Worker<C extends Client = Client> {
+  isDone = false;
+  readonly #done: Promise<void>;
+  #isStopped = false;
+  #attempt = new AbortController();
+
+  constructor(
+    context: WorkerContext<C>,
+    firstNode: number,
+    work: (connection: Connection<C>) => Promise<void>,
+  ) {
+    this.#done = this.#run(context, firstNode, work).finally(() => (this.isDone = true));
+  }
+
+  stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#attempt.abort();
+    return this.#done;
+  }
+
+  async #run(
+    context: WorkerContext<C>,
+    firstNode: number,
+    work: (connection: Connection<C>) => Promise<void>,
+  ): Promise<void> {
+    const { deployment, protocol, troubles } = context;
+    const isOver = (): boolean => this.#isStopped || deployment.isDown || troubles.failure !== undefined;
+    for (let turn = firstNode; !isOver(); turn++) {
+      const node = deployment.nodes[turn % deployment.nodes.length]!;
+      this.#attempt = new AbortController();
+      const { signal } = this.#attempt;
+      const deadline = deployment.isCluster ? setTimeout(() => this.#attempt.abort(), ANSWER_MS) : undefined;
+      const answered = (): void => void deadline?.refresh();
+      try {
+        await work({ client: await protocol.connect(node, signal), node, signal, answered });
+        return;
+      } catch (error) {
+        if (error instanceof Violation) troubles.failure ??= error;
+        if (isOver()) return;
+        if (!signal.aborted && !protocol.isRetryable(error)) {
+          troubles.failure ??= new Error(`${protocol.name}: not retryable: ${String(error)}`, {
+            cause: error,
+          });
+          return;
+        }
+        const text = signal.aborted
+          ? 'no answer'
+          : String(error).replaceAll(/\d+(\.\d+){3}(:\d+)?/g, 'a node');
+        troubles.retried.set(text, (troubles.retried.get(text) ?? 0) + 1);
+      } finally {
+        clearTimeout(deadline);
+        this.#attempt.abort();
+      }
+      await sleep(AFTER_FAILURE_MS);
+    }
+  }
+}
