@@ -24,14 +24,22 @@ export interface KillOptions {
 
 /** The kill comes within this time, once every client has made progress. */
 const LOAD_MS_MAX = 900;
-/** After a kill, the test waits for the leases of the messages that were in flight. So consumers with leases work before few kills. */
-const KILLS_PER_LEASE_WAIT = 5;
+/** After a kill, the test waits for the leases of the messages that were in flight. */
+const LEASE_MS = 2_000;
+/** These protocols allow no shorter lease, so their consumers work before fewer kills. */
+const LONG_LEASES_MS: Readonly<Record<string, number>> = { gcp: 10_000, 'service-bus': 5_000 };
+const KILLS_PER_LONG_LEASE = 6;
 
 const FLOWS: readonly FlowOptions[] = [
   ...PROTOCOLS.map((protocol) => ({ protocol })),
   { protocol: sns, name: 'sns-fan-out', copies: ['sns-copy-1', 'sns-copy-2'], batches: [3, 3] },
   { protocol: pubSub, name: 'pubsub-fan-out', copies: ['pubsub-copy'] },
-].map((flow) => ({ batches: [1, 5, 10], pauseMs: 0, leaseMs: 10_000, ...flow }));
+].map((flow) => ({
+  batches: [1, 5, 10],
+  pauseMs: 0,
+  leaseMs: LONG_LEASES_MS[flow.protocol.listener] ?? LEASE_MS,
+  ...flow,
+}));
 
 /**
  * Loads a broker over every protocol, kills it at a random moment, restarts it on the same store and checks every
@@ -92,8 +100,8 @@ export async function runKills({ kills, seed, only = [], log, keepStore }: KillO
 }
 
 /** Other kills find a backlog. A fan-out always has one, so that its copies can be compared. */
-function isConsumedBefore(kill: number, { protocol, copies }: FlowOptions): boolean {
-  return copies === undefined && (kill - 2) % (protocol.guarantees.hasLease ? KILLS_PER_LEASE_WAIT : 2) === 0;
+function isConsumedBefore(kill: number, { leaseMs, copies }: FlowOptions): boolean {
+  return copies === undefined && (kill - 2) % (leaseMs > LEASE_MS ? KILLS_PER_LONG_LEASE : 2) === 0;
 }
 
 /** Resolves when each has made a step. */

@@ -52,7 +52,7 @@ function purge(deployment: Deployment, random: SeededIds): Scenario {
         certain = batch;
         await sleep(random.below(PAUSE_MS_MAX));
         if (!deployment.isDown) certain = [];
-        const count = Number((await client.native.ackAll(name)).AffectedMessages);
+        const count = await client.native.ackAll(name);
         if (count !== PURGED_BATCH)
           throw new Violation('lost', `A purge of ${PURGED_BATCH} messages took ${count}`);
         purged = batch;

@@ -79,6 +79,8 @@ export interface QueueOptions {
   readonly leaseMs?: number;
   /** `name` must have been created before. */
   readonly deadLetter?: { readonly name: string; readonly maxDeliveries: number };
+  /** SNS and Pub/Sub: subscribes the queue to this topic, and not to one of its own name. */
+  readonly topic?: string;
   /** Only messages with these attributes reach the queue. */
   readonly filter?: Readonly<Record<string, string>>;
 }

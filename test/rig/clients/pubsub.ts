@@ -96,10 +96,10 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
   return {
     publisher,
     subscriber,
-    async create(name, { isOrdered, leaseMs, deadLetter, filter = {} } = {}) {
+    async create(name, { isOrdered, leaseMs, deadLetter, filter = {}, topic = name } = {}) {
       const subscription = defined({
         name: subscriptionOf(name),
-        topic: topicOf(name),
+        topic: topicOf(topic),
         enableMessageOrdering: isOrdered,
         ackDeadlineSeconds: leaseSeconds(leaseMs),
         filter: Object.entries(filter)
@@ -110,7 +110,7 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
           maxDeliveryAttempts: Math.max(deadLetter.maxDeliveries, DELIVERIES_MIN),
         },
       });
-      await lifetime.run(() => publisher.createTopic({ name: topicOf(name) }, call)).catch(ignoreExisting);
+      await lifetime.run(() => publisher.createTopic({ name: topicOf(topic) }, call)).catch(ignoreExisting);
       await lifetime.run(() => subscriber.createSubscription(subscription, call)).catch(ignoreExisting);
     },
     async remove(name) {
@@ -159,7 +159,7 @@ export const pubSub: Protocol<PubSubClient> = {
   guarantees: {
     order: 'strict',
     deduplicatesMs: 0,
-    ack: 'answered',
+    ack: 'durable',
     hasLease: true,
     settlesAnywhere: true,
     deadLetters: 'released',

@@ -239,7 +239,7 @@ export const serviceBus: Protocol<ServiceBusClient> = {
   guarantees: {
     order: 'none',
     deduplicatesMs: DEDUPLICATES_MS,
-    ack: 'answered',
+    ack: 'durable',
     hasLease: true,
     deadLetters: 'rejected',
   },

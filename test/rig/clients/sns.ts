@@ -18,7 +18,10 @@ export const sns: Protocol<SqsClient & { readonly sns: SNS }> = {
       sns: client,
       async create(name, options = {}) {
         await queues.create(name, options);
-        const topic = { Name: name, Attributes: isFifo(name) ? { FifoTopic: 'true' } : undefined };
+        const topic = {
+          Name: options.topic ?? name,
+          Attributes: isFifo(name) ? { FifoTopic: 'true' } : undefined,
+        };
         const { TopicArn } = await client.createTopic(topic, call);
         const Attributes = defined({
           RawMessageDelivery: 'true',

@@ -128,7 +128,7 @@ export function asFifo<C extends SqsClient>(protocol: Protocol<C>): Protocol<C> 
   return {
     ...protocol,
     name: `${protocol.name}-fifo`,
-    guarantees: { ...protocol.guarantees, order: 'strict', deduplicatesMs: 300_000 },
+    guarantees: { ...protocol.guarantees, order: 'strict', deduplicatesMs: 300_000, ack: 'durable' },
     channelOf: (name) => protocol.channelOf(fifoName(name)),
     async connect(endpoint, signal) {
       const client = await protocol.connect(endpoint, signal);

@@ -139,13 +139,13 @@ export class Reader {
   }
 
   /** The message was not dispatched before `since`. */
-  #record({ body, id, isRedelivered }: Delivery, since: number, mayBeRequeued: boolean): Taken {
+  #record({ body, id, position, isRedelivered }: Delivery, since: number, mayBeRequeued: boolean): Taken {
     const { history } = this;
     const number = history.numberOf(body);
     const heldUntil = this.#leaseEnd(Math.max(since, history.sentAt(number) ?? since));
     history.deliver({
       body,
-      id,
+      id: position ?? id,
       redelivered: mayBeRequeued && isRedelivered,
       // A failover, which a client need not notice, may end a lease early.
       heldUntil: this.#context.deployment.isCluster ? undefined : heldUntil,
