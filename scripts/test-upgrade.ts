@@ -1,4 +1,4 @@
-// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 250]`: upgrades a cluster under load from the
+// `npm run test:upgrade [-- --from FOLDER] [--partitions 1,16] [--between-sends-ms 400]`: upgrades a cluster under load from the
 // current release, or from the built release in FOLDER, to this checkout. Each number of partitions counts as one test.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -18,7 +18,7 @@ const { values } = parseArgs({
   options: {
     from: { type: 'string' },
     partitions: { type: 'string', default: '1,16' },
-    'between-sends-ms': { type: 'string', default: '250' },
+    'between-sends-ms': { type: 'string', default: '400' },
   },
 });
 const partitionCounts = values.partitions.split(',').map(Number);

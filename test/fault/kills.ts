@@ -29,13 +29,15 @@ const LEASE_MS = 2_000;
 /** These protocols allow no shorter lease, so their consumers work before fewer kills. */
 const LONG_LEASES_MS: Readonly<Record<string, number>> = { gcp: 10_000, 'service-bus': 5_000 };
 const KILLS_PER_LONG_LEASE = 6;
+/** Their clients are fast enough to keep the journal busy. */
+const BULK = ['amqp', 'native'];
 
 const FLOWS: readonly FlowOptions[] = [
   ...PROTOCOLS.map((protocol) => ({ protocol })),
   { protocol: sns, name: 'sns-fan-out', copies: ['sns-copy-1', 'sns-copy-2'], batches: [3, 3] },
   { protocol: pubSub, name: 'pubsub-fan-out', copies: ['pubsub-copy'] },
 ].map((flow) => ({
-  batches: [1, 5, 10],
+  batches: BULK.includes(flow.protocol.name) ? [1, 10, 300] : [1, 5, 10],
   pauseMs: 0,
   leaseMs: LONG_LEASES_MS[flow.protocol.listener] ?? LEASE_MS,
   ...flow,

@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Longer than any election, start or message lease, also on a slow machine. */
 const PATIENCE_MS = 90_000;
-const POLL_MS = 25;
+/** Polls become rarer, because some are costly. */
+const POLL_STEP_MS = 10;
+const POLL_MS_MAX = 250;
 /** A longer gap between two polls means that the machine or this process stalled, so it does not count as waiting time. */
 const POLL_GAP_MS_MAX = 1_000;
 
@@ -31,9 +33,11 @@ export type Poll<T> = () => T | undefined | false | Promise<T | undefined | fals
 
 /** Polls patiently until there is a result. */
 export async function until<T>(what: string, poll: Poll<T>): Promise<T> {
-  for (const patience = new Patience(); !patience.isOver; await sleep(POLL_MS)) {
+  const patience = new Patience();
+  for (let polls = 1; !patience.isOver; polls++) {
     const found = await poll();
     if (found !== undefined && found !== false) return found;
+    await sleep(Math.min(polls * POLL_STEP_MS, POLL_MS_MAX));
   }
   throw new Error(`Timed out waiting for ${what}`);
 }

@@ -28,7 +28,7 @@ const FAULTS: readonly Fault[] = [
 const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
-const BETWEEN_SENDS_MS = 250;
+const BETWEEN_SENDS_MS = 400;
 
 describe.skipIf(missing !== undefined)(
   `a cluster in network namespaces${missing ? `: ${missing}` : ''}`,

@@ -38,7 +38,7 @@ export async function playRounds(
 ): Promise<void> {
   const flows = PROTOCOLS.map((protocol) => ({
     protocol,
-    batches: [1, 1, 1],
+    batches: [1, 2],
     pauseMs: betweenSendsMs,
     leaseMs: LEASE_MS,
   }));
@@ -69,7 +69,7 @@ export async function playRounds(
       log([where, ...notes, `longest pause of sends/receives in ms: ${workload.takePauses()}`].join('; '));
       if ((i + 1) % DRAIN_EVERY === 0 || i + 1 === rounds.length) await workload.drain();
     }
-    log(`nothing lost: ${workload.summary}`);
+    log(`nothing lost:\n${workload.summary}`);
   } catch (error) {
     await workload.stop();
     throw await workload.explain(where, error);

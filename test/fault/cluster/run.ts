@@ -11,7 +11,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '28' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
     partitions: { type: 'string' },
-    'between-sends-ms': { type: 'string', default: '100' },
+    'between-sends-ms': { type: 'string', default: '200' },
     faults: { type: 'string', default: '' },
   },
 });

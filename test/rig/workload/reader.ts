@@ -87,6 +87,7 @@ export class Reader {
     // A new leader may accept the acknowledgement of a lease that it does not know, so a lease needs a seal too.
     const seal =
       isCluster && (ack !== 'durable' || hasLease) ? await seals.open(this.channel, connection) : undefined;
+    connection.answered();
     const openedAt = performance.now();
     const consumer = await connection.client.consume(
       this.history.name,
@@ -118,6 +119,7 @@ export class Reader {
         if (!isAccepted) continue;
         const mayBeLate = ack === 'durable' && !isPushed && !isCluster;
         const certain = taken.filter(({ heldUntil }) => mayBeLate || performance.now() < heldUntil);
+        connection.answered();
         await seal?.();
         for (const { number } of certain) {
           if (isCluster || ack === 'durable') this.history.removed(number);

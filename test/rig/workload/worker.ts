@@ -72,7 +72,9 @@ export class Worker<C extends Client = Client> {
       const deadline = deployment.isCluster ? setTimeout(() => this.#attempt.abort(), ANSWER_MS) : undefined;
       const answered = (): void => void deadline?.refresh();
       try {
-        await work({ client: await protocol.connect(node, signal), node, signal, answered });
+        const client = await protocol.connect(node, signal);
+        answered();
+        await work({ client, node, signal, answered });
         return;
       } catch (error) {
         if (error instanceof Violation) troubles.failure ??= error;

@@ -28,13 +28,14 @@ export class Workload {
       .flatMap(({ readers }) => readers.map(({ channel }) => channel));
   }
 
+  /** One line for each flow. */
   get summary(): string {
     return this.flows
       .map(
-        ({ name, history: { counts } }) =>
-          `${name} ${counts.confirmed} confirmed, ${counts.redelivered} came again`,
+        ({ name, history: { counts }, troubles }) =>
+          `${name}: ${counts.confirmed} confirmed, ${counts.redelivered} came again. ${String(troubles)}`,
       )
-      .join('; ');
+      .join('\n');
   }
 
   async create(): Promise<void> {
@@ -131,8 +132,7 @@ export class Workload {
 
   /** Adds to an error what the clients have retried and what the programs have printed. */
   async explain(where: string, error: unknown): Promise<Error> {
-    const retries = this.flows.map(({ name, troubles }) => `${name} retried: ${String(troubles)}`);
-    const lines = [`${where}: ${String(error)}`, this.summary, ...retries, await this.#deployment.describe()];
+    const lines = [`${where}: ${String(error)}`, this.summary, await this.#deployment.describe()];
     return new Error(lines.join('\n'), { cause: error });
   }
 
