@@ -8,7 +8,8 @@ import { temporaryFolder } from '../support/harness/folder.js';
 import { spawnBroker } from '../support/broker/process.js';
 import { randomFrom } from '../support/harness/random.js';
 import { scaled, seedOr } from '../support/harness/switches.js';
-import { Patience } from '../rig/patience.js';
+import { History } from '../rig/history/history.js';
+import { Patience, until } from '../rig/patience.js';
 
 const KILLS = scaled(2);
 const KEYS = 5;
@@ -21,8 +22,10 @@ const OPTIONS = { timeout: 5000, retry: null };
 const random = randomFrom(SEED);
 const folder = temporaryFolder();
 
-/** For each run of the broker, the numbers that the push endpoint accepted, in order. */
-const lives: number[][] = [];
+const exact = new History('exact', { source: 'killed', order: 'strict' });
+/** A key has one push in flight at a time, so within one run each key is pushed in order. */
+const pushed = new History('pushed', { source: 'killed', order: 'strict' });
+const histories = [exact, pushed];
 let endpoint: Server;
 beforeAll(async () => {
   endpoint = createServer((request, response) => {
@@ -31,7 +34,7 @@ beforeAll(async () => {
     request.on('end', () => {
       const { message } = JSON.parse(body) as { message: { data: string } };
       const isTaken = !random.chance(0.05);
-      if (isTaken) lives.at(-1)?.push(Number(Buffer.from(message.data, 'base64').toString()));
+      if (isTaken) pushed.acking(pushed.deliver({ body: Buffer.from(message.data, 'base64') }));
       response.writeHead(isTaken ? 204 : 503).end();
     });
   });
@@ -43,45 +46,35 @@ afterAll(() => {
   folder.remove();
 });
 
-/** What consumers of the exactly-once subscription were told. */
-const told = {
-  published: new Set<number>(),
-  /** Messages whose acknowledgement was confirmed. They must never return. */
-  gone: new Set<number>(),
-  /** Messages whose acknowledgement was in flight. They may or may not return. */
-  either: new Set<number>(),
-};
-
-async function publishUntilGone({ publisher }: Clients, from: number): Promise<number> {
-  for (let n = from; ; n++) {
-    const message = { data: Buffer.from(String(n)), orderingKey: `k${n % KEYS}` };
+async function publishUntilGone({ publisher }: Clients): Promise<void> {
+  for (;;) {
+    const orderingKey = `k${exact.counts.sent % KEYS}`;
+    const [number = 0] = histories.map((history) => history.send(orderingKey));
     try {
-      await publisher.publish({ topic: TOPIC, messages: [message] }, OPTIONS);
-      told.published.add(n);
+      await publisher.publish(
+        { topic: TOPIC, messages: [{ data: Buffer.from(exact.bodyOf(number)), orderingKey }] },
+        OPTIONS,
+      );
     } catch {
-      return n + 1;
+      return;
     }
+    for (const history of histories) history.confirm(number);
   }
 }
 
-/** Pulls once, acknowledges the messages and returns their numbers. Rejects if the broker is gone. */
-async function pullAndAck({ subscriber }: Clients): Promise<readonly number[]> {
+/** Rejects if the broker is gone. */
+async function pullAndAck({ subscriber }: Clients): Promise<void> {
   const [{ receivedMessages }] = await subscriber.pull(
     { subscription: EXACT, maxMessages: 50, returnImmediately: true },
     OPTIONS,
   );
   const received = receivedMessages ?? [];
-  const numbers = received.map(({ message }) => Number(String(message?.data)));
-  expect(numbers.filter((n) => told.gone.has(n))).toEqual([]);
-  if (received.length === 0) return numbers;
-  for (const n of numbers) told.either.add(n);
+  if (received.length === 0) return;
+  const numbers = received.map(({ message }) => exact.deliver({ body: message!.data! }));
+  for (const number of numbers) exact.acking(number);
   const ackIds = received.map(({ ackId }) => ackId ?? '');
   await subscriber.acknowledge({ subscription: EXACT, ackIds }, OPTIONS);
-  for (const n of numbers) {
-    told.either.delete(n);
-    told.gone.add(n);
-  }
-  return numbers;
+  for (const number of numbers) exact.removed(number);
 }
 
 async function consumeUntilGone(clients: Clients): Promise<void> {
@@ -114,31 +107,21 @@ async function setUp({ publisher, subscriber }: Clients): Promise<void> {
 
 /** Checks after the last restart that every message arrives on both subscriptions. */
 async function checkAll(clients: Clients): Promise<void> {
-  const missing = (): number[] => {
-    const taken = new Set(lives.flat());
-    return [...told.published].filter((n) => !taken.has(n));
-  };
   const patience = new Patience();
-  const left = (): number[] =>
-    [...told.published].filter((n) => !told.gone.has(n) && !told.either.has(n)).concat(missing());
-  const seen: number[] = [];
   // Messages that were pulled before the kill return when their lease ends.
-  while (!patience.isOver && left().length > 0) {
-    seen.push(...(await pullAndAck(clients)));
+  while (!patience.isOver && histories.some(({ missing }) => missing.length > 0)) {
+    await pullAndAck(clients);
     await sleep(20);
   }
-  expect([left(), missing()]).toEqual([[], []]);
-  for (let key = 0; key < KEYS; key++) {
-    const own = seen.filter((n) => n % KEYS === key);
-    expect(own).toEqual([...own].sort((a, b) => a - b));
+  for (const history of histories) {
+    history.emptied();
+    history.check();
   }
 }
 
 describe('killed in the middle of exactly-once and push traffic', () => {
   it(`keeps what was confirmed, pushes everything (seed ${SEED})`, { timeout: 300_000 }, async () => {
-    let next = 0;
     for (let round = 0; round <= KILLS; round++) {
-      lives.push([]);
       const broker = await spawnBroker({
         folder: folder.path,
         environment: { CONNECTORS_GCP_ENABLE: 'true' },
@@ -151,21 +134,18 @@ describe('killed in the middle of exactly-once and push traffic', () => {
           await checkAll(clients);
           continue;
         }
-        const killed = sleep(300 + random.next() * 900).then(() => broker.kill());
-        [next] = await Promise.all([publishUntilGone(clients, next), consumeUntilGone(clients), killed]);
+        const killed = until('traffic', () => histories.every(({ counts }) => counts.received > KILLS))
+          .then(() => sleep(300 + random.next() * 900))
+          .then(() => broker.kill());
+        await Promise.all([publishUntilGone(clients), consumeUntilGone(clients), killed]);
       } finally {
         await broker.kill();
         await clients.close().catch(() => undefined);
+        // A push of the dead broker must not count for its next run.
+        endpoint.closeAllConnections();
+        for (const history of histories) history.restarted();
       }
     }
-    // A key has one push in flight at a time, so within one run each key is pushed in order.
-    for (const life of lives) {
-      for (let key = 0; key < KEYS; key++) {
-        const own = life.filter((n) => n % KEYS === key);
-        expect(own).toEqual([...own].sort((a, b) => a - b));
-      }
-    }
-    expect(told.gone.size).toBeGreaterThan(KILLS);
-    expect(lives[0]?.length).toBeGreaterThan(0);
+    expect(exact.counts.confirmed).toBeGreaterThanOrEqual(KILLS);
   });
 });

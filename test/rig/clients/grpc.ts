@@ -6,7 +6,8 @@ import type { Lifetime } from './parts.js';
 /** A broker that shuts down may end a stream with OK. */
 const RETRYABLE_CODES = [status.OK, status.RESOURCE_EXHAUSTED, status.UNAVAILABLE];
 /** The statuses that grpc-js makes up when a connection breaks or stays silent. */
-const BROKEN = /Call cancelled|Deadline exceeded after|internal client error|Write error/;
+const BROKEN =
+  /Call cancelled|Call ended without gRPC status|Deadline exceeded after|internal client error|Write error/;
 
 /** A closed channel lets its calls finish. Only its credentials see the socket, so they destroy it when `lifetime` ends. */
 export function credentialsOf({ authority }: Endpoint, lifetime: Lifetime): ChannelCredentials {

@@ -3,8 +3,9 @@ import type { Client, Protocol } from '../clients/client.js';
 import type { BrokerNode, Deployment } from '../deployments/deployment.js';
 import { Violation } from '../history/violation.js';
 
-/** Longer than a node holds a request while there is no leader. */
-const ANSWER_MS = 6_000;
+/** Six seconds are longer than a node holds a request while there is no leader. Ticks take longer while this process is busy. */
+const ANSWER_TICKS = 60;
+const TICK_MS = 100;
 const AFTER_FAILURE_MS = 250;
 
 export interface Connection<C extends Client = Client> {
@@ -69,8 +70,13 @@ export class Worker<C extends Client = Client> {
       const node = deployment.nodes[turn % deployment.nodes.length]!;
       this.#attempt = new AbortController();
       const { signal } = this.#attempt;
-      const deadline = deployment.isCluster ? setTimeout(() => this.#attempt.abort(), ANSWER_MS) : undefined;
-      const answered = (): void => void deadline?.refresh();
+      let ticks = 0;
+      const deadline = setInterval(() => {
+        if (deployment.isCluster && ++ticks > ANSWER_TICKS) this.#attempt.abort();
+      }, TICK_MS);
+      const answered = (): void => {
+        ticks = 0;
+      };
       try {
         const client = await protocol.connect(node, signal);
         answered();
@@ -90,7 +96,7 @@ export class Worker<C extends Client = Client> {
           : String(error).replaceAll(/\d+(\.\d+){3}(:\d+)?/g, 'a node');
         troubles.retried.set(text, (troubles.retried.get(text) ?? 0) + 1);
       } finally {
-        clearTimeout(deadline);
+        clearInterval(deadline);
         this.#attempt.abort();
       }
       await sleep(AFTER_FAILURE_MS);
