@@ -26,6 +26,8 @@ const FAULTS: readonly Fault[] = [
   'deafen-owner',
 ];
 const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
+/** The default of 16 takes longer to rebalance after each fault. */
+const PARTITIONS = ROUNDS > SAMPLE.length ? undefined : 4;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
 const BETWEEN_SENDS_MS = 400;
@@ -41,6 +43,7 @@ describe.skipIf(missing !== undefined)(
         await runClusterFaults({
           rounds: ROUNDS,
           seed: SEED,
+          partitions: PARTITIONS,
           faults: FAULTS,
           betweenSendsMs: BETWEEN_SENDS_MS,
           log: (line) => lines.push(line),

@@ -252,7 +252,7 @@ export const serviceBus: Protocol<ServiceBusClient> = {
     // The SDK has no code for a connection or a link that has ended.
     return (
       RETRYABLE_CODES.includes(code) ||
-      (code === 'GeneralError' && /connection|link|detach|ECONN|EPIPE/i.test(message))
+      (code === 'GeneralError' && /connection|link|session|detach|ECONN|EPIPE|UNREACH/i.test(message))
     );
   },
 };

@@ -13,7 +13,7 @@ import { Inbox, toBuffer } from './parts.js';
 import { queueArguments, RABBITMQ_QUEUES, routeOf } from './rabbitmq.js';
 import { openStomp, WEBSOCKET_LISTENER, type Headers, type StompSession } from './stomp-session.js';
 
-const FINAL = /ERROR (?!connection_forced|resource_error)/;
+const FINAL = /\bERROR (?!connection_forced|resource_error)/;
 
 /** `send` also takes a destination, such as `/queue/NAME`, which declares the queue. */
 export interface StompClient extends TransactionalClient {
