@@ -110,15 +110,13 @@ export class Reader {
         // A restarted process has requeued everything before its first consumer comes.
         const taken = deliveries.map((one) => this.#record(one, since, isCluster || !isFirst));
         connection.answered();
-        const isAccepted = await this.#acknowledge(
-          consumer,
-          deliveries,
-          Math.min(...taken.map((one) => one.heldUntil)),
-        );
+        // When one lease ends, an ordered queue may repeat the later messages too.
+        const heldUntil = Math.min(...taken.map((one) => one.heldUntil));
+        const isAccepted = await this.#acknowledge(consumer, deliveries, heldUntil);
         deliveries = [];
         if (!isAccepted) continue;
         const mayBeLate = ack === 'durable' && !isPushed && !isCluster;
-        const certain = taken.filter(({ heldUntil }) => mayBeLate || performance.now() < heldUntil);
+        const certain = mayBeLate || performance.now() < heldUntil ? taken : [];
         connection.answered();
         await seal?.();
         for (const { number } of certain) {
