@@ -1,4 +1,4 @@
-import { bodyText, writeSequence } from './body.js';
+import { bodyText } from './body.js';
 import { GrpcConnection, type GrpcCall, type GrpcEnd } from './http2.js';
 import { ProtoReader, ProtoWriter } from './proto.js';
 
@@ -180,12 +180,6 @@ export class Downstream {
     this.#call.write(this.#request(ACK_ALL).text(10, transactionId).finish());
   }
 
-  /** The broker replies once the acknowledgement is durable. */
-  ackAllConfirmed(transactionId: string): void {
-    const confirm = new ProtoWriter().text(1, 'polymq.confirm').text(2, 'true').finish();
-    this.#call.write(this.#request(ACK_ALL).text(10, transactionId).bytes(12, confirm).finish());
-  }
-
   nackAll(transactionId: string): void {
     this.#call.write(this.#request(NACK_ALL).text(10, transactionId).finish());
   }
@@ -267,13 +261,6 @@ function readMessage(message: ProtoReader): NativeReceived {
     else if (message.field === 5) body = message.slice();
   }
   return { id, body };
-}
-
-/** An encoded Events Store event whose body carries `sequence`. */
-export function storedEvent(channel: string, sequence: number): Buffer {
-  const body = Buffer.from(bodyText(), 'latin1');
-  writeSequence(body, 0, sequence);
-  return new ProtoWriter().text(2, 'bench').text(3, channel).bytes(5, body).varint(6, 1).finish();
 }
 
 export function readEvent(event: Uint8Array): { readonly sequence: number; readonly body: Uint8Array } {
