@@ -37,6 +37,18 @@ const MOCKED = 'test/**/*.mocked.test.ts';
 /** Every protocol with a real client, and through a SIGKILL. */
 const CORE_CONFORMANCE = 'test/conformance/{drivers,durable}.test.ts';
 const FOREIGN_CLIENTS = 'test/system/clients/**/*.test.ts';
+/** These add the example connector to the product, so they can share a process only with each other. */
+const WITH_EXAMPLE = [
+  'conformance/**/*',
+  'process/connectors/{moved-messages,routed-messages,routes}',
+  'system/{browser,cluster}/conformance',
+  'system/cluster/eventbridge',
+].map((name) => `test/${name}.test.ts`);
+/** These start servers or programs, and change nothing in their own process. */
+const SERVERS = [
+  'test/system/{browser,cluster,deploy,examples,nats,shells,store}/*.test.ts',
+  'test/process/{cli,store}/*.test.ts',
+];
 const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
 
 /** Simulations allocate much that is soon garbage. */
@@ -108,7 +120,7 @@ export default defineConfig({
       {
         name: 'system:conformance',
         ...real,
-        include: ['test/conformance/**/*.test.ts'],
+        include: WITH_EXAMPLE,
         exclude: [CORE_CONFORMANCE],
         isolate: false,
       },
@@ -118,7 +130,14 @@ export default defineConfig({
         name: 'system:process',
         ...real,
         include: ['test/{fault,fuzz,install,process,system}/**/*.test.ts', ALONE],
-        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS, MOCKED, ...HEAVY],
+        exclude: [FOREIGN_CLIENTS, CLUSTER_FAULTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
+      },
+      {
+        name: 'system:servers',
+        ...real,
+        include: SERVERS,
+        exclude: [MOCKED, ...WITH_EXAMPLE, ...HEAVY],
+        isolate: false,
       },
       {
         name: 'system:clients',

@@ -1,4 +1,4 @@
-// The test files of `npm run test:cluster -- --short`, which CI runs: the delivery rules, resources and access rules of every
+// The test files of `npm run test:cluster -- --short`: the delivery rules, resources and access rules of every
 // protocol. Fuzzers, load tests and tests that fill a limit are left to the whole run. A new protocol adds its files here.
 
 function files(folder: string, names: readonly string[]): string[] {
@@ -75,6 +75,20 @@ export const SHORT_RUN = [
     'users',
   ]),
   ...files('system/clients/security', ['tls']),
+];
+
+/** What CI runs of them, with `--sample`: the deliveries of every protocol, declared resources and users. */
+export const SAMPLE_RUN = [
+  ...files('cross', ['resources']),
+  ...files('interop/amqp', ['acknowledgements', 'lost-leadership', 'transactions']),
+  ...files('interop/aws', ['sns-fifo', 'sqs-sdk']),
+  ...files('interop/gcp', ['exactly-once', 'streaming-pull']),
+  ...files('interop/kafka', ['records']),
+  ...files('interop/mqtt', ['exchange']),
+  ...files('interop/native', ['events-store', 'queues']),
+  ...files('interop/service-bus', ['messaging']),
+  ...files('interop/stomp', ['stomp']),
+  ...files('interop/security', ['users']),
 ];
 
 /** These run through a load balancer, so that a producer and its consumer are on different nodes. */

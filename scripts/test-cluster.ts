@@ -1,9 +1,9 @@
-// `npm run test:cluster [--short] [--balanced] [--partitions=N] [filters]`: runs the client tests against three nodes on three NATS servers.
+// `npm run test:cluster [--short|--sample] [--balanced] [--partitions=N] [filters]`: runs the client tests against three nodes on three NATS servers.
 // Every connection goes to the node that leads no partition, or with `--balanced` through a load balancer
-// (test/support/cluster/test-cluster.ts). `--short` runs a selection in both ways. Other arguments go to vitest.
+// (test/support/cluster/test-cluster.ts). `--short` and `--sample` run a selection in both ways. Other arguments go to vitest.
 import { natsMissing, startNats } from '../test/support/cluster/nats-server.js';
 import type { TestCluster } from '../test/support/cluster/test-cluster.js';
-import { SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
+import { SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
 import { report, skipSuite, type Counts } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
@@ -13,7 +13,7 @@ if (natsMissing !== undefined) skipSuite(natsMissing);
 
 const args = process.argv.slice(2);
 const partitions = args.find((arg) => arg.startsWith('--partitions='))?.split('=')[1];
-const given = args.filter((arg) => !/^--(short$|balanced$|partitions=)/.test(arg));
+const given = args.filter((arg) => !/^--(short$|sample$|balanced$|partitions=)/.test(arg));
 
 async function run(balanced: boolean, vitestArgs: readonly string[]): Promise<Counts> {
   const nats = await startNats({ servers: 3 });
@@ -30,6 +30,7 @@ async function run(balanced: boolean, vitestArgs: readonly string[]): Promise<Co
 }
 
 buildForTests();
-if (args.includes('--short'))
-  report([await run(false, [...SHORT_RUN, ...given]), await run(true, [...SHORT_BALANCED_RUN, ...given])]);
+const selection = args.includes('--sample') ? SAMPLE_RUN : SHORT_RUN;
+if (args.includes('--short') || args.includes('--sample'))
+  report([await run(false, [...selection, ...given]), await run(true, [...SHORT_BALANCED_RUN, ...given])]);
 else report([await run(args.includes('--balanced'), [...CLIENT_PROJECTS, ...given])]);

@@ -39,6 +39,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
       env: { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' },
     }),
   azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
+  cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
   upgrade: (args) => runScript('test-upgrade.ts', args),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
 };

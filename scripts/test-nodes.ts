@@ -5,17 +5,21 @@ import { buildForTests, runVitest } from './vitest.js';
 
 /** What `--short` runs: the transports and the disk, every protocol with a real client, TLS, and the product as a process. */
 const SHORT = [
-  'src/connectors/kit/',
-  'src/input/',
   'src/transport/',
   'test/contract/journal',
   'test/conformance/drivers',
-  'test/cross/any-to-any',
   'test/interop/security/tls-listeners',
   'test/process/lifecycle/serve',
-  'test/process/package/testing-entry',
 ];
-const CORE = [...SHORT, 'src/', 'test/contract/', 'test/property/', 'test/simulation/seeds-first-half'];
+const CORE = [
+  ...SHORT,
+  'src/',
+  'test/cross/any-to-any',
+  'test/process/package/testing-entry',
+  'test/contract/',
+  'test/property/',
+  'test/simulation/seeds-first-half',
+];
 /** Randomized tests look for errors in the logic, which is the same on every Node.js. */
 const FEW_SEEDS = { POLYMQ_TEST_SCALE: '0.1' };
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { SHORT_BALANCED_RUN, SHORT_RUN } from '../../scripts/cluster-selection.js';
+import { SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from '../../scripts/cluster-selection.js';
 
 const root = join(import.meta.dirname, '../..');
 const LISTING_MS_MAX = 120_000;
@@ -68,6 +68,10 @@ describe('the test suites', () => {
 
   it('have every file that the short cluster run names', () => {
     expect([...SHORT_RUN, ...SHORT_BALANCED_RUN].filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  });
+
+  it("take CI's cluster sample from the short run", () => {
+    expect(SHORT_RUN).toEqual(expect.arrayContaining(SAMPLE_RUN));
   });
 
   it('would notice such a helper behind another one', () => {
