@@ -3,7 +3,7 @@ import { entryOf } from '../../test/support/core/disk-store.js';
 import { ManualClock } from '../base/clock.js';
 import { InvariantViolation } from '../core/ports/invariants.js';
 import { Writer as DiskWriter, type WriterOptions } from './disk/write/writer.js';
-import type { Committer } from './jetstream/committer.js';
+import { Committer } from './jetstream/committer.js';
 import { Writer as JetStreamWriter, type WriterParts } from './jetstream/writer.js';
 import { createMemoryJournal } from './memory/index.js';
 
@@ -19,7 +19,7 @@ it('does not overwrite a journal on disk', () => {
 
 it('does not overwrite a journal in JetStream', () => {
   const writer = new JetStreamWriter(OVERLAPPING as unknown as WriterParts);
-  writer.start(LISTENER, {} as Committer);
+  writer.start(LISTENER, Object.create(Committer.prototype));
   expect(() => writer.append(entryOf('new'), true)).toThrow(InvariantViolation);
 });
 

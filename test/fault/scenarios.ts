@@ -40,7 +40,8 @@ function purge(deployment: Deployment, random: SeededIds): Scenario {
     name,
     protocol: native,
     async load(client, stepped) {
-      for (let purged: number[] = []; ; stepped()) {
+      let purged: number[] = [];
+      for (;;) {
         const transaction = new Transaction();
         const batch = Array.from({ length: PURGED_BATCH }, () => history.send('', transaction));
         await client.send(
@@ -56,6 +57,7 @@ function purge(deployment: Deployment, random: SeededIds): Scenario {
         if (count !== PURGED_BATCH)
           throw new Violation('lost', `A purge of ${PURGED_BATCH} messages took ${count}`);
         purged = batch;
+        stepped();
       }
     },
     async verify(client) {
@@ -76,7 +78,7 @@ function deadLetters(deployment: Deployment, random: SeededIds): Scenario {
     async load(client, stepped) {
       await client.create(name);
       const consumer = await client.consume('work');
-      for (; ; stepped()) {
+      for (;;) {
         const batch = Array.from({ length: REJECTED_BATCH }, () => history.send());
         await client.send(
           'work',
@@ -85,6 +87,7 @@ function deadLetters(deployment: Deployment, random: SeededIds): Scenario {
         for (const number of batch) history.confirm(number);
         await consumer.release(await consumer.take(REJECTED_BATCH, 1_000));
         await sleep(random.below(PAUSE_MS_MAX));
+        stepped();
       }
     },
     verify: (client) => consumeAll(deployment, client, history, ['work', name]),
@@ -123,11 +126,12 @@ function resources(random: SeededIds): Scenario {
     name: 'resources',
     protocol: sqs,
     async load(client, stepped) {
-      for (; ; stepped()) {
+      for (;;) {
         const name = `resource-${count++}`;
         await client.create(name);
         expected.set(name, true);
         if (random.below(4) > 0) await remove(client, name);
+        stepped();
       }
     },
     async verify(client) {

@@ -83,13 +83,15 @@ export class Actors {
     attempt: () => Promise<T>,
     isRetryable: (error: unknown) => boolean = () => true,
   ): Promise<T> {
-    for (const patience = new Patience(); ; await sleep(BACKOFF_MS)) {
+    const patience = new Patience();
+    for (;;) {
       this.signal.throwIfAborted();
       try {
         return await attempt();
       } catch (error) {
         if (!isRetryable(error) || patience.isOver) throw error;
       }
+      await sleep(BACKOFF_MS);
     }
   }
 

@@ -95,15 +95,13 @@ export class RouteLedger {
       for (const { to, sends } of this.#routes) {
         const history = sends.replay();
         const consumer = await client.consume(to);
-        for (
-          const patience = new Patience();
-          history.missing.length > 0 && !patience.isOver;
-          history.check()
-        ) {
+        const patience = new Patience();
+        while (history.missing.length > 0 && !patience.isOver) {
           const deliveries = await consumer.take(500, 100);
           for (const { body, attributes } of deliveries)
             history.consume({ body, id: String(attributes['polymq-key']) });
           await consumer.ack(deliveries);
+          history.check();
         }
         history.emptied();
         history.check();

@@ -53,10 +53,11 @@ function startDevice(actors: Actors, index: number, qos: 1 | 2): History {
   );
 
   const waitFor = async (isMet: () => boolean): Promise<void> => {
-    for (; ; await new Promise<void>((resolve) => (wake = resolve))) {
+    for (;;) {
       history.check();
       if (hasLostSession) throw new Error('It has lost its session');
       if (isMet()) return;
+      await new Promise<void>((resolve) => (wake = resolve));
     }
   };
   actors.start(name, async () => {

@@ -20,8 +20,12 @@ function connecting(
     };
     if (endpoint.login) await ask('LOGIN', endpoint.login.user, endpoint.login.token);
     return {
-      create: async (name) => void (await ask(verbs.create, name)),
-      remove: async (name) => void (await ask(verbs.remove, name)),
+      async create(name) {
+        await ask(verbs.create, name);
+      },
+      async remove(name) {
+        await ask(verbs.remove, name);
+      },
       async send(name, messages) {
         for (const { body, attributes } of messages)
           await ask(verbs.send, name, body.toString(), String(attributes?.['colour']));
@@ -46,8 +50,12 @@ export const lines: Protocol = {
   isRetryable: (error) => !/ERROR (?!unavailable)/.test(String(error)),
   connect: connecting({ create: 'MAKE', remove: 'DROP', send: 'PUT' }, (ask, name) => ({
     take: async () => decode(await ask('TAKE', name)),
-    ack: async () => void (await ask('DONE')),
-    release: async () => void (await ask('BACK')),
+    async ack() {
+      await ask('DONE');
+    },
+    async release() {
+      await ask('BACK');
+    },
   })),
 };
 

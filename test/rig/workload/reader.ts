@@ -65,7 +65,7 @@ export class Reader {
   async #readLog({ client, answered }: Connection): Promise<never> {
     const { name } = this.history;
     const consumer = await client.consume(name, { from: this.#nextPosition ?? 0 });
-    for (; ; await sleep(this.#context.pauseMs)) {
+    for (;;) {
       answered();
       for (const { body, position = NaN } of await consumer.take(TAKE_MAX, TAKE_MS)) {
         const due = this.#nextPosition ?? position;
@@ -77,6 +77,7 @@ export class Reader {
         this.#nextPosition = position + 1;
         this.history.consume({ body });
       }
+      await sleep(this.#context.pauseMs);
     }
   }
 
@@ -100,7 +101,8 @@ export class Reader {
       // As the SDKs do, acknowledge them through the next node. Otherwise their group would wait for their leases to end.
       if (this.#leftovers.length > 0) await this.#acknowledge(consumer, this.#leftovers, -Infinity);
       this.#leftovers = [];
-      for (; ; await sleep(pauseMs)) {
+      for (let takes = 0; ; takes++) {
+        if (takes > 0) await sleep(pauseMs);
         connection.answered();
         const since = isPushed ? openedAt : performance.now();
         deliveries = await consumer.take(TAKE_MAX, TAKE_MS);
