@@ -3,6 +3,7 @@ import { createServer, type ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
 import { Holder } from '../../base/memory/holder.js';
+import { nextTurn } from '../../base/turn.js';
 import { chargeOutput } from '../net/socket-memory.js';
 import { ChargedResponse } from './charged-response.js';
 
@@ -15,6 +16,7 @@ it('charges what a client has not read, after each write and at the end', async 
   socket.push('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
   const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
   response.write(Buffer.alloc(100_000));
+  await nextTurn();
   expect(holder.outputBytes).toBeGreaterThan(100_000);
   response.end(Buffer.alloc(100_000));
   expect(holder.outputBytes).toBeGreaterThan(200_000);

@@ -14,6 +14,8 @@ export class ChargedResponse<
   override write(chunk: unknown, encoding?: unknown, done?: (error?: Error | null) => void): boolean {
     const hasRoom = super.write(chunk, encoding as BufferEncoding, done);
     measureOutput(this.socket);
+    // Newer versions of Node.js collect the chunks, and pass them to the socket in the next tick.
+    process.nextTick(measureOutput, this.socket);
     return hasRoom;
   }
 }
