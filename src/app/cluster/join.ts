@@ -9,6 +9,7 @@ import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
+import { NodeProblems } from '../../cluster/problems.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import {
@@ -30,6 +31,7 @@ export interface Cluster {
   readonly coordinator: Coordinator;
   readonly bus: Bus;
   readonly connections: ForwardedConnections;
+  readonly problems: NodeProblems;
   /** Opens the streams of a partition's journal, and creates those that are missing. Default: partition 0. */
   openStreams(partition?: number): Promise<Streams>;
   /** One more than the highest partition that has a journal. */
@@ -60,19 +62,20 @@ export async function joinCluster(parts: {
   const inOrder = nats.inOrder && parts.isRetry !== true;
   const nc = await connectNats({ ...natsAccess(parts.config), inOrder, name: `polymq ${id}`, log });
   const serverVersion = nc.info?.version ?? '';
+  const problems = new NodeProblems();
   try {
     await requirePermissions(nc, nats.name);
     if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, CONTROLLER).stream)))
       throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
-    const streams = await planClusterStreams({ nc, config: parts.config, partitions, clock });
+    const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
     const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
     const subjects = await connectSubjects({ beside: nc, identity, clock, log });
     const coordinator = await openNatsCoordinator({
       nc,
       id,
-      about: () => withFeatures(about()),
+      about: () => withFeatures({ ...about(), ...problems.about() }),
       bucket: bucketName(parts.config),
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
@@ -90,6 +93,7 @@ export async function joinCluster(parts: {
     return {
       coordinator,
       bus,
+      problems,
       connections: new ForwardedConnections({
         coordinator,
         bus,

@@ -1,8 +1,10 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
+import type { Log } from '../../base/log.js';
 import { planStreams, storageOf, type AccountInfo } from '../../cluster/nats/account-limits.js';
 import { explainDenial } from '../../cluster/nats/permissions.js';
+import type { NodeProblems } from '../../cluster/problems.js';
 import {
   journalNames,
   natsStreamNames,
@@ -41,9 +43,11 @@ export async function planClusterStreams(parts: {
   readonly nc: NatsConnection;
   readonly config: Config;
   readonly partitions: number;
+  readonly problems: NodeProblems;
   readonly clock: Clock;
+  readonly log: Log;
 }): Promise<ClusterStreams> {
-  const { nc, config, clock } = parts;
+  const { nc, config, problems, clock, log } = parts;
   const { name, replicas, maxBytes, compression: compresses } = config.nats;
   const manager = await jetstreamManager(nc, { timeout: ACCOUNT_INFO_TIMEOUT_MS, checkAPI: false });
   const readAccount = (): Promise<AccountInfo> => manager.getAccountInfo();
@@ -64,7 +68,7 @@ export async function planClusterStreams(parts: {
   const reserve = storage && {
     accountReserveBytes: Math.min(config.store.minFreeBytes, storage.limitBytes * ACCOUNT_RESERVE_SHARE),
   };
-  const shared = { nc, clock, replicas, compresses };
+  const shared = { nc, clock, log, problems, replicas, compresses };
 
   const open = async (partition: number): Promise<Streams> => {
     const names = journalNames(name, partition);
