@@ -12,8 +12,10 @@ export interface CertificateFields {
   readonly isAuthority?: boolean;
   /** Makes it a TLS server's certificate, for these host names and IP addresses (4 or 16 bytes). */
   readonly hosts?: readonly (string | Uint8Array)[];
+  /** The server may also present it as a TLS client. */
+  readonly isAlsoClient?: boolean;
   /** Absent: it is self-signed. */
-  readonly issuer?: CertificateFields;
+  readonly issuer?: Pick<CertificateFields, 'commonName' | 'serial'>;
 }
 
 const INTEGER = 0x02;
@@ -48,6 +50,8 @@ const ALTERNATIVE_NAMES = Buffer.from('551d11', 'hex');
 const EXTENDED_KEY_USAGE = Buffer.from('551d25', 'hex');
 /** id-kp-serverAuth, 1.3.6.1.5.5.7.3.1. */
 const SERVER_AUTH = Buffer.from('2b06010505070301', 'hex');
+/** id-kp-clientAuth, 1.3.6.1.5.5.7.3.2. */
+const CLIENT_AUTH = Buffer.from('2b06010505070302', 'hex');
 const TRUE = der(BOOLEAN, Buffer.from([0xff]));
 
 /** An X.509 v3 certificate in DER (RFC 5280); `sign` gives the RSA-SHA256 signature of its argument. */
@@ -56,7 +60,7 @@ export function encodeCertificate(
   sign: (toBeSigned: Uint8Array) => Uint8Array,
 ): Buffer {
   const algorithm = der(SEQUENCE, der(OBJECT_ID, SHA256_WITH_RSA), der(NULL));
-  const nameOf = ({ commonName }: CertificateFields): Buffer =>
+  const nameOf = ({ commonName }: Pick<CertificateFields, 'commonName'>): Buffer =>
     der(
       SEQUENCE,
       der(SET, der(SEQUENCE, der(OBJECT_ID, COMMON_NAME), der(UTF8_STRING, Buffer.from(commonName)))),
@@ -85,7 +89,13 @@ export function toPem(certificate: Uint8Array): string {
 }
 
 /** Strict verifiers, such as Python's, need key identifiers. Any unique value will do, so the random serial serves as one. */
-function extensionsOf({ isAuthority = false, hosts, issuer, serial }: CertificateFields): Buffer[] {
+function extensionsOf({
+  isAuthority = false,
+  isAlsoClient = false,
+  hosts,
+  issuer,
+  serial,
+}: CertificateFields): Buffer[] {
   const usage = isAuthority ? AUTHORITY_USAGE : hosts === undefined ? DIGITAL_SIGNATURE : SERVER_USAGE;
   const all = [
     extension(BASIC_CONSTRAINTS, isAuthority ? der(SEQUENCE, TRUE) : der(SEQUENCE), true),
@@ -97,10 +107,11 @@ function extensionsOf({ isAuthority = false, hosts, issuer, serial }: Certificat
   const names = hosts.map((host) =>
     typeof host === 'string' ? der(0x82, Buffer.from(host)) : der(0x87, host),
   );
+  const purposes = isAlsoClient ? [SERVER_AUTH, CLIENT_AUTH] : [SERVER_AUTH];
   return [
     ...all,
     extension(ALTERNATIVE_NAMES, der(SEQUENCE, ...names)),
-    extension(EXTENDED_KEY_USAGE, der(SEQUENCE, der(OBJECT_ID, SERVER_AUTH))),
+    extension(EXTENDED_KEY_USAGE, der(SEQUENCE, ...purposes.map((purpose) => der(OBJECT_ID, purpose)))),
   ];
 }
 

@@ -45,6 +45,7 @@ const MODULES: readonly CommandModule[] = [
   { names: ['trace'], load: async () => (await import('./traces/trace.js')).traceCommand },
   { names: ['alias'], load: async () => (await import('./resources/alias.js')).aliasCommand },
   { names: ['cluster'], load: async () => (await import('./broker/cluster.js')).clusterCommand },
+  { names: ['cluster'], load: async () => (await import('./cluster-init/command.js')).clusterInitCommand },
   { names: ['secure'], load: async () => (await import('./security/secure.js')).secureCommand },
   { names: ['users'], load: async () => (await import('./security/users.js')).usersCommand },
   { names: ['audit'], load: async () => (await import('./security/audit.js')).auditCommand },

@@ -62,6 +62,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   settings,
   switches: ['connectors.kafka.enable'],
+  ownHostSetting: 'connectors.kafka.advertisedHost',
   check: ({ connectors, security: { certFilename, certData, allowPlain } }) =>
     listenerProblems(connectors.kafka, { hasCertificate: certFilename + certData !== '', allowPlain }),
   listeners: ({ connectors }) => [

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
-import { dirname } from 'node:path';
-import { retryWhileBusy, syncDirectory } from './platform.js';
+import { makeDirectory } from '../../../base/files/durable.js';
+import { retryWhileBusy, syncDirectory } from '../../../base/files/platform.js';
 import { spaceOf } from './free-space.js';
 import { lockDirectory } from '../lock/lock.js';
 import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.js';
@@ -12,7 +12,9 @@ const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 
 /** The machine's file system. */
 export const nodeFiles: FileLayer = {
-  makeDirectory,
+  makeDirectory: async (path) => {
+    await makeDirectory(path);
+  },
   list: (directory) => fs.promises.readdir(directory),
   open,
   rename: (from, to) => retryWhileBusy(() => fs.promises.rename(from, to)),
@@ -141,32 +143,4 @@ function closeFd(fd: number): Promise<void> {
   return new Promise((resolve, reject) => {
     fs.close(fd, (error) => (error ? reject(error) : resolve()));
   });
-}
-
-/**
- * Creates a directory and its parents. Node's `recursive` option loops forever in an unstoppable thread if a
- * parent exists but nothing can be created in it, as in /proc or behind a dangling symlink.
- */
-async function makeDirectory(path: string): Promise<void> {
-  const refusal = await refusalToMake(path);
-  if (refusal === undefined) return;
-  const above = dirname(path);
-  if (refusal.code !== 'ENOENT' || above === path) throw refusal;
-  await makeDirectory(above);
-  const again = await refusalToMake(path);
-  if (again !== undefined) throw again;
-}
-
-/** Returns the error of `mkdir`, or undefined if the directory now exists, whoever created it. */
-async function refusalToMake(path: string): Promise<NodeJS.ErrnoException | undefined> {
-  try {
-    await fs.promises.mkdir(path);
-    return undefined;
-  } catch (error) {
-    const isThere = await fs.promises.stat(path).then(
-      (found) => found.isDirectory(),
-      () => false,
-    );
-    return isThere ? undefined : (error as NodeJS.ErrnoException);
-  }
 }

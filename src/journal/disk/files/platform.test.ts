@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
 import { nodeFiles } from './node-files.js';
-import { retryWhileBusy } from './platform.js';
+import { retryWhileBusy } from '../../../base/files/platform.js';
 
 const refusal = (code: string): Error => Object.assign(new Error(code), { code });
 

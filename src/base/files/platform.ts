@@ -41,6 +41,6 @@ export async function retryWhileBusy(
   await act();
 }
 
-function codeOf(error: unknown): string {
+export function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? '';
 }

@@ -1,0 +1,46 @@
+import { resolve } from 'node:path';
+import { InvalidArgumentError, type Command } from 'commander';
+import type { Terminal } from '../terminal/output.js';
+import { parseHosts } from './hosts.js';
+
+const STORAGE_DEFAULT = '10GiB';
+const STORAGE_BYTES_MIN = 64 * 1024 ** 2;
+const STORAGE_BYTES_MAX = 1024 ** 5;
+
+interface Options {
+  readonly hosts: readonly string[];
+  readonly storage?: number;
+  readonly add?: boolean;
+}
+
+/** Adds `init` to the `cluster` commands. It needs no running broker. */
+export function clusterInitCommand(program: Command, terminal: Terminal): void {
+  program.commands
+    .find((group) => group.name() === 'cluster')
+    ?.command('init <folder>')
+    .description('write one folder for each host of a secured cluster, for Polymq and for nats-server')
+    .requiredOption(
+      '--hosts <list>',
+      'the names or IP addresses of all hosts, separated by commas',
+      parseHosts,
+    )
+    .option(
+      '--storage <size>',
+      `the most that NATS stores on each host (default: ${STORAGE_DEFAULT})`,
+      parseStorage,
+    )
+    .option('--add', 'add the hosts that have no folder yet to the cluster in this folder')
+    .action(async (folder: string, { hosts, storage, add = false }: Options) => {
+      const { addHosts, initCluster } = await import('./init.js');
+      const request = { folder: resolve(folder), hosts, terminal };
+      if (add) await addHosts(request, storage);
+      else await initCluster(request, storage ?? parseStorage(STORAGE_DEFAULT));
+    });
+}
+
+function parseStorage(text: string): number {
+  const [, count, unit = ''] = /^(\d+(?:\.\d+)?) ?([MGT])I?B?$/.exec(text.toUpperCase()) ?? [];
+  const bytes = Math.round(Number(count) * 1024 ** ('MGT'.indexOf(unit) + 2));
+  if (bytes >= STORAGE_BYTES_MIN && bytes <= STORAGE_BYTES_MAX) return bytes;
+  throw new InvalidArgumentError('Give a size from 64MiB to 1024TiB, such as 50GiB.');
+}

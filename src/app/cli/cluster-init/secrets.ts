@@ -1,0 +1,57 @@
+// What is needed to write another host's folder later. It stays with the operator and goes to no host.
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as v from 'valibot';
+import { reasonOf } from '../../../base/file-error.js';
+import { createAuthority } from '../security/certificates.js';
+import { nothingWritten } from '../security/new-files.js';
+
+export const SECRETS_FILE = 'secrets.json';
+/** Longer than the hosts' certificates, so that those can be renewed without a change to the clients. */
+const AUTHORITY_VALID_DAYS = 3650;
+
+const word = v.pipe(v.string(), v.regex(/^\w+$/));
+const secretsSchema = v.object({
+  authority: v.pipe(
+    v.object({ certificate: v.string(), key: v.string() }),
+    v.check(({ certificate, key }) =>
+      new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)),
+    ),
+  ),
+  administratorVerifier: v.string(),
+  natsPassword: word,
+  routePassword: word,
+  /** The public NKey of NATS's system user. With a password, every host's configuration would reveal that login. */
+  systemPublicKey: word,
+  storageBytes: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+});
+
+export type ClusterSecrets = v.InferOutput<typeof secretsSchema>;
+
+export async function createSecrets(
+  given: Pick<ClusterSecrets, 'administratorVerifier' | 'systemPublicKey' | 'storageBytes'>,
+  now: number,
+): Promise<ClusterSecrets> {
+  return {
+    ...given,
+    authority: await createAuthority(now, AUTHORITY_VALID_DAYS),
+    natsPassword: randomBytes(24).toString('hex'),
+    routePassword: randomBytes(24).toString('hex'),
+  };
+}
+
+export async function readSecrets(folder: string): Promise<ClusterSecrets> {
+  const path = join(folder, SECRETS_FILE);
+  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+    throw nothingWritten(
+      `${path} cannot be read: ${reasonOf(error)}. --add needs the folder in which the cluster was first set up`,
+    );
+  });
+  try {
+    return v.parse(secretsSchema, JSON.parse(text));
+  } catch {
+    // The parsers' messages would quote the secrets.
+    throw nothingWritten(`${path} is damaged. Restore it from a copy`);
+  }
+}
