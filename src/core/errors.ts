@@ -24,11 +24,12 @@ export type ErrorKind =
  * - `message-too-large`: one message exceeds the store's limit, in whatever batch it is sent.
  * - `missing-channel`: the message may suggest other names. `detail` is the message without them.
  * - `missing-service`: the other node has no such service, because it is older or still starting.
+ * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
  * - `unexpected`: something other than a BrokerError was thrown.
  * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.
  */
 export type ErrorCode =
-  'message-too-large' | 'missing-channel' | 'missing-service' | 'unexpected' | 'version-conflict';
+  'message-too-large' | 'missing-channel' | 'missing-service' | 'queue-full' | 'unexpected' | 'version-conflict';
 
 export interface BrokerErrorOptions extends ErrorOptions {
   readonly errorCode?: ErrorCode | undefined;

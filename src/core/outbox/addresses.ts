@@ -27,6 +27,8 @@ import { RemoteMessage } from './remote-message.js';
  * partition but not yet created wait in the partition's outbox to itself.
  */
 export class Addresses implements OutboxPort {
+  /** Collects the messages of the next send that a full queue may refuse. */
+  refusable: RemoteMessage[] | undefined;
   readonly #core: CoreContext;
   readonly #peerPartitions: PeerPartitions;
   readonly #outboxes: Outboxes;
@@ -100,11 +102,18 @@ export class Addresses implements OutboxPort {
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom = false): void {
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
+// Taken at once, because a consumer that this send wakes may send in turn.
+const { refusable } = this;
+this.refusable = undefined;
     messages.forEach((message, i) => {
       if (message.channel !== name) place = this.forSend(message.channel);
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
-      else if (place !== undefined) outcomes[i] = new RemoteMessage(this, place, message, hasRoom);
+      else if (place !== undefined) {
+        const remote = new RemoteMessage(this, place, message, hasRoom);
+        if (remote.mayBeRefused) refusable?.push(remote);
+        outcomes[i] = remote;
+      }
     });
   }
 

@@ -1,5 +1,4 @@
 import { countDrops } from '../queue/reports/drops.js';
-import { isTapName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
@@ -10,7 +9,7 @@ import type { EnqueueRecord } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
-import { exceeds, refusesDeadLetter } from '../queue/state/bounds.js';
+import { refusesDeadLetter } from '../queue/state/bounds.js';
 import { addEarlierDeliveries } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { copyOf } from '../queue/dead-letter/mover.js';
@@ -20,6 +19,7 @@ import type { DeadLetterCopy } from '../queue-types.js';
 import type { Addresses } from './addresses.js';
 import { duplicateReason, reportEnqueued, reportNotEnqueued } from '../queue/reports/arrivals.js';
 import { isReporting } from '../queue/reports/reporting.js';
+import { isFull } from './full-queues.js';
 import { reportReceived } from './intake-reports.js';
 import type { Envelope } from './outbox-messages.js';
 
@@ -33,6 +33,7 @@ export interface IntakeParts {
 
 /** An outbox message whose next destination is known. */
 export interface Incoming {
+readonly number: number;
   readonly envelope: Envelope;
   readonly at: number;
   readonly content: Uint8Array;
@@ -107,12 +108,7 @@ export class IntakeEntry {
       this.#appendEvent(message);
     } else {
       const queue = queues.channels.forEnqueue(envelope.to, false);
-      const refuses = envelope.reRoutedFrom === undefined ? isFull : refusesDeadLetter;
-      const isRefused = envelope.refusable === true && refuses(queue, view.bodyBytes);
-      // The send is already confirmed, so if no dead-letter route is known, the queue exceeds its limit.
-      const instead = isRefused
-        ? queues.deadLetters.copiesOfRefused(queue, view, envelope.provenance)
-        : undefined;
+      const instead = this.#copiesIfRefused(queue, envelope, view);
       const first = core.queues.dedupIds.recall(queue.groupedQueue, envelope.dedupId, at);
       if (instead !== undefined) this.#deadLetter(view, instead);
       else if (first === undefined) this.#enqueue(queue, message, { handling: envelope, at, view });
@@ -123,6 +119,20 @@ export class IntakeEntry {
           reportNotEnqueued(core, arrival, 'duplicate', duplicateReason(envelope.dedupId, first.id));
       }
     }
+  }
+
+  /** The dead letters, possibly none, of a message that its queue refuses. Undefined if the queue takes it. */
+  #copiesIfRefused(queue: Queue, envelope: Envelope, view: MessageView): readonly DeadLetterCopy[] | undefined {
+    const { deadLetters } = this.#parts.queues;
+    const { sender, refusable, reRoutedFrom, provenance } = envelope;
+    if (sender === 'refused') return deadLetters.copiesOfRefused(queue, view, provenance, provenance?.isKept) ?? [];
+    if (refusable !== true) return undefined;
+    if (reRoutedFrom !== undefined)
+      return refusesDeadLetter(queue, view.bodyBytes) ? deadLetters.copiesOfRefused(queue, view, provenance) : undefined;
+    if (!isFull(queue, view.bodyBytes)) return undefined;
+    // The send is confirmed, so a queue that cannot dead-letter the message exceeds its limit.
+    const copies = deadLetters.copiesOfRefused(queue, view, provenance, true);
+    return copies?.length === 0 ? undefined : copies;
   }
 
   #appendEvent(event: OutgoingMessage): void {
@@ -210,14 +220,4 @@ export class IntakeEntry {
     });
     return slot;
   }
-}
-
-/** Whether the queue refuses one more message. Earlier messages of this entry count as `arriving`. A tap takes all that was confirmed. */
-function isFull({ groupedQueue: { settings, base } }: Queue, bodyBytes: number): boolean {
-  return (
-    settings.overflow !== 'drop-head' &&
-    (exceeds(settings.maxLength, base.ready + base.arriving + 1) ||
-      exceeds(settings.maxLengthBytes, base.readyBytes + base.arrivingBytes + bodyBytes)) &&
-    !isTapName(base.name)
-  );
 }

@@ -6,6 +6,7 @@ import { isReporting } from '../queue/reports/reporting.js';
 import { RecordType } from '../records/records.js';
 import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
 import { notLeader } from '../ports/leadership.js';
+import { requireRoom, type Candidate } from './full-queues.js';
 import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
 import { reportReceived } from './intake-reports.js';
 import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.js';
@@ -58,12 +59,24 @@ export class Intake {
     const fresh = outboxMessages.filter(({ number }) => number > highWaterMark);
     const last = fresh.at(-1);
     if (last === undefined) return;
-    const opened = fresh.map(({ envelope, at, content }) => ({ envelope: unsealed(envelope), at, content }));
+    const opened = fresh.map((one) => ({ ...one, envelope: unsealed(one.envelope) }));
     const missing = this.#peerPartitions.partition === CONTROLLER ? this.#missing(opened) : [];
     if (missing.length > 0) await this.#peerPartitions.createOnController(missing);
     this.#admit();
     const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage) ?? []);
+    if (incoming.some(({ envelope }) => envelope.sender === 'waits')) requireRoom(this.#candidates(incoming));
     await this.#write(incoming, { source: String(source), before: highWaterMark, after: last.number });
+  }
+
+  #candidates(incoming: readonly Incoming[]): Candidate[] {
+    const { core, queues } = this.#parts;
+    return incoming
+      .filter(({ onward, envelope }) => onward === undefined && envelope.toLog !== true)
+      .flatMap(({ number, envelope: { to, sender }, content }) => {
+        const queue = queues.channels.find(to) ?? core.queues.directory.groupedQueueOf(to)?.base;
+        const { bodyBytes } = new MessageView(content, core.translators);
+        return queue === undefined ? [] : { number, queue, bodyBytes, sender };
+      });
   }
 
   #missing(outboxMessages: readonly Opened[]): ChannelName[] {

@@ -8,10 +8,12 @@ import type { OutgoingMessage } from '../message.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { QueueService } from '../queue/queue-service.js';
+import { queueIsFull } from '../queue/state/bounds.js';
 import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
 import { Addresses } from './addresses.js';
 import { Intake, HIGH_WATER_MARKS } from './intake.js';
 import { Outboxes } from './outboxes.js';
+import type { RemoteMessage } from './remote-message.js';
 
 /** Estimated memory of an outbox message's envelope, with names of typical length. */
 const ENVELOPE_BYTES = 160;
@@ -25,6 +27,7 @@ export class OutboxRouter {
   readonly #queues: QueueService;
   readonly #logs: LogService;
   readonly #outboxes: Outboxes;
+  readonly #addresses: Addresses;
   readonly #intake: Intake;
 
   constructor(
@@ -40,6 +43,7 @@ export class OutboxRouter {
     this.#queues = queues;
     this.#logs = logs;
     this.#outboxes = outboxes;
+    this.#addresses = addresses;
     this.#intake = new Intake({ core, queues, logs, addresses, writer }, peerPartitions, outboxes);
     queues.channels.outboxPort = addresses;
   }
@@ -79,7 +83,35 @@ export class OutboxRouter {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     const since = this.#outboxes.written;
-    return this.#after(this.#queues.send(messages, options), since);
+    const addresses = this.#addresses;
+    const refusable: RemoteMessage[] = [];
+    addresses.refusable = refusable;
+    try {
+      const answer = this.#after(this.#queues.send(messages, options), since);
+      // A batch that was accepted as a whole cannot be refused in part.
+      if (refusable.length === 0 || options.allOrNothing === true) return answer;
+      return this.#withRefusals(answer, refusable);
+    } finally {
+      addresses.refusable = undefined;
+    }
+  }
+
+  /** Lets full queues on other partitions refuse these messages until the answer is given. */
+  async #withRefusals(
+    answer: Promise<readonly SendOutcome[]>,
+    refusable: readonly RemoteMessage[],
+  ): Promise<readonly SendOutcome[]> {
+    const refusals = new Map<SendOutcome, SendOutcome>();
+    const waits = refusable.map((message) =>
+      this.#outboxes.sendersOf(message.queue).wait(message.number, () => {
+        refusals.set(message, { ok: false, error: queueIsFull(message.channel) });
+      }),
+    );
+    try {
+      return (await answer).map((outcome) => refusals.get(outcome) ?? outcome);
+    } finally {
+      for (const end of waits) end();
+    }
   }
 
   append(

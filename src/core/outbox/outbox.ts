@@ -4,6 +4,7 @@ import { notLeader } from '../ports/leadership.js';
 import { Bodies } from '../queue/state/bodies.js';
 import { Effects } from '../queue/state/effects.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
+import { Senders } from './full-queues.js';
 import { encodeBatch, type OutboxMessage } from './outbox-messages.js';
 
 /** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */
@@ -33,6 +34,7 @@ export class Outbox {
   readonly #bodies: Bodies;
   readonly #effects: Effects;
   readonly queue: Queue;
+  readonly senders = new Senders();
   /** The value of `Outboxes.written` when this outbox last received a message. */
   writtenAt = 0;
   /** Some of its messages may not be durable yet. */
@@ -69,7 +71,10 @@ export class Outbox {
         this.#pauseMs = 0;
         this.#goOn();
       },
-      (caught: unknown) => this.#pause(caught),
+      (caught: unknown) => {
+if (this.senders.refuse(caught)) this.#goOn();
+else this.#pause(caught);
+},
     );
   }
 
@@ -112,6 +117,7 @@ export class Outbox {
       outboxMessages.map(({ number }) => number),
     );
     for (const slot of slots) this.#core.queues.remove(this.queue, slot);
+    this.senders.delivered(outboxMessages.at(-1)?.number ?? 0);
     this.#parts.delivered();
   }
 
@@ -155,8 +161,9 @@ export class Outbox {
       const content =
         contents.get(position) ?? Buffer.from(this.#bodies.peek(slot) ?? (await this.#bodies.read(slot)));
       contents.set(position, content);
-      const envelope = table.extrasOf(slot).reRoutedFrom;
-      outboxMessages.push({ number: table.sequence(slot), at: table.enqueuedAt(slot), envelope, content });
+      const number = table.sequence(slot);
+const envelope = this.senders.envelopeOf(number, table.extrasOf(slot).reRoutedFrom);
+      outboxMessages.push({ number, at: table.enqueuedAt(slot), envelope, content });
     }
     return outboxMessages;
   }

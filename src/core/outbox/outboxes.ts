@@ -5,6 +5,7 @@ import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
 import type { Channels } from '../queue/state/channels.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
+import type { Senders } from './full-queues.js';
 import { Outbox } from './outbox.js';
 
 /** An outbox is a queue named with this prefix and the number of its target partition. */
@@ -84,6 +85,10 @@ export class Outboxes {
     enqueued.reRoutedFrom = outboxMessage.envelope;
     return enqueued;
   }
+
+  sendersOf(queue: Queue): Senders {
+return (this.#byQueue.get(queue) as Outbox).senders;
+}
 
   doubt(queue: Queue): void {
     const outbox = this.#byQueue.get(queue);

@@ -15,7 +15,8 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   readonly #settings: QueueSettings;
   readonly #message: OutgoingMessage;
   readonly #refusable: true | undefined;
-  #number = 0;
+  /** Its number in the outbox. */
+  number = 0;
 
   constructor(
     outboxPort: OutboxPort,
@@ -36,7 +37,13 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   }
 
   override get id(): string {
-    return this.#message.id ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.#number);
+    return this.#message.id ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.number);
+  }
+
+  /** Whether its queue has a limit that it enforces by refusing messages. */
+  get mayBeRefused(): boolean {
+    const { overflow, maxLength, maxLengthBytes } = this.#settings;
+    return overflow !== 'drop-head' && (maxLength !== 0 || maxLengthBytes !== 0);
   }
 
   enter(now: number): EnqueueRecord {
@@ -47,7 +54,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
       now,
     );
     const delayMs = this.#delayMs(now);
-    this.#number = enqueued.sequence;
+    this.number = enqueued.sequence;
     this.enqueuedAt = now;
     this.delayedTo = delayMs > 0 ? now + delayMs : 0;
     this.expiresAt = endOfLife(now + delayMs, policy?.expirationMs, this.#settings.messageTtlMs);

@@ -119,20 +119,43 @@ describe('a send with messages for another partition', () => {
     expect(found).toEqual([['a'], ['a'], ['q']]);
   });
 
-  it('makes a full queue keep them while its dead-letter route is unknown', async () => {
+  it.each([{ maxLength: 2 }, { maxLengthBytes: 2 }])('gives their sender the outcomes of one node with %o', async (limit) => {
     const p = await Partitions.open();
-    const deadLetter = { target: { route: 'r:' }, reasons: ['overflow'] } as const;
-    await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
-    await p.at(0).send([message('q', 'a'), message('q', 'no router')]);
-    p.at(2).registerRouter('r', () => {
-      throw new Error('not now');
-    });
-    await p.at(0).send([message('q', 'it fails')]);
-    p.at(2).registerRouter('r', () => []);
-    await p.at(0).send([message('q', 'to nowhere')]);
+    await p.queue('near', 0, { ...limit, overflow: 'reject' });
+    await p.queue('far', 2, { ...limit, overflow: 'reject' });
+    await p.queue('other', 2);
+    for (const name of ['near', 'far']) {
+      const outcomes = await p.at(0).send([...['a', 'b', 'c'].map((body) => message(name, body)), message('other', name)]);
+      const refusal = { ok: false, error: { kind: 'limit', message: `Queue '${name}' is full` } };
+      expect(outcomes).toMatchObject([{ ok: true }, { ok: true }, refusal, { ok: true }]);
+      expect(await p.bodies(name)).toEqual(['a', 'b']);
+    }
+    expect([await p.bodies('other'), p.at(0).outboxMessages]).toEqual([['near', 'far'], 0]);
+  });
+
+  it('makes a full queue keep a batch that was accepted as a whole', async () => {
+    const p = await Partitions.open();
+    await p.queue('q', 2, { maxLength: 1, overflow: 'reject' });
+    const outcomes = await p.at(0).send([message('q', 'a'), message('q', 'b')], { allOrNothing: true });
+    expect(outcomes).toMatchObject([{ ok: true }, { ok: true }]);
+    expect(await p.bodies('q')).toEqual(['a', 'b']);
+  });
+
+  it.each([
+    ['rejects', { overflow: 'reject' }],
+    ['has an unknown dead-letter route', { overflow: 'reject-dead-letter', deadLetter: { target: { route: 'r:' }, reasons: ['overflow'] } }],
+  ] as const)('makes a full queue that %s keep them once their sender is answered', async (_, settings) => {
+    const p = await Partitions.open();
+    await p.queue('q', 2, { maxLength: 1, ...settings });
+    p.link = CUT;
+    const sent = p.at(0).send([message('q', 'a'), message('q', 'b')]);
     await p.pass();
-    expect(await p.bodies('q')).toEqual(['a', 'no router', 'it fails']);
-    expect(p.at(2).queueStats(named('q'))?.deadLettered).toBe(1);
+    await p.pass(DELIVERY_WAIT_MS + 100);
+    expect(await sent).toMatchObject([{ ok: true }, { ok: true }]);
+    p.link = WORKING;
+    await p.pass(1000);
+    expect(await p.at(0).send([message('q', 'c')])).toMatchObject([{ ok: false }]);
+    expect(await p.bodies('q')).toEqual(['a', 'b']);
   });
 });
 

@@ -8,7 +8,7 @@ import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type Sourc
 import type { Admission } from './admission.js';
 import { blankEnqueueRecord, fillEnqueueRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
-import { exceeds } from '../state/bounds.js';
+import { queueIsFull, exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
@@ -316,7 +316,7 @@ export class Enqueuer {
       return;
     }
     this.#deadLetters.refuse(queue, message);
-    throw new BrokerError('limit', `Queue '${queue.name}' is full`);
+    throw queueIsFull(queue.name);
   }
 
   /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */

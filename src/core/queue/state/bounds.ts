@@ -1,3 +1,4 @@
+import { BrokerError } from '../../errors.js';
 import type { Queue } from './grouped-queue.js';
 import type { QueueSettings } from '../../queue-types.js';
 
@@ -7,6 +8,10 @@ export const NOTHING = -1;
 /** Whether `amount` is over the limit `bound`. */
 export function exceeds(bound: number, amount: number): boolean {
   return bound !== 0 && amount > Math.max(bound, 0);
+}
+
+export function queueIsFull(name: string): BrokerError {
+return new BrokerError('limit', `Queue '${name}' is full`);
 }
 
 /** Whether the queue has a length limit and enforces it by dropping from the front. */
