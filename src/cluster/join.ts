@@ -16,6 +16,13 @@ export class NatsUnreachable extends BrokerError {
   }
 }
 
+/** NATS lacks data that the cluster had. A restore may be under way. */
+export class DataMissing extends BrokerError {
+  constructor(message: string) {
+    super('precondition', message);
+  }
+}
+
 export interface JoinOptions {
   /** Retry without limit, whatever the error. */
   readonly isPatient: boolean;
@@ -54,6 +61,6 @@ function isFinal(error: unknown, attempt: number, { isPatient, waitsForNats }: J
   if (isPatient) return false;
   const isRefused = error instanceof BrokerError && error.kind === 'precondition';
   return waitsForNats === true
-    ? isRefused && !(error instanceof NatsUnreachable)
+    ? isRefused && !(error instanceof NatsUnreachable || error instanceof DataMissing)
     : isRefused || attempt >= ATTEMPTS_MAX;
 }

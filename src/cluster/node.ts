@@ -24,6 +24,7 @@ import type { Extensions } from './partitions/extensions.js';
 import { OwnPartition } from './partitions/own-partition.js';
 import type { BrokerRequest, JournalRequest, Opened } from './partitions/replica.js';
 import { aboutOf, type LeaderReport } from './partitions/reports.js';
+import type { NodeProblems } from './problems.js';
 import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
 
@@ -44,6 +45,9 @@ export interface NodeParts {
   readonly leaseMs: number;
   /** For every partition except the controller. */
   readonly openJournal: (request: JournalRequest) => Promise<Journal>;
+  /** How often a loss of the partition's data has been accepted. */
+  readonly generationOf?: ((partition: number) => number) | undefined;
+  readonly problems?: NodeProblems | undefined;
   readonly limitsOf: (partition: number) => Partial<CoreLimits>;
   /** A partition that takes more memory is always followed by its next leader. */
   readonly largeBytes?: number;
@@ -263,6 +267,7 @@ export class ClusterNode {
     return new OwnPartition(opened, {
       access: this.access,
       extensions: this.#extensions,
+      problems: this.#parts.problems,
       changed,
       clock,
       log,
@@ -292,6 +297,7 @@ export class ClusterNode {
     const { access } = this;
     return {
       partition,
+      hasLostData: (this.#parts.generationOf?.(partition) ?? 0) > 0,
       ...knownBy(access.catalog),
       deliver: (target, batch) => this.#routes.run(target, (one) => one.acceptOutboxMessages(batch)),
       createOnController: async (queues) => {

@@ -49,6 +49,7 @@ const MODULES: readonly CommandModule[] = [
   { names: ['secure'], load: async () => (await import('./security/secure.js')).secureCommand },
   { names: ['users'], load: async () => (await import('./security/users.js')).usersCommand },
   { names: ['audit'], load: async () => (await import('./security/audit.js')).auditCommand },
+  { names: ['cluster'], load: async () => (await import('./store/accept-loss.js')).acceptLossCommand },
   { names: ['mcp'], load: async () => (await import('./mcp/command.js')).mcpCommand },
   {
     names: ['completion', '__complete'],

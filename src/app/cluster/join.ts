@@ -1,3 +1,4 @@
+import type { NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { ForwardedConnections } from '../../cluster/connections.js';
@@ -9,17 +10,16 @@ import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
 import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
 import { connectSubjects } from '../../cluster/nats/bus-connection.js';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
+import { aboutBlocked } from '../../cluster/partitions/reports.js';
 import { NodeProblems } from '../../cluster/problems.js';
 import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import {
-  journalNames,
-  natsStreamExists,
-  natsStreamNames,
-  partitionCount,
-} from '../../journal/jetstream/index.js';
+import { natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
 import { checkSyncInterval } from '../../journal/jetstream/sync-check.js';
-import { bucketName, planClusterStreams, type Streams } from './streams.js';
+import { bucketName, planClusterStreams } from './streams.js';
+import { JournalGuard } from './inventory/guard.js';
+import { Inventory } from './inventory/inventory.js';
+import { openRecords } from './inventory/records.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import type { Config } from '../settings.js';
 
@@ -32,14 +32,10 @@ export interface Cluster {
   readonly bus: Bus;
   readonly connections: ForwardedConnections;
   readonly problems: NodeProblems;
-  /** Opens the streams of a partition's journal, and creates those that are missing. Default: partition 0. */
-  openStreams(partition?: number): Promise<Streams>;
-  /** One more than the highest partition that has a journal. */
-  partitionCount(): Promise<number>;
+  readonly inventory: Inventory;
+  readonly guard: JournalGuard;
   /** Leaves the cluster and releases every leadership. */
   close(): Promise<void>;
-  /** Creates the missing streams of all configured partitions. Rejects with `precondition` when NATS refuses one. */
-  createStreams(): Promise<void>;
   /** Logs a warning unless the servers are known to sync every write. */
   checkSyncInterval(): Promise<void>;
 }
@@ -65,17 +61,19 @@ export async function joinCluster(parts: {
   const problems = new NodeProblems();
   try {
     await requirePermissions(nc, nats.name);
-    if (parts.mustExist === true && !(await natsStreamExists(nc, journalNames(nats.name, CONTROLLER).stream)))
-      throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${nats.name}`);
+    if (parts.mustExist === true) await requireCluster(nc, parts.config);
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
     const partitions = parts.mustExist === true ? 0 : nats.partitions;
     const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
+    const records = await openRecords(nc, bucketName(parts.config));
+    const inventory = new Inventory({ name: nats.name, nodeId: id, records, streams, clock });
+    const guard = new JournalGuard({ inventory, problems, clock, log });
     const identity = { ...natsAccess(parts.config), name: `polymq ${id} bus` };
     const subjects = await connectSubjects({ beside: nc, identity, clock, log });
     const coordinator = await openNatsCoordinator({
       nc,
       id,
-      about: () => withFeatures({ ...about(), ...problems.about() }),
+      about: () => withFeatures({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
@@ -84,12 +82,12 @@ export async function joinCluster(parts: {
       monotonicMs: () => performance.now(),
       log,
     });
-    const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(
-      async (error: unknown) => {
-        await coordinator.close();
-        throw error;
-      },
-    );
+    const leave = async (error: unknown): Promise<never> => {
+      await coordinator.close();
+      throw error;
+    };
+    await inventory.load().catch(leave);
+    const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
     return {
       coordinator,
       bus,
@@ -101,14 +99,14 @@ export async function joinCluster(parts: {
         clock,
         log,
       }),
-      partitionCount: async () => partitionCount(nats.name, await natsStreamNames(nc)),
-      openStreams: (partition = CONTROLLER) => streams.open(partition),
-      createStreams: () => streams.createMissing(),
+      inventory,
+      guard,
       checkSyncInterval: () => {
         const monitorUrls = listOf(nats.monitorUrl).filter((url) => url !== '');
         return checkSyncInterval({ serverVersion, monitorUrls, log });
       },
       close: async () => {
+        await guard.close();
         await bus.close();
         await coordinator.close();
         await nc.close();
@@ -118,6 +116,13 @@ export async function joinCluster(parts: {
     await nc.close();
     throw explainDenial(error);
   }
+}
+
+async function requireCluster(nc: NatsConnection, config: Config): Promise<void> {
+  const { name } = config.nats;
+  const streams = await natsStreamNames(nc);
+  if (partitionCount(name, streams) === 0 && !streams.includes(`KV_${bucketName(config)}`))
+    throw new BrokerError('not-found', `NATS_NAME: there is no cluster named ${name}`);
 }
 
 /** The NATS connection options from the configuration. */

@@ -17,11 +17,11 @@ import type { Stage } from '../serving/lifecycle.js';
 import type { Serving } from '../serving/serving.js';
 import type { Config } from '../settings.js';
 import { VERSION } from '../version.js';
+import { prepareToServe } from './inventory/prepare-to-serve.js';
 import { joinCluster, type Cluster } from './join.js';
 import { peersOn } from './peers.js';
 import type { StandbyListeners } from './standby/listeners.js';
 import type { Admit } from './standby/options.js';
-import type { Streams } from './streams.js';
 import { waitToJoin } from './wait-to-join.js';
 
 type MembershipParts = InstanceParts & {
@@ -36,7 +36,6 @@ export class Membership {
   standbyAddresses: readonly Address[] | undefined;
   readonly #parts: MembershipParts;
   readonly #id: string;
-  readonly #streams = new Map<number, Streams>();
   readonly #ownConnectors = deferred<Admit>();
   #cluster: Cluster | undefined;
   #standby: StandbyListeners | undefined;
@@ -85,17 +84,14 @@ export class Membership {
     };
   }
 
-  async openJournal({
-    partition,
-    ...options
-  }: JournalRequest & Partial<JetStreamJournalOptions>): Promise<Journal> {
+  async openJournal(request: JournalRequest & Partial<JetStreamJournalOptions>): Promise<Journal> {
     const { config, clock, log } = this.#parts;
-    const streams = this.#streams.get(partition) ?? (await this.cluster.openStreams(partition));
-    this.#streams.set(partition, streams);
+    const { partition } = request;
+    const streams = await this.cluster.guard.admit(request);
     const minFreeBytes = Math.min(config.store.minFreeBytes, config.nats.maxBytes / 10);
     return openJetStreamJournal({
+      ...request,
       ...streams,
-      ...options,
       minFreeBytes: Math.max(minFreeBytes, streams.accountReserveBytes ?? 0),
       clock,
       monotonicMs: () => performance.now(),
@@ -158,12 +154,14 @@ export class Membership {
     const { config, isPatient = false } = this.#parts;
     const cluster = await joinCluster({ ...this.#parts, id: this.#id, isRetry });
     try {
-      requirePartitions(config, await cluster.partitionCount());
+      requirePartitions(config, cluster.inventory.partitionCount);
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
-      if (!config.nats.gateway) await cluster.createStreams();
+      await prepareToServe(cluster.inventory, {
+        partitions: config.nats.gateway ? 1 : config.nats.partitions,
+        isPatient,
+      });
       // `isPatient` means a restart within this process, so the check has already run.
       if (!isPatient) await cluster.checkSyncInterval();
-      this.#streams.set(CONTROLLER, await cluster.openStreams(CONTROLLER));
       return cluster;
     } catch (error) {
       await cluster.close();

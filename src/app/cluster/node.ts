@@ -40,6 +40,7 @@ export function createNode(
     controllerPrefixes: CONTROLLER_PREFIXES,
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, ...journalSizes }),
+    generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({
       ...limits,
       ...indexLimits((limits.memoryBytesMax ?? Infinity) / config.nats.partitions),

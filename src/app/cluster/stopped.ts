@@ -1,10 +1,12 @@
 import type { AcquiredLeadership } from '../../cluster/contract.js';
+import { DataMissing } from '../../cluster/join.js';
 import { acquireAll } from '../../cluster/transfer/acquire-all.js';
 import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
 import { BrokerError } from '../../core/errors.js';
 import { mustBeEmpty, type PortableStats } from '../../core/recovery/portable.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { openJetStreamJournal } from '../../journal/jetstream/index.js';
+import { problemOf } from './inventory/findings.js';
 import { joinCluster } from './join.js';
 import type { StoppedStoreParts } from '../store/stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
@@ -50,13 +52,19 @@ async function withCluster<T>(
   const cluster = await joinCluster({ config, id: ids.uuid(), about, mustExist, clock, log });
   const opened: Journal[] = [];
   try {
-    const found = await cluster.partitionCount();
+    const { inventory, guard } = cluster;
+    const isNew = !mustExist && !inventory.hasJournals;
+    const found = isNew ? 0 : inventory.partitionCount;
     const partitions = Math.max(found, partitionsMin);
     const leaderships = await acquireAll(cluster.coordinator, partitions, 2 * config.nats.leaseMs, clock);
+    if (isNew) await inventory.startOver();
     const open = async (partition: number): Promise<Journal> => {
+      await inventory.grow(partition < found ? found : partitions);
+      const { finding } = await inventory.inspect(partition);
+      if (finding !== undefined) throw new DataMissing(problemOf(partition, finding).message);
+      const leaderEpoch = (leaderships[partition] as AcquiredLeadership).epoch;
       const journal = await openJetStreamJournal({
-        ...(await cluster.openStreams(partition)),
-        leaderEpoch: (leaderships[partition] as AcquiredLeadership).epoch,
+        ...(await guard.admit({ partition, leaderEpoch })),
         freshBytesMax: Math.floor(FRESH_BYTES_MAX / partitions),
         clock,
         monotonicMs: () => performance.now(),

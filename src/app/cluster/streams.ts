@@ -28,10 +28,12 @@ export interface Streams extends Pick<JetStreamJournalOptions, 'names' | 'stream
 export interface ClusterStreams {
   /** The size limit for a new key-value bucket, if the account requires one. */
   readonly bucketBytes: number | undefined;
-  /** Opens the streams of a partition, and creates those that are missing. */
+  /** All streams of the account. */
+  names(): Promise<readonly string[]>;
+  /** Rejects with `not-found` if a stream of the partition is missing. */
   open(partition: number): Promise<Streams>;
-  /** Creates the missing streams of all partitions. */
-  createMissing(): Promise<void>;
+  /** Creates the missing streams of these partitions. Only the inventory knows when that is safe. */
+  create(partitions: readonly number[]): Promise<void>;
 }
 
 export function bucketName({ nats }: Config): string {
@@ -70,18 +72,20 @@ export async function planClusterStreams(parts: {
   };
   const shared = { nc, clock, log, problems, replicas, compresses };
 
-  const open = async (partition: number): Promise<Streams> => {
+  const open = async (partition: number, mustExist: boolean): Promise<Streams> => {
     const names = journalNames(name, partition);
     try {
       // The journal comes last, because a partition counts as existing once it has one.
       const checkpoints = await openNatsStream({
         ...shared,
+        mustExist,
         name: names.checkpoints,
         subject: names.allCheckpoints,
         bytesMax: sizes.checkpoints,
       });
       const stream = await openNatsStream({
         ...shared,
+        mustExist,
         name: names.stream,
         subject: names.all,
         bytesMax: sizes.journal,
@@ -94,14 +98,14 @@ export async function planClusterStreams(parts: {
   };
   return {
     bucketBytes: sizes.bucket,
-    open,
-    createMissing: async () => {
-      const incomplete = all.flatMap(({ stream, checkpoints }, partition) =>
-        countMissing([stream, checkpoints]) > 0 ? [partition] : [],
-      );
+    names: () => natsStreamNames(nc),
+    open: (partition) => open(partition, true),
+    create: async (partitions) => {
+      const incomplete = [...partitions];
       // A server may refuse to reserve the space. In order, NATS_PARTITIONS can then still be lowered to the number that fitted.
       const atOnce = sizes.journal === undefined ? CREATIONS_AT_ONCE : 1;
-      while (incomplete.length > 0) await Promise.all(incomplete.splice(0, atOnce).map(open));
+      while (incomplete.length > 0)
+        await Promise.all(incomplete.splice(0, atOnce).map((one) => open(one, false)));
     },
   };
 }

@@ -1,5 +1,5 @@
 import { within } from '../../base/within.js';
-import { joinWithRetries } from '../../cluster/join.js';
+import { DataMissing, joinWithRetries } from '../../cluster/join.js';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
 import type { ApiListener } from '../../transport/api/listener.js';
 import { BrokerError } from '../../core/errors.js';
@@ -10,6 +10,7 @@ import type { Cluster } from './join.js';
 
 /** How long a stop waits for an attempt that is under way. */
 const LEAVE_MS = 200;
+const NO_NATS = 'NATS does not answer';
 
 type Parts = InstanceParts & { readonly serving: Serving; readonly election: ControllerElection };
 
@@ -19,17 +20,24 @@ export async function waitToJoin(
   join: (isRetry: boolean) => Promise<Cluster>,
 ): Promise<Cluster> {
   const { config, serving, election, isPatient = false, waitsForNats = false, clock, log } = parts;
+  let reason = NO_NATS;
   let probes: Promise<ApiListener> | undefined;
   const startProbes = async (): Promise<ApiListener> => {
     const { joiningApi } = await import('./standby/api.js');
-    const listener = joiningApi({ config, tls: serving.security.tls, version: VERSION, clock, log });
+    const listener = joiningApi(
+      { config, tls: serving.security.tls, version: VERSION, clock, log },
+      () => reason,
+    );
     await listener.start();
     return listener;
   };
   const attempt = async (isRetry: boolean): Promise<Cluster> => {
     // Most starts succeed at once, and need not load the probes' code.
     if (isRetry && waitsForNats) await (probes ??= startProbes()).catch(asWrongSetting);
-    return join(isRetry);
+    return join(isRetry).catch((error: unknown) => {
+      reason = error instanceof DataMissing ? error.message : NO_NATS;
+      throw error;
+    });
   };
   if (isPatient) await (probes = startProbes());
   const joining = joinWithRetries(attempt, {

@@ -10,14 +10,15 @@ import { HeldCalls } from '../held-calls.js';
 import type { Links } from '../remote/links.js';
 import type { Catalog } from './catalog.js';
 import { CHANGE_SERVICE, decodeChanges, encodeChanges, jsonOf } from './frames.js';
-import { CatalogLeader } from './catalog-leader.js';
+import { CatalogLeader, type CatalogLeaderParts } from './catalog-leader.js';
 import { CatalogFollower, type CatalogFollowerParts } from './catalog-follower.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const POLL_MS = 50;
 const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 
-export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
+export interface CatalogAccessParts
+  extends Omit<CatalogFollowerParts, 'granted'>, Pick<CatalogLeaderParts, 'generationOf'> {
   readonly links: Links;
   readonly partitions: number;
   readonly controllerPrefixes: readonly string[];

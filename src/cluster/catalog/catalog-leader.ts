@@ -6,8 +6,10 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { versionConflict } from '../../core/registry/conflicts.js';
 import type { Change, RegistryEntry } from '../../core/registry/types.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { blockedOf } from '../partitions/reports.js';
 import { recordFact, type Catalog, type Fact } from './catalog.js';
 import { CatalogFollowers, type CatalogFollowersParts } from './catalog-followers.js';
+import { GENERATION, type Series } from './lineage.js';
 import { Placing } from './placing.js';
 import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
 import { isChannelChange, kindOf, Translation } from './translation.js';
@@ -23,6 +25,8 @@ export interface CatalogLeaderParts extends CatalogFollowersParts {
   readonly partitions: number;
   readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
+  /** How often a loss of the partition's data has been accepted. */
+  readonly generationOf?: ((partition: number) => number) | undefined;
 }
 
 interface Waiting {
@@ -36,6 +40,7 @@ export class CatalogLeader {
   readonly #catalog: Catalog;
   readonly #followers: CatalogFollowers;
   readonly #placing: Placing;
+  readonly #series: Series[] = [];
   readonly #waiting: Waiting[] = [];
   /** The channel names locked by batches that are being written. */
   readonly #busy = new Set<string>();
@@ -44,7 +49,9 @@ export class CatalogLeader {
     this.#parts = parts;
     this.#catalog = parts.catalog;
     this.#catalog.replace([...this.#stored()]);
-    const placing = new Placing(this.#catalog, parts.partitions);
+    const placing = new Placing(this.#catalog, parts.partitions, () =>
+      parts.coordinator.members().flatMap(blockedOf),
+    );
     this.#placing = placing;
     this.#catalog.watchChannels(({ was, is }) => {
       if (was !== undefined) placing.count(was.partition, -1);
@@ -104,7 +111,7 @@ export class CatalogLeader {
 
   async #write(changes: readonly Change[]): Promise<readonly number[]> {
     const { broker } = this.#parts;
-    const translation = new Translation({ ...this.#parts, placing: this.#placing });
+    const translation = new Translation({ ...this.#parts, placing: this.#placing, series: this.#series });
     try {
       const translated = changes.map((change, i) => {
         try {
@@ -113,7 +120,7 @@ export class CatalogLeader {
           throw this.#conflictIn(changes.slice(0, i)) ?? error;
         }
       });
-      const written = translated.filter((change) => change !== undefined);
+      const written = [...translated.filter((change) => change !== undefined), ...translation.lineage()];
       const versions = await broker.change(written).catch((error: unknown) => {
         // A queue that a failed batch created is kept if messages were moved into it meanwhile.
         this.#publish(written.filter(isChannelChange).flatMap((change) => this.#factsOf(change, 0)));
@@ -183,6 +190,8 @@ export class CatalogLeader {
     for (const name of broker.logs('')) yield this.#ownChannel('log', name);
     for (const { alias, channel } of broker.aliases()) yield { of: 'alias', key: alias, is: channel };
     for (const entry of broker.records()) yield factOf(entry);
+    const generation = this.#parts.generationOf?.(CONTROLLER) ?? 0;
+    if (generation > 0) yield recordFact({ ...GENERATION, value: generation, version: 1 });
   }
 }
 

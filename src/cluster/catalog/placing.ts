@@ -7,8 +7,11 @@ import { CHANNEL_KINDS } from './records.js';
 export class Placing {
   /** The number of channels in each partition, including those being created. */
   readonly #counts: number[];
+  readonly #blocked: () => readonly number[];
 
-  constructor(catalog: Catalog, partitions: number) {
+  /** `blocked` lists the partitions that are not served because their data is lost. */
+  constructor(catalog: Catalog, partitions: number, blocked: () => readonly number[]) {
+    this.#blocked = blocked;
     this.#counts = new Array<number>(partitions).fill(0);
     for (const kind of CHANNEL_KINDS)
       for (const { partition } of catalog.channels[kind].values()) this.count(partition, 1);
@@ -16,9 +19,10 @@ export class Placing {
 
   /** Chooses a partition with the fewest channels. A hash of the name breaks ties. */
   choose(name: string): number {
+    const blocked = this.#blocked();
     let best = { partition: CONTROLLER, count: Infinity, score: 0 };
     this.#counts.forEach((count, partition) => {
-      if (partition === CONTROLLER || count > best.count) return;
+      if (partition === CONTROLLER || count > best.count || blocked.includes(partition)) return;
       const score = scoreOf(name, partition);
       if (count < best.count || score > best.score) best = { partition, count, score };
     });

@@ -29,7 +29,10 @@ export interface ChannelRecord<K extends ChannelKind = ChannelKind> {
   readonly settings: SettingsOf[K];
 }
 
-export type CreatedRecord = Pick<ChannelRecord, 'incarnation'>;
+export interface CreatedRecord extends Pick<ChannelRecord, 'incarnation'> {
+  /** The catalog's `GENERATION` when the channel was created, unless that was 0. */
+  readonly generation?: number;
+}
 
 /** One more than the highest partition in which the controller's registry has a channel. */
 export function partitionCountIn(registry: Broker['registry']): number {

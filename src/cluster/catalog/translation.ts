@@ -7,6 +7,7 @@ import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js
 import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
 import type { Change } from '../../core/registry/types.js';
 import type { Catalog } from './catalog.js';
+import { chooseSeries, deletionRecord, wasInCatalog, type Series } from './lineage.js';
 import type { Placing } from './placing.js';
 import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
 
@@ -24,6 +25,7 @@ export function kindOf(change: ChannelChange): ChannelKind {
 export interface TranslationParts {
   readonly catalog: Catalog;
   readonly placing: Placing;
+  readonly series: Series[];
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
   readonly ids: IdSource;
@@ -37,6 +39,8 @@ export class Translation {
   readonly #parts: TranslationParts;
   /** The partitions of the channels that this batch creates. */
   readonly #made = { queue: new Map<ChannelName, number>(), log: new Map<ChannelName, number>() };
+  readonly #deleted = new Set<string>();
+  #series: Series | undefined;
 
   constructor(parts: TranslationParts) {
     this.#parts = parts;
@@ -62,19 +66,30 @@ export class Translation {
         `Cannot delete queue '${change.channel}' with if-empty: it is on another partition, where emptiness cannot be checked atomically`,
       );
     const place = { kind: RECORD_KINDS[kind], key: name };
-    if (change.do === 'delete-queue' || change.do === 'delete-log') return { do: 'remove', ...place };
+    if (change.do === 'delete-queue' || change.do === 'delete-log') {
+      this.#deleted.add(known.incarnation);
+      return { do: 'remove', ...place };
+    }
     return { do: 'put', ...place, value: { ...known, settings: updated(known, change.settings) } };
+  }
+
+  /** The records by which a partition can later tell that a channel of this batch was deleted. */
+  lineage(): readonly Change[] {
+    const { registry } = this.#parts.catalog;
+    const deletions = [...this.#deleted].filter((one) => !wasInCatalog(registry, one)).map(deletionRecord);
+    return this.#series === undefined ? deletions : [...deletions, this.#series.record()];
   }
 
   /** Releases the batch's provisional channel counts once it is written or rejected. */
   end(): void {
+    if (this.#series !== undefined) this.#series.batches--;
     for (const partition of [...this.#made.queue.values(), ...this.#made.log.values()])
       this.#parts.placing.count(partition, -1);
   }
 
   #create(change: Creation, kind: ChannelKind, name: ChannelName): Change | undefined {
     if (this.#made[kind].has(name)) return undefined;
-    const { placing, controllerPrefixes, ids } = this.#parts;
+    const { placing, controllerPrefixes } = this.#parts;
     const settings = settingsOf(change);
     // A non-durable queue stays on the controller: it would be lost whenever its partition moved.
     const isInMemory = 'durable' in settings && !settings.durable;
@@ -84,8 +99,16 @@ export class Translation {
     this.#made[kind].set(channelName(name), partition);
     placing.count(partition, 1);
     if (partition === CONTROLLER) return change;
-    const value: ChannelRecord = { partition, incarnation: ids.uuid(), settings };
+    const value: ChannelRecord = { partition, incarnation: this.#nextIncarnation(), settings };
     return { do: 'put', kind: RECORD_KINDS[kind], key: name, value };
+  }
+
+  #nextIncarnation(): string {
+    if (this.#series === undefined) {
+      this.#series = chooseSeries(this.#parts.series, this.#parts.ids);
+      this.#series.batches++;
+    }
+    return this.#series.nextIncarnation();
   }
 
   #partitionOf(target: RoutingTarget): number {

@@ -8,7 +8,7 @@ import type { Coordinator, Member } from '../contract.js';
 import { HeldCalls, pause } from '../held-calls.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { NotHere, type Partition } from '../partitions/partition.js';
-import { reportOf } from '../partitions/reports.js';
+import { blockedOf, reportOf } from '../partitions/reports.js';
 import type { Links } from '../remote/links.js';
 import { attachPartition } from '../remote/remote-partition.js';
 
@@ -146,7 +146,10 @@ class Route {
       // Wait for the former leader's answers first, because the calls that it refuses must be repeated before the
       // others.
       if ((this.#former?.open ?? 0) === 0 && this.#connectLocally() === undefined) await this.#attach();
-      if (this.#connection === undefined) await pause(this.#parts.clock, POLL_MS);
+      if (this.#connection !== undefined) continue;
+      if (this.#parts.coordinator.members().flatMap(blockedOf).includes(this.#number))
+        this.#held.refuse(dataIsLost(this.#number));
+      await pause(this.#parts.clock, POLL_MS);
     }
     this.#isPolling = false;
   }
@@ -184,6 +187,13 @@ class Route {
     }
     return found?.member.id === coordinator.self.id ? undefined : found?.member;
   }
+}
+
+function dataIsLost(partition: number): BrokerError {
+  return new BrokerError(
+    'unavailable',
+    `Partition ${partition} is not served, because its data in NATS is missing or wrong. See polymq cluster status`,
+  );
 }
 
 function closed(): BrokerError {

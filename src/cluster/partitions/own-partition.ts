@@ -15,6 +15,8 @@ import type * as queues from '../../core/queue-types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import type { AcquiredLeadership } from '../contract.js';
+import type { NodeProblems } from '../problems.js';
+import { UNKNOWN_CHANNELS, UnknownChannelError } from './unknown-channels.js';
 import { Reconciler } from './reconciler.js';
 import { AdmissionGate, type Need } from './admission-gate.js';
 import type { Extensions } from './extensions.js';
@@ -28,6 +30,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 export interface OwnPartitionParts {
   readonly access: CatalogAccess;
   readonly extensions: Extensions;
+  readonly problems?: NodeProblems | undefined;
   /** Called after each reconciler round, when more channels may be ready to serve. */
   readonly changed: () => void;
   readonly clock: Clock;
@@ -62,7 +65,8 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
     this.#parts = parts;
     for (const name of broker.logs('')) this.setFanOut(name);
     const onLogReconciled = (name: ChannelName): void => this.setFanOut(name);
-    const onRoundEnd = (): void => {
+    const onRoundEnd = (failure: unknown): void => {
+      this.#report(failure);
       this.admitWaiting();
       parts.changed();
     };
@@ -102,10 +106,19 @@ export class OwnPartition extends ChannelCalls implements Partition, Opened {
       this.broker.setFanOut(log, this.#parts.extensions.fanOuts.get(log) ?? []);
   }
 
+  #report(failure: unknown): void {
+    const { problems, log } = this.#parts;
+    const subject = `channels of partition ${this.number}`;
+    if (!(failure instanceof UnknownChannelError)) problems?.clear(subject);
+    else if (problems?.set(subject, { code: UNKNOWN_CHANNELS, message: failure.message }) === true)
+      log.error(failure.message);
+  }
+
   /** Stops accepting calls. The code that opened the broker closes it. */
   end(): void {
     this.#hasEnded = true;
     this.#reconciler?.stop();
+    this.#report(undefined);
     this.#gate.close();
     this.#ended.resolve();
     for (const cancel of [...this.#consumers]) cancel();

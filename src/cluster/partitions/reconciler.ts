@@ -5,6 +5,7 @@ import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Change } from '../../core/registry/types.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
+import { generationOf, wasInCatalog } from '../catalog/lineage.js';
 import {
   CHANNEL_KINDS,
   RECORD_KINDS,
@@ -12,6 +13,7 @@ import {
   type ChannelRecord,
   type CreatedRecord,
 } from '../catalog/records.js';
+import { UnknownChannelError } from './unknown-channels.js';
 
 /** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;
@@ -19,7 +21,7 @@ const RETRY_MS = 200;
 export interface ReconcilerParts {
   readonly partition: number;
   readonly broker: OpenBroker;
-  readonly access: Pick<CatalogAccess, 'catalog'>;
+  readonly access: Pick<CatalogAccess, 'catalog'> & Partial<Pick<CatalogAccess, 'change'>>;
   /** Called after a log was reconciled, which may have created it. */
   readonly onLogReconciled: (name: ChannelName) => void;
   /** Called after each round, with the first error if a channel could not be reconciled. */
@@ -41,7 +43,7 @@ export class Reconciler {
   #timer: Timer | undefined;
   #isStopped = false;
 
-  /** The catalog must have caught up since leadership was acquired: channels that it lacks are deleted. */
+  /** The catalog must have caught up since leadership was acquired: otherwise it looks stale. */
   constructor(parts: ReconcilerParts) {
     this.#parts = parts;
     const { partition, broker, access } = parts;
@@ -108,10 +110,56 @@ export class Reconciler {
 
   async #reconcile(kind: ChannelKind, name: ChannelName): Promise<void> {
     const { broker, onLogReconciled } = this.#parts;
-    for (let step = this.#nextStep(kind, name); step !== undefined; step = this.#nextStep(kind, name))
+    for (;;) {
+      const unknown = this.#unknown(kind, name);
+      const step =
+        unknown === undefined ? this.#nextStep(kind, name) : await this.#adopt(kind, name, unknown);
+      if (step === undefined) break;
       await broker.change(step);
+    }
     this.#unreconciled[kind].delete(name);
     if (kind === 'log') onLogReconciled(name);
+  }
+
+  /** The channel's own record, if the catalog has neither listed nor deleted the channel. */
+  #unknown(kind: ChannelKind, name: ChannelName): CreatedRecord | undefined {
+    const { broker, access } = this.#parts;
+    const made = broker.registry.get<CreatedRecord>(RECORD_KINDS[kind], name)?.value;
+    if (made === undefined || made.incarnation === access.catalog.channels[kind].get(name)?.incarnation)
+      return undefined;
+    return wasInCatalog(access.catalog.registry, made.incarnation) ? undefined : made;
+  }
+
+  /** Puts an unknown channel back into the catalog, with its messages. Rejects until the operator has accepted the controller's loss. */
+  async #adopt(kind: ChannelKind, channel: ChannelName, made: CreatedRecord): Promise<readonly Change[]> {
+    const { partition, broker, access, log } = this.#parts;
+    if (generationOf(access.catalog.registry) <= (made.generation ?? 0) || access.change === undefined)
+      throw new UnknownChannelError(partition, channel);
+    const place = { kind: RECORD_KINDS[kind], key: channel };
+    const listed = access.catalog.channels[kind].get(channel);
+    const stats = kind === 'queue' ? broker.queueStats(channel) : broker.logStats(channel);
+    if (stats === undefined || (listed !== undefined && listed.partition !== partition)) {
+      log.warn('Deleting a channel whose definition was lost, because another partition now has its name', {
+        partition,
+        channel,
+      });
+      return [
+        { do: `delete-${kind}`, channel },
+        { do: 'remove', ...place },
+      ];
+    }
+    const value: ChannelRecord = listed ?? {
+      partition,
+      incarnation: made.incarnation,
+      settings: stats.settings,
+    };
+    if (listed === undefined) await access.change([{ do: 'put', ...place, value, expected: 0 }]);
+    return [{ do: 'put', ...place, value: this.#created(value.incarnation) }];
+  }
+
+  #created(incarnation: string): CreatedRecord {
+    const generation = generationOf(this.#parts.access.catalog.registry);
+    return { incarnation, ...(generation > 0 && { generation }) };
   }
 
   /** The next changes that bring the channel closer to the catalog, or undefined if it matches. */
@@ -132,7 +180,7 @@ export class Reconciler {
     if (made === undefined) {
       return [
         { do: `create-${kind}`, channel, settings, ifMissing: true },
-        { do: 'put', ...place, value: { incarnation } satisfies CreatedRecord },
+        { do: 'put', ...place, value: this.#created(incarnation) },
       ];
     }
     const stats = kind === 'queue' ? broker.queueStats(channel) : broker.logStats(channel);

@@ -23,6 +23,7 @@ export interface JournalRequest {
   readonly leaderEpoch: number | Promise<number>;
   readonly onFollow: (lag: number) => void;
   readonly onFenced: (reason: string) => void;
+  readonly isStopping: () => boolean;
 }
 
 export interface BrokerRequest {
@@ -187,6 +188,7 @@ export class PartitionReplica<S extends Service> {
         leaderEpoch: this.leadership?.epoch ?? this.#epoch.promise,
         onFollow: (lag) => this.#polled(lag),
         onFenced: (reason) => this.#lose(reason),
+        isStopping: () => this.isStopping,
       });
       const lastCheckpoint = (): boolean => !this.#hasSuccessor && isHeld();
       return { journal, broker: await openBroker({ partition, journal, leadership, lastCheckpoint }) };

@@ -61,3 +61,12 @@ export function reportOf({ about }: Member): Report {
   parsed.set(about, report);
   return report;
 }
+
+/** Reports the partitions that this node cannot open because their data is lost. */
+export function aboutBlocked(partitions: ReadonlySet<number>): MemberAbout {
+  return partitions.size === 0 ? {} : { blocked: JSON.stringify([...partitions]) };
+}
+
+export function blockedOf({ about }: Member): readonly number[] {
+  return JSON.parse(String(about?.['blocked'] ?? '[]')) as number[];
+}

@@ -10,7 +10,10 @@ import {
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { wasInCatalog } from '../catalog/lineage.js';
+import { UnknownChannelError } from '../partitions/unknown-channels.js';
 import {
+  CHANNEL_KINDS,
   FIRST_CHANNEL_ID,
   RECORD_KINDS,
   type ChannelKind,
@@ -32,6 +35,7 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
  */
 export function followCatalog(states: readonly PartitionState[]): void {
   const controller = states[CONTROLLER] as PartitionState;
+  requireKnownChannels(states);
   states.forEach((state, partition) => {
     const recorded = <K extends ChannelKind>(kind: K, name: string): SettingsOf[K] | undefined => {
       const record = controller.registry.get<ChannelRecord<K>>(RECORD_KINDS[kind], name)?.value;
@@ -56,6 +60,22 @@ export function followCatalog(states: readonly PartitionState[]): void {
       else if (!isOnController('log', log.name)) state.logs.drop(log);
     }
   });
+}
+
+/** Throws if a partition holds a channel that would be left out although it was never deleted. */
+function requireKnownChannels(states: readonly PartitionState[]): void {
+  const { registry } = states[CONTROLLER] as PartitionState;
+  for (const [partition, state] of states.entries()) {
+    for (const kind of CHANNEL_KINDS) {
+      const unknown = state.registry
+        .list<CreatedRecord>(RECORD_KINDS[kind])
+        .find(
+          ({ key, value }) =>
+            !isCreated(registry, kind, key, value) && !wasInCatalog(registry, value.incarnation),
+        );
+      if (unknown !== undefined) throw new UnknownChannelError(partition, unknown.key);
+    }
+  }
 }
 
 /**

@@ -36,6 +36,8 @@ export class OutboxRouter {
     parts: { queues: QueueService; logs: LogService },
   ) {
     const { queues, logs } = parts;
+    // A peer would drop an outbox message with a number that it has seen.
+    if (peerPartitions.hasLostData === true) core.queues.directory.passOverForgotten();
     const outboxes = new Outboxes(core, peerPartitions, queues.channels);
     const addresses = new Addresses(core, { peerPartitions, outboxes, logs });
     const writer = new EnqueueWriter(core);

@@ -15,6 +15,8 @@ export interface Place {
 export interface PeerPartitions {
   /** This partition's own number. */
   readonly partition: number;
+  /** The partition has lost data, so its peers and clients may know sequence numbers that it has forgotten. */
+  readonly hasLostData?: boolean;
   /** Resolves a name through the cluster's aliases. */
   resolve(name: ChannelName): ChannelName;
   /** Locates the queue with this real name, or the queue of this message group, if there is one. */

@@ -5,6 +5,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { NewerLeaderError } from './newer-leader-error.js';
 import type { ReadState } from './log-reader.js';
+import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { readRange } from './range.js';
 import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
@@ -44,7 +45,9 @@ interface Manifest {
 }
 
 /** The head message, which lists the valid checkpoints, newest last. */
-interface Head {
+export interface Head {
+  /** Absent if a release before 0.5.0 wrote this head. */
+  readonly identity?: JournalIdentity | undefined;
   /** The epoch of the leader that wrote this head, which is the sequence of its fencing record. */
   readonly writer: number;
   readonly known: readonly Manifest[];
@@ -66,6 +69,7 @@ export interface LoadedCheckpoint {
 interface CheckpointsParts {
   readonly stream: FencedStream;
   readonly names: JournalNames;
+  readonly identity?: JournalIdentity | undefined;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -78,6 +82,7 @@ interface CheckpointsParts {
 export class Checkpoints {
   readonly #stream: FencedStream;
   readonly #names: JournalNames;
+  readonly #identity: JournalIdentity | undefined;
   readonly #clock: Clock;
   readonly #log: Log;
   #writer = 0;
@@ -95,7 +100,8 @@ export class Checkpoints {
   readonly #unlisted: Manifest[] = [];
   #count = 0;
 
-  constructor({ stream, names, clock, log }: CheckpointsParts) {
+  constructor({ stream, names, identity, clock, log }: CheckpointsParts) {
+    this.#identity = identity;
     this.#stream = stream;
     this.#names = names;
     this.#clock = clock;
@@ -339,7 +345,12 @@ export class Checkpoints {
    * it lists.
    */
   async #writeHead(known: readonly Manifest[], isSecond = false): Promise<void> {
-    const head: Head = { writer: this.#writer, known, ...(isSecond && { isSecond }) };
+    const head: Head = {
+      writer: this.#writer,
+      known,
+      identity: this.#identity,
+      ...(isSecond && { isSecond }),
+    };
     const payload = Buffer.from(JSON.stringify(head));
     this.#isHeadUncertain = true;
     for (let tries = 1; ; tries++) {

@@ -3,12 +3,14 @@ import type { Log } from '../../base/log.js';
 import type { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import type { Batch } from './batch.js';
+import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import type { FencedStream } from './stream.js';
 
 export interface CommitterParts {
   readonly stream: FencedStream;
   readonly names: JournalNames;
+  readonly identity?: JournalIdentity | undefined;
   readonly extentBytes: number;
   readonly leaderEpoch: number;
   /** If the stream does not answer for this long, the uncommitted entries are reported as lost. */

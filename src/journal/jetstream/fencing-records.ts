@@ -4,6 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Position } from '../../core/ports/journal.js';
 import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup, type GroupHeader } from './group.js';
 import { NewerLeaderError } from './newer-leader-error.js';
+import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import type { FencingRecord } from './replay.js';
 import { PublishError, type Expected, type FencedStream } from './stream.js';
@@ -17,6 +18,7 @@ const RETRY_MS = 200;
 export interface FencingOptions {
   readonly stream: FencedStream;
   readonly names: JournalNames;
+  readonly identity?: JournalIdentity | undefined;
   readonly extentBytes?: number;
   readonly clock: Clock;
   readonly log: Log;
@@ -31,6 +33,7 @@ export function encodeFencingRecord(record: {
   leaderEpoch: number;
   before: number;
   prev?: Position;
+  identity?: JournalIdentity | undefined;
 }): Buffer {
   const message = Buffer.alloc(GROUP_HEADER_BYTES);
   const { extentBytes, leaderEpoch, before, prev = ANYWHERE } = record;
@@ -38,7 +41,7 @@ export function encodeFencingRecord(record: {
     kind: GroupKind.fencingRecord,
     extentBytes,
     epoch: before,
-    start: 0,
+    start: record.identity?.cluster ?? 0,
     prev,
     leaderEpoch,
   });
@@ -61,7 +64,7 @@ export async function writeFencingRecord(
       if (lifecycle.isOver) throw closedWhileFollowing();
       if ((header?.leaderEpoch ?? 0) > leaderEpoch) throw new NewerLeaderError('the journal');
       const extentBytes = header?.extentBytes ?? options.extentBytes ?? DEFAULT_EXTENT_BYTES;
-      const payload = encodeFencingRecord({ extentBytes, leaderEpoch, before });
+      const payload = encodeFencingRecord({ extentBytes, leaderEpoch, before, identity: options.identity });
       return {
         leaderEpoch,
         epoch: await stream.publish(names.fencingRecord, payload, expected),
@@ -133,7 +136,7 @@ export async function renewFencingRecord(
   options: FencingOptions,
   record: RenewedFencingRecord,
 ): Promise<Renewal> {
-  const message = encodeFencingRecord(record);
+  const message = encodeFencingRecord({ ...record, identity: options.identity });
   try {
     const seq = await storeOrFind(options, message, record.before);
     if (seq === undefined) return 'unseen';

@@ -12,7 +12,7 @@ import type { Position } from '../../core/ports/journal.js';
  * | 8  | 1 | kind |
  * | 12 | 4 | the size of an extent |
  * | 16 | 8 | epoch: the sequence of the writer's fencing record. In a fencing record: that of the previous one, or 0 if none or unknown |
- * | 24 | 8 | start: the position of the first byte after the header |
+ * | 24 | 8 | start: the position of the first byte after the header. In a fencing record: the cluster's id, or 0 |
  * | 32 | 8 | prev: the position at which the log ended before this message |
  * | 40 | 8 | the position below which the writer had confirmed the log. In a fencing record: the leadership's epoch |
  */

@@ -4,12 +4,13 @@ import { deferred } from '../../base/deferred.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { readGroup } from './group.js';
 import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
+import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { closedWhileFollowing, writeFencingRecord } from './fencing-records.js';
 import type { FencedStream } from './stream.js';
 
 export { journalNames, partitionCount } from './names.js';
-export { natsStreamExists, natsStreamNames, openNatsStream } from './nats-stream.js';
+export { isStreamMissing, natsStreamNames, openNatsStream } from './nats-stream.js';
 
 const FIRST_RECORD_POLL_MS = 100;
 /** After this many polls, a follower suspects that the fencing record exists and is not shown. */
@@ -21,6 +22,7 @@ export interface JetStreamJournalOptions {
   readonly stream: FencedStream;
   readonly checkpoints: FencedStream;
   readonly names: JournalNames;
+  readonly identity?: JournalIdentity | undefined;
   /**
    * The epoch of this node's leadership, or a promise of it while the node follows. An epoch older than the last
    * fencing record's is refused.
@@ -41,6 +43,8 @@ export interface JetStreamJournalOptions {
   readonly log: Log;
   readonly onFollow?: (lag: number) => void;
   readonly onFenced?: (reason: string) => void;
+  /** Called when the journal is closed and writes no more. */
+  readonly onClosed?: () => void;
 }
 
 /**

@@ -18,6 +18,7 @@ import { ExtentIndex } from './extent-index.js';
 import { GROUP_HEADER_BYTES } from './group.js';
 import { LogReader, visitEntries, type ReadState } from './log-reader.js';
 import { NewerLeaderError } from './newer-leader-error.js';
+import type { JournalIdentity } from './identity.js';
 import type { JournalNames } from './names.js';
 import { Reader, readPlace } from './reader.js';
 import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.js';
@@ -37,6 +38,7 @@ export interface JetStreamJournalParts {
   readonly stream: FencedStream;
   readonly checkpoints: FencedStream;
   readonly names: JournalNames;
+  readonly identity?: JournalIdentity | undefined;
   readonly extentBytes: number;
   readonly freshBytesMax: number;
   readonly cacheBytesMax?: number;
@@ -45,6 +47,7 @@ export interface JetStreamJournalParts {
   readonly takenOver: ReplayParts['takenOver'];
   /** Called by `close`. A follower then no longer takes over, and `takenOver` rejects. */
   readonly onClose: () => void;
+  readonly onClosed?: () => void;
   readonly clock: Clock;
   readonly monotonicMs: () => number;
   readonly log: Log;
@@ -160,6 +163,7 @@ export class JetStreamJournal implements Journal {
       stream,
       names,
       extentBytes: this.extentBytes,
+      identity: this.#parts.identity,
       ...fencingRecord,
       giveUpMs,
       logEnd: this.#replayFrom.position,
@@ -296,6 +300,7 @@ export class JetStreamJournal implements Journal {
     this.#committer?.close();
     this.#writer?.closed();
     await Promise.race([this.#checkpointing, late]);
+    this.#parts.onClosed?.();
     // The wait is short because the next leader is waiting for this close, and it removes whatever is left.
     await Promise.race([
       Promise.all([this.#purging, this.#tidying]),

@@ -39,6 +39,8 @@ export interface NatsStreamOptions {
   /** The subject that the stream captures. It may end in `>`. */
   readonly subject: string;
   readonly replicas: number;
+  /** Reject with `not-found` instead of creating a missing stream. */
+  readonly mustExist?: boolean;
   /** The stream's size limit. Without it, only the servers' storage limits the stream. */
   readonly bytesMax?: number | undefined;
   /** Reads the free storage of the account, where that is limited. */
@@ -56,6 +58,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
   const jsm = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2, checkAPI: false });
   let info = await infoOf(jsm, name);
   if (info === undefined) {
+    if (options.mustExist === true) throw new BrokerError('not-found', `NATS has no stream ${name}`);
     try {
       info = await jsm.streams.add({
         name,
@@ -83,10 +86,13 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
   return withCompression(stream, options.compresses === true);
 }
 
-/** Rejects with `unavailable` if JetStream does not answer. */
-export async function natsStreamExists(nc: NatsConnection, name: string): Promise<boolean> {
-  const jsm = await orUnavailable(jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS * 2 }));
-  return (await infoOf(jsm, name)) !== undefined;
+/** Whether a request failed because NATS has no such stream. */
+export function isStreamMissing(error: unknown): boolean {
+  for (let cause = error; cause instanceof Error; cause = cause.cause) {
+    if (cause instanceof BrokerError && cause.kind === 'not-found') return true;
+    if (cause instanceof JetStreamApiError && cause.code === JetStreamApiCodes.StreamNotFound) return true;
+  }
+  return false;
 }
 
 /** Lists all streams of the account. Rejects with `unavailable` if JetStream does not answer. */

@@ -4,12 +4,16 @@ import { SystemClock } from '../../../src/base/clock.js';
 import type { CliResult } from './cli.js';
 
 /** Runs `polymq store …` in this process. `environment` names the store. */
-export async function runStoreCommand(
+export function runStoreCommand(environment: Record<string, string>, ...args: string[]): Promise<CliResult> {
+  return runWithSettings(environment, 'store', ...args);
+}
+
+export async function runWithSettings(
   environment: Record<string, string>,
   ...args: string[]
 ): Promise<CliResult> {
   const result = { out: '', error: '' };
-  const code = await runProgram(['store', ...args], {
+  const code = await runProgram(args, {
     environment,
     out: (text) => (result.out += text),
     error: (text) => (result.error += text),

@@ -190,7 +190,7 @@ describe.skipIf(natsMissing !== undefined)('polymq store export and import', () 
     const open = async (partition: number): Promise<Journal> =>
       openJetStreamJournal({
         ...parts,
-        ...(await cluster.openStreams(partition)),
+        ...(await cluster.guard.admit({ partition, leaderEpoch: 0 })),
         leaderEpoch: (await cluster.coordinator.acquire(leadershipNameOf(partition)))?.epoch ?? 0,
         monotonicMs: () => performance.now(),
       });

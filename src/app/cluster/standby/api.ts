@@ -145,10 +145,9 @@ export class StandbyApi {
 type ApiOptions = Pick<StandbyOptions, 'config' | 'tls' | 'clock' | 'log' | 'version'>;
 
 /** The API of a node that waits for NATS. It is healthy, so that no liveness probe restarts it, but not ready. */
-export function joiningApi(options: ApiOptions): ApiListener {
+export function joiningApi(options: ApiOptions, reason: () => string): ApiListener {
   const addRoutes = (app: FastifyInstance): void => {
-    for (const path of READY_PATHS)
-      app.get(path, (_, reply) => sendReadiness(reply, 'starting', ['NATS does not answer']));
+    for (const path of READY_PATHS) app.get(path, (_, reply) => sendReadiness(reply, 'starting', [reason()]));
   };
   return apiListener(options, addRoutes, (_, response) => refuse(response));
 }

@@ -44,6 +44,7 @@ export class Directory {
   #firstOfLife = 1;
   /** Consecutive queues usually have equal settings. Sharing one object keeps it in the CPU cache. */
   #lastSettings: QueueSettings | undefined;
+  #hasForgotten = false;
 
   /** Call when the process starts. */
   begin(now: number): void {
@@ -59,6 +60,12 @@ export class Directory {
       if (!isGroup) groupedQueue.nextSequence = Math.max(groupedQueue.nextSequence, this.#firstOfLife);
   }
 
+  /** After a loss of data, queues that are created from now on may have existed before too. */
+  passOverForgotten(): void {
+    this.#hasForgotten = true;
+    this.passOverLost();
+  }
+
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
     if (this.#lastSettings === undefined || !isDeepStrictEqual(this.#lastSettings, settings))
       this.#lastSettings = settings;
@@ -66,7 +73,7 @@ export class Directory {
     // A non-durable queue leaves no record of its sequences, so it starts from the clock.
     groupedQueue.nextSequence = Math.max(
       this.retired.get(name) ?? 1,
-      settings.durable ? 1 : this.#firstOfLife,
+      settings.durable && !this.#hasForgotten ? 1 : this.#firstOfLife,
     );
     this.#adopt(groupedQueue.base);
     this.groupedQueues++;

@@ -1,0 +1,191 @@
+import type { Clock } from '../../../base/clock.js';
+import { pause } from '../../../cluster/held-calls.js';
+import { BrokerError } from '../../../core/errors.js';
+import { readContents, type JournalContents } from '../../../journal/jetstream/contents.js';
+import type { JournalIdentity } from '../../../journal/jetstream/identity.js';
+import { isStreamMissing, journalNames, partitionCount } from '../../../journal/jetstream/index.js';
+import type { ClusterStreams, Streams } from '../streams.js';
+import { compare, newClusterId, type Finding } from './findings.js';
+import type { ClusterRecord, PartitionRecord, Progress, Records } from './records.js';
+
+/** A finding counts only if it repeats, because a NATS server that has just become a leader may be behind for a moment. */
+const CONFIRMATIONS = 2;
+const CONFIRMATION_MS = 250;
+
+export interface InventoryParts {
+  /** `NATS_NAME` */
+  readonly name: string;
+  /** A new cluster's id is derived from it. */
+  readonly nodeId: string;
+  readonly records: Records;
+  readonly streams: ClusterStreams;
+  readonly clock: Clock;
+}
+
+/** A partition whose streams may be served. */
+export interface Intact {
+  readonly finding?: undefined;
+  readonly streams: Streams;
+  readonly identity: JournalIdentity;
+}
+
+export type Inspection = Intact | { readonly finding: Finding };
+
+/**
+ * Knows which partitions a cluster has, and whether their streams are the right ones. The bucket and every partition record the
+ * cluster's id and its number of partitions, so the loss of any of them is noticed (docs/adr/0072).
+ */
+export class Inventory {
+  readonly #parts: InventoryParts;
+  readonly #streams = new Map<number, Streams>();
+  #record: ClusterRecord = { cluster: 0, partitions: 0 };
+  #journals = 0;
+
+  constructor(parts: InventoryParts) {
+    this.#parts = parts;
+  }
+
+  get clusterId(): number {
+    return this.#record.cluster;
+  }
+
+  /** The number of partitions that have, or once had, a journal. */
+  get partitionCount(): number {
+    return Math.max(this.#record.partitions, this.#journals);
+  }
+
+  get hasJournals(): boolean {
+    return this.#journals > 0;
+  }
+
+  /** Reads the cluster's identity. If the bucket has none, it gets that of most partitions, or a new one. */
+  async load(): Promise<void> {
+    const { name, records, streams } = this.#parts;
+    const known = await records.cluster.read();
+    this.#journals = partitionCount(name, await streams.names());
+    this.#record = known ?? (await this.#rebuild());
+  }
+
+  /** Begins a new cluster in the place of one whose journals were all deleted. */
+  async startOver(): Promise<void> {
+    this.#record = { cluster: newClusterId(this.#parts.nodeId), partitions: 0 };
+    await this.#parts.records.cluster.update(() => this.#record);
+  }
+
+  /** Creates the streams of those of the first `count` partitions that never had any. */
+  async grow(count: number): Promise<void> {
+    const { records, streams } = this.#parts;
+    const from = this.#record.partitions;
+    if (count <= from) return;
+    await streams.create(upTo(count).slice(from));
+    const grown = { ...this.#record, partitions: count };
+    await records.cluster.update((known = { ...grown, partitions: 0 }) =>
+      known.partitions < count ? { ...known, partitions: count } : undefined,
+    );
+    this.#record = (await records.cluster.read()) ?? grown;
+  }
+
+  /** Checks a partition's streams without writing to them. Rejects with `unavailable` if NATS cannot say. */
+  async inspect(partition: number): Promise<Inspection> {
+    let inspection = await this.#inspect(partition);
+    for (let i = 0; i < CONFIRMATIONS && inspection.finding !== undefined; i++) {
+      await pause(this.#parts.clock, CONFIRMATION_MS);
+      inspection = await this.#inspect(partition);
+    }
+    return inspection;
+  }
+
+  async recordOf(partition: number): Promise<PartitionRecord> {
+    return this.#own(await this.#parts.records.partition(partition).read());
+  }
+
+  replaceRecord(partition: number, record: PartitionRecord): Promise<void> {
+    return this.#parts.records.partition(partition).update(() => record);
+  }
+
+  /** Raises a partition's recorded sequences, unless a loss has been accepted since its journal was opened. */
+  recordProgress(partition: number, { generation }: JournalIdentity, progress: Progress): Promise<void> {
+    return this.#parts.records.partition(partition).update((stored) => {
+      const record = this.#own(stored);
+      if (record.generation > generation) return undefined;
+      const journal = Math.max(record.journal, progress.journal);
+      const checkpoints = Math.max(record.checkpoints, progress.checkpoints);
+      return { ...record, generation, journal, checkpoints };
+    });
+  }
+
+  /** Opens a partition's streams, and creates those that are missing. */
+  async recreate(partition: number): Promise<Streams> {
+    await this.#parts.streams.create([partition]);
+    return this.#parts.streams.open(partition);
+  }
+
+  /** A record from before `startOver` does not count. */
+  #own(record: PartitionRecord | undefined): PartitionRecord {
+    const { cluster } = this.#record;
+    return record?.cluster === cluster
+      ? record
+      : { cluster, generation: 0, generationMin: 0, journal: 0, checkpoints: 0 };
+  }
+
+  async #inspect(partition: number): Promise<Inspection> {
+    const names = journalNames(this.#parts.name, partition);
+    // The record comes first, because a leader may raise it at any time.
+    const record = await this.recordOf(partition);
+    const read = await this.#read(partition);
+    if (read === undefined) {
+      const existing = await this.#parts.streams.names();
+      const missing = [names.stream, names.checkpoints].filter((name) => !existing.includes(name));
+      if (missing.length === 0)
+        throw new BrokerError('unavailable', `NATS has not opened the stream ${names.stream} yet`);
+      return { finding: { kind: 'missing', found: `NATS has no stream ${missing.join(' or ')}` } };
+    }
+    const finding = compare(names, read.contents, record);
+    if (finding !== undefined) return { finding };
+    const generation = Math.max(record.generation, read.contents.identity?.generation ?? 0);
+    return { streams: read.streams, identity: { ...this.#record, generation } };
+  }
+
+  /** Undefined if a stream is missing. */
+  async #read(partition: number): Promise<{ streams: Streams; contents: JournalContents } | undefined> {
+    try {
+      const streams = this.#streams.get(partition) ?? (await this.#parts.streams.open(partition));
+      this.#streams.set(partition, streams);
+      return { streams, contents: await readContents(streams) };
+    } catch (error) {
+      if (!isStreamMissing(error)) throw error;
+      this.#streams.delete(partition);
+      return undefined;
+    }
+  }
+
+  /** For a new cluster, one from a release without an inventory, and one whose bucket was lost. */
+  async #rebuild(): Promise<ClusterRecord> {
+    const { records, nodeId } = this.#parts;
+    const all = await Promise.all(upTo(this.#journals).map(async (one) => (await this.#read(one))?.contents));
+    const identities = all.flatMap((contents) => contents?.identity ?? []);
+    const votes = ({ cluster }: JournalIdentity): number =>
+      identities.filter((one) => one.cluster === cluster).length;
+    const cluster = identities.toSorted((a, b) => votes(b) - votes(a))[0]?.cluster ?? newClusterId(nodeId);
+    let partitions = Math.max(
+      all.findLastIndex((contents) => contents?.journal.isEmpty === false) + 1,
+      ...identities.filter((one) => one.cluster === cluster).map((one) => one.partitions),
+    );
+    // In every release, a partition that has had a leader has had streams.
+    while ((await records.leadership(partitions).read()) !== undefined) partitions++;
+    // A journal refuses a leader whose epoch is lower than that of its last one.
+    for (const [partition, contents] of all.entries()) {
+      const epoch = contents?.leaderEpoch ?? 0;
+      await records
+        .leadership(partition)
+        .update((known) => (known === undefined && epoch > 0 ? { term: 0, epoch } : undefined));
+    }
+    const rebuilt = { cluster, partitions };
+    await records.cluster.update((known) => (known === undefined ? rebuilt : undefined));
+    return (await records.cluster.read()) ?? rebuilt;
+  }
+}
+
+export function upTo(count: number): number[] {
+  return Array.from({ length: count }, (_, i) => i);
+}

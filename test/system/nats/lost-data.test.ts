@@ -1,0 +1,201 @@
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { channelName } from '../../../src/core/channel-name.js';
+import { runWithSettings } from '../../support/broker/store-command.js';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { temporaryFolder } from '../../support/harness/folder.js';
+
+const WAIT = { timeout: 40_000, interval: 100 };
+const BUCKET = 'KV_polymq-cluster';
+const streamsOf = (partition: number) => [`polymq-journal-${partition}`, `polymq-checkpoint-${partition}`];
+
+/** A cluster of three partitions on one NATS server, whose streams can be copied and replaced on disk. */
+async function setUp() {
+  const folder = temporaryFolder();
+  const nats = await startNats({ jetstream: `store_dir: "${folder.path}"` });
+  onTestFinished(() => nats.stop().then(() => folder.remove()));
+  const live = join(folder.path, 'jetstream', '$G', 'streams');
+  const manage = async (act: (manager: JetStreamManager) => Promise<unknown>) => {
+    const nc = await connect({ servers: nats.url });
+    await jetstreamManager(nc)
+      .then(act)
+      .finally(() => nc.close());
+  };
+  const whileDown = async (act: () => void) => {
+    await nats.kill(0);
+    act();
+    await nats.restart(0);
+    await vi.waitFor(() => manage((manager) => manager.getAccountInfo()), WAIT);
+  };
+  const start = async () => {
+    const log = warningLog();
+    const node = await startNatsNode({ url: nats.url, partitions: 3 }, { log });
+    const partitionOf = async (name: string) => {
+      const response = await fetch(
+        `http://127.0.0.1:${node.address('api').port}/api/v1/cluster?channel=${name}`,
+      );
+      return ((await response.json()) as { channel: { partition: number } }).channel.partition;
+    };
+    return {
+      broker: node.broker,
+      stop: () => node.stop(0),
+      logged: (pattern: RegExp) => vi.waitFor(() => expect(log.lines.join('\n')).toMatch(pattern), WAIT),
+      create: async (name: string) => {
+        await node.broker.change([{ do: 'create-queue', channel: channelName(name) }]);
+        return partitionOf(name);
+      },
+      /** The first queue's partition forwards the other copies. */
+      send: async (body: string, ...names: string[]) => {
+        const messages = names.map((name) => ({ channel: channelName(name), body: Buffer.from(body) }));
+        expect(await node.broker.send(messages, { together: true })).toMatchObject(
+          names.map(() => ({ ok: true })),
+        );
+      },
+      holds: (name: string, bodies: string[]) =>
+        vi.waitFor(async () => {
+          const found = await node.broker.peek(channelName(name), 10);
+          expect(found.map(({ message }) => Buffer.from(message.body).toString())).toEqual(bodies);
+        }, WAIT),
+    };
+  };
+  /** Returns the names of a queue in partition 1 and of one in partition 2, which each hold the message `first`. */
+  const fill = async () => {
+    const node = await start();
+    const names = (await node.create('a')) === 1 ? (['a', 'b'] as const) : (['b', 'a'] as const);
+    await node.create('b');
+    await node.send('first', names[1], names[0]);
+    await node.stop();
+    return names;
+  };
+  return {
+    start,
+    fill,
+    manage,
+    path: folder.path,
+    streams: () => readdirSync(live).filter((name) => !name.startsWith('.')),
+    cli: (...args: string[]) =>
+      runWithSettings(
+        { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: '3' },
+        ...args,
+      ),
+    save: (copy: string) => whileDown(() => cpSync(live, join(folder.path, copy), { recursive: true })),
+    /** Streams that the copy lacks are removed. */
+    restore: (copy: string, streams: string[]) =>
+      whileDown(() => {
+        mkdirSync(live, { recursive: true });
+        for (const name of streams) {
+          rmSync(join(live, name), { recursive: true, force: true });
+          const saved = join(folder.path, copy, name);
+          if (existsSync(saved)) cpSync(saved, join(live, name), { recursive: true });
+        }
+      }),
+  };
+}
+
+describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data', { timeout: 120_000 }, () => {
+  it.each([
+    ['both streams', streamsOf(2)],
+    ['the checkpoints', ['polymq-checkpoint-2']],
+    ['both streams and the bucket', [...streamsOf(2), BUCKET]],
+  ])('serves the other partitions without %s, and resumes when they are back', async (_, lost) => {
+    const cluster = await setUp();
+    const [healthy, damaged] = await cluster.fill();
+    await cluster.save('whole');
+    await cluster.restore('nothing', lost);
+    const exported = await cluster.cli('store', 'export', join(cluster.path, 'export'));
+    expect([exported.code, exported.error]).toEqual([
+      1,
+      expect.stringContaining('Partition 2 is not served'),
+    ]);
+    const node = await cluster.start();
+    await node.logged(/Partition 2 is not served: NATS has no stream .*accept-loss 2/);
+    await node.holds(healthy, ['first']);
+    expect([await node.create('c'), await node.create('d')]).toEqual([1, 1]);
+    expect(cluster.streams()).not.toContain(lost[0]);
+    await node.stop();
+    await cluster.restore('whole', streamsOf(2));
+    await (await cluster.start()).holds(damaged, ['first']);
+  });
+
+  it.each([
+    ['missing', /NATS has no stream/, []],
+    ['purged', /polymq-journal-2 is empty/, []],
+    ['stale', /ends at sequence \d+, but had reached/, ['first']],
+    ['foreign', /polymq-journal-2 belongs to cluster/, []],
+  ])('refuses a %s journal until its loss is accepted', async (kind, finding, left) => {
+    const cluster = await setUp();
+    if (kind === 'foreign') {
+      await cluster.fill();
+      await cluster.save('foreign');
+      await cluster.restore('nothing', cluster.streams());
+    }
+    const [healthy, damaged] = await cluster.fill();
+    await cluster.save('stale');
+    const before = await cluster.start();
+    await before.send('second', damaged, healthy);
+    await before.stop();
+    if (kind === 'purged') await cluster.manage(({ streams }) => streams.purge('polymq-journal-2'));
+    else await cluster.restore(kind, ['polymq-journal-2']);
+    const node = await cluster.start();
+    await node.logged(finding);
+    expect((await cluster.cli('cluster', 'accept-loss', '1', '2')).error).toContain(
+      'No loss was found in partition 1',
+    );
+    expect((await cluster.cli('cluster', 'accept-loss')).out).toMatch(finding);
+    expect(await cluster.cli('cluster', 'accept-loss', '2')).toMatchObject({ code: 0, error: '' });
+    await node.holds(damaged, left);
+    // The healthy partition remembers the numbers of the outbox messages that the damaged one has forgotten.
+    await node.send('third', damaged, healthy);
+    await node.holds(healthy, ['first', 'second', 'third']);
+    await node.stop();
+    await (await cluster.start()).holds(damaged, [...left, 'third']);
+  });
+
+  it('does not start without the controller, and keeps the other messages when its loss is accepted', async () => {
+    const cluster = await setUp();
+    await cluster.fill();
+    await cluster.restore('nothing', streamsOf(0));
+    await expect(cluster.start()).rejects.toThrow(/Partition 0 is not served: NATS has no stream/);
+    expect((await cluster.cli('cluster', 'accept-loss', '0')).out).toContain('It continues empty');
+    const node = await cluster.start();
+    for (const name of ['a', 'b']) await node.holds(name, ['first']);
+    await node.broker.change([{ do: 'delete-queue', channel: channelName('a') }]);
+    await node.create('a');
+    await node.holds('a', []);
+  });
+
+  it('deletes nothing when the controller and the bucket come from the same old copy', async () => {
+    const cluster = await setUp();
+    await cluster.fill();
+    await cluster.save('old');
+    const before = await cluster.start();
+    await before.create('late');
+    await before.send('kept', 'late');
+    await before.stop();
+    await cluster.restore('old', [...streamsOf(0), BUCKET]);
+    const stale = await cluster.start();
+    await stale.logged(/holds 'late', which the controller does not know/);
+    for (const name of ['c', 'd']) await stale.create(name);
+    await vi.waitFor(
+      async () => expect((await cluster.cli('cluster', 'accept-loss', '0')).code).toBe(0),
+      WAIT,
+    );
+    await stale.stop();
+    await (await cluster.start()).holds('late', ['kept']);
+  });
+
+  it('imports into a cluster whose streams were deleted, although the bucket remains', async () => {
+    const cluster = await setUp();
+    await cluster.fill();
+    const file = join(cluster.path, 'export');
+    expect((await cluster.cli('store', 'export', file)).code).toBe(0);
+    await cluster.restore('nothing', [0, 1, 2].flatMap(streamsOf));
+    await expect(cluster.start()).rejects.toThrow(/Partition 0 is not served/);
+    expect(await cluster.cli('store', 'import', file)).toMatchObject({ code: 0, error: '' });
+    await (await cluster.start()).holds('a', ['first']);
+  });
+});
