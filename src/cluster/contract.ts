@@ -28,10 +28,17 @@ export interface AcquiredLeadership {
   release(): Promise<void>;
 }
 
+/** One of this node's heartbeats, read back from NATS. `storedAt` is the Unix time in ms on the NATS server that stored it. */
+export type HeartbeatWatcher = (about: MemberAbout, storedAt: number) => void;
+
 /** Tracks the cluster's members and leaders. */
 export interface Coordinator {
   readonly self: Member;
+  /** Whether the node lease is valid now. Absent if it never expires. */
+  readonly hasLease?: boolean;
   members(): readonly Member[];
+  /** Returns an unwatch function. Absent if there are no heartbeats. */
+  watchOwnHeartbeats?(seen: HeartbeatWatcher): () => void;
   /** Publishes this member's report soon, without waiting for its next heartbeat. */
   announce(): void;
   /** Calls `seen` whenever the member list changes. Returns an unwatch function. */

@@ -5,8 +5,8 @@ import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../contract.js';
-import { LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
+import type { AcquiredLeadership, Coordinator, HeartbeatWatcher, Member, MemberAbout } from '../contract.js';
+import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
 import { watchBucket } from './bucket-watch.js';
 import { Leaderships } from './leaderships.js';
 import { OUT_OF_CONTACT_BEATS, Members } from './members.js';
@@ -130,6 +130,7 @@ class NatsCoordinator implements Coordinator {
   readonly #lease: OwnLease;
   readonly #members: Members;
   readonly #leaderships: Leaderships;
+  readonly #heartbeatWatchers = new Set<HeartbeatWatcher>();
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
   #updatedAt: number;
@@ -164,6 +165,15 @@ class NatsCoordinator implements Coordinator {
     const about = this.#options.about?.();
     const self = about === undefined ? this.self : { ...this.self, about };
     return this.#members.list().map((member) => (member.id === self.id ? self : member));
+  }
+
+  get hasLease(): boolean {
+    return this.#lease.held;
+  }
+
+  watchOwnHeartbeats(seen: HeartbeatWatcher): () => void {
+    this.#heartbeatWatchers.add(seen);
+    return () => void this.#heartbeatWatchers.delete(seen);
   }
 
   announce(): void {
@@ -254,6 +264,9 @@ class NatsCoordinator implements Coordinator {
     this.#members.noteContact();
     if (entry.key.startsWith(MEMBERS)) this.#members.onUpdate(entry);
     else if (entry.key.startsWith(LEADERSHIPS)) this.#leaderships.onUpdate(entry);
+    if (entry.key !== memberKey(this.self.id)) return;
+    for (const seen of this.#heartbeatWatchers)
+      seen(heartbeatOf(entry)?.about ?? {}, entry.created.getTime());
   }
 }
 
