@@ -19,7 +19,8 @@ const HELP = `npm run bench:soak -- [options]
 Runs a steady load on all protocols against one broker, and checks that memory, disk use and p99 latency stay flat.
 
   --minutes N   length of the load (default 60; a verdict on flatness needs ${MINUTES_MIN})
-  --rate N      factor for all rates (default 1, which is about 4,000 messages a second)
+  --rate N      factor for all rates (default 1, which is about 4,000 messages a second). The load generator
+                must stay below one core: use 0.5 on a 2 GHz processor
   --only LIST   parts of the load (default: all): ${Object.keys(PROTOCOLS).join(', ')}
   --build DIR   run the broker in DIR/dist instead of this checkout's
 `;

@@ -99,7 +99,8 @@ export class Http2Stream {
     if (this.isOver) return false;
     const port = this.#port;
     const length = head.length + body.length;
-    if (this.#waiting.length === 0 && length <= DEFAULT_FRAME_BYTES && length <= this.#sendable()) {
+    const isOneFrame = length > 0 && length <= DEFAULT_FRAME_BYTES;
+    if (this.#waiting.length === 0 && isOneFrame && length <= this.#sendable()) {
       const block = port.output.reserve(FRAME_HEAD_BYTES + length);
       const at = port.output.end - length;
       writeFrameHead(
@@ -184,9 +185,14 @@ export class Http2Stream {
   pump(): boolean {
     const [next] = this.#waiting;
     if (next === undefined) return false;
+    // Clients count empty DATA frames as an attack.
+    if (next.bytes.length === 0) {
+      this.#sent(next);
+      return !this.isOver;
+    }
     const port = this.#port;
     const length = Math.min(next.bytes.length - next.at, DEFAULT_FRAME_BYTES, this.#sendable());
-    if (length <= 0 && next.bytes.length > 0) return false;
+    if (length <= 0) return false;
     const block = port.output.reserve(FRAME_HEAD_BYTES);
     writeFrameHead(
       block,
